@@ -59,6 +59,45 @@ public sealed class BatchingTests
     }
 
     [Fact]
+    public void ALateWrite_JoinsTheNextBatch_WhileALargeOneIsInFlight()
+    {
+        (CoreDriver driver, ClerkAttempt first) = WithBatchInFlight(63);
+        driver.Put("late");
+        driver.Step();
+        Assert.Empty(driver.Sent);
+
+        for (int i = 0; i < 20; i++) driver.Put($"next{i}");
+        driver.Ok(first);
+        Assert.Equal(21, driver.TakeSent(AttemptKind.Write).Count);
+    }
+
+    [Fact]
+    public void ASecondBatchIsSent_WhenItIsHalfAsLargeAsTheFirst()
+    {
+        (CoreDriver driver, _) = WithBatchInFlight(20);
+        for (int i = 0; i < 10; i++)
+        {
+            Assert.Empty(driver.Sent);
+            driver.Put($"next{i}");
+            driver.Step();
+        }
+
+        Assert.Equal(10, driver.TakeSent(AttemptKind.Write).Count);
+    }
+
+    [Fact]
+    public void ALateWrite_WaitsTenMillisecondsAtMost_WhenTheLargeBatchIsNotAnswered()
+    {
+        (CoreDriver driver, ClerkAttempt first) = WithBatchInFlight(63);
+        driver.Put("late");
+        driver.Step();
+        Assert.Equal(first.SentMs + 10, driver.Core.NextWakeMs);
+
+        driver.Pass(10);
+        Assert.Equal(1, driver.TakeSent(AttemptKind.Write).Count);
+    }
+
+    [Fact]
     public void ALostBatchDoesNotHoldUpTheNext_WhileTheLeaderIsHeard()
     {
         CoreDriver driver = new CoreDriver(static options => options.MaxBatchesInFlight = 1).FindLeader();
@@ -195,5 +234,12 @@ public sealed class BatchingTests
         driver.Ok(driver.TakeSent(AttemptKind.Read), OperationStatus.NotFound, OperationStatus.Busy);
 
         Assert.Equal(["k1", "k2"], driver.TakeSent(AttemptKind.Read).Reads().Select(static read => System.Text.Encoding.UTF8.GetString(read.Key.Span)));
+    }
+
+    private static (CoreDriver Driver, ClerkAttempt Batch) WithBatchInFlight(int writes)
+    {
+        CoreDriver driver = new CoreDriver().FindLeader();
+        for (int i = 0; i < writes; i++) driver.Put($"k{i}");
+        return (driver, driver.Step().TakeSent(AttemptKind.Write));
     }
 }
