@@ -51,7 +51,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
     }
 
     /// <summary>
-    /// Calls <paramref name="deliver"/>, then runs one turn of the loop that it has scheduled. It runs only one, because the thread must receive more
+    /// Calls <paramref name="deliver"/>, then runs the loop that it has scheduled. It runs the loop only briefly, because the thread must receive more
     /// messages, on which the loop may depend.
     /// </summary>
     internal static void Deliver<T>(Action<T> deliver, T argument, bool answersOnLoop)
@@ -71,7 +71,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
         }
 
         if (next is null || Interlocked.Exchange(ref next._work, null) is not { } work) return;
-        if (work is NodeLoop loop) loop.RunTurn();
+        if (work is NodeLoop loop) loop.RunBriefly(isLogThread: false);
         else work.Execute();
     }
 

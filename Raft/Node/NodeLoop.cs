@@ -16,6 +16,7 @@ namespace Quorleans.Raft.Node;
 internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
 {
     private const int MaximumEventsPerTurn = 4096;
+    private const int MaximumBriefTurns = 3;
     private const int MaximumSnapshotsAtOnce = 2;
     private const string Remedy = "Repair the disk, then start the node again.";
     private static readonly TimeSpan TurnLimit = TimeSpan.FromMilliseconds(2);
@@ -113,19 +114,25 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>
-    /// Called on the log's thread when a batch is durable. If the loop is free, its next turn runs on this thread, which is faster than waking
-    /// another one. Only one turn runs here, because this thread must write the next batch.
+    /// Called on the log's thread when a batch is durable. If the loop is free, it runs on this thread, which is faster than waking another
+    /// one. No turn begins here while the next batch waits, because this thread must write it.
     /// </summary>
     private void OnLogCompleted()
     {
         _inbox.SetLogCompleted();
-        if (_inbox.TryClaim()) RunTurn();
+        if (_inbox.TryClaim()) RunBriefly(isLogThread: true);
     }
 
-    /// <summary>Runs one turn on a thread that has other work afterwards. The caller has claimed the loop.</summary>
-    internal void RunTurn()
+    /// <summary>
+    /// Runs a turn on a thread that has other work afterwards. The caller has claimed the loop. After a short turn, the thread also handles the events
+    /// that have arrived meanwhile, which is faster than waking another thread for them.
+    /// </summary>
+    internal void RunBriefly(bool isLogThread)
     {
-        TurnOrStop();
+        long started = Options.Time.GetTimestamp();
+        int turns = 0;
+        do TurnOrStop();
+        while (HasWork && ++turns < MaximumBriefTurns && Options.Time.GetElapsedTime(started) < TurnLimit && !(isLogThread && Log.IsInFlight));
         if (HasWork)
         {
             _inbox.HandOver();

@@ -198,7 +198,7 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Calls a function that passes received messages to nodes. If the node's loop is free, the calling thread then runs one turn of it, which is
+    /// Calls a function that passes received messages to nodes. If the node's loop is free, the calling thread then runs it briefly, which is
     /// faster than waking another thread.
     /// </summary>
     /// <param name="deliver">Passes the messages to the nodes. Must be quick and must not wait.</param>

@@ -4,7 +4,7 @@ namespace Quorleans.Raft.Storage;
 public sealed class LogThread : ILogExecutor, IDisposable
 {
     private readonly Thread _thread;
-    private readonly object _ready = new(); // a monitor, because a SemaphoreSlim spins before it waits, which took a tenth of the processor time
+    private readonly WakeSignal _ready = new(); // posted for each batch, and at the end
     private readonly object _asideLock = new();
     private readonly Queue<LogWork> _aside = new();
     private readonly string _name;
@@ -25,12 +25,8 @@ public sealed class LogThread : ILogExecutor, IDisposable
     public void Execute(LogWork work)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        lock (_ready)
-        {
-            Invariant.Check(_work is null, "Two batches of one log were in flight.");
-            _work = work;
-            Monitor.Pulse(_ready);
-        }
+        Invariant.Check(Interlocked.CompareExchange(ref _work, work, null) is null, "Two batches of one log were in flight.");
+        _ready.Post();
     }
 
     /// <inheritdoc/>
@@ -68,12 +64,8 @@ public sealed class LogThread : ILogExecutor, IDisposable
     public void Dispose()
     {
         if (_disposed) return;
-        lock (_ready)
-        {
-            _disposed = true;
-            Monitor.Pulse(_ready);
-        }
-
+        _disposed = true;
+        _ready.Post();
         _thread.Join();
         lock (_asideLock)
             while (_isAsideRunning) Monitor.Wait(_asideLock);
@@ -91,13 +83,8 @@ public sealed class LogThread : ILogExecutor, IDisposable
     /// <summary>Waits for the next batch. Returns null after <see cref="Dispose"/>.</summary>
     private LogWork? Next()
     {
-        lock (_ready)
-        {
-            while (_work is null && !_disposed) Monitor.Wait(_ready);
-            LogWork? work = _work;
-            _work = null;
-            return work;
-        }
+        _ready.Wait();
+        return Interlocked.Exchange(ref _work, null);
     }
 
     private void Aside()

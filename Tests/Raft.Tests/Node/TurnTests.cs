@@ -15,16 +15,38 @@ public sealed class TurnTests
         {
             if (++reads < 10_000) _ = solo.Node.QueryAsync("g1", 1, new byte[1]);
         };
-        Task<Outcome> write = solo.Node.ProposeAsync("g1", 1, new byte[1]);
-        _ = write.ContinueWith(_ => solo.Node.QueryAsync("g1", 1, new byte[1]), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        Assert.True(solo.Scheduler.RunLoop());
-
-        // On the log's thread: writes the batch, and runs the loop when it is durable. The client whose write is complete then begins to read.
-        Assert.True(solo.Scheduler.Log.RunBatch());
+        Task<Outcome> write = AfterAWrite(solo, () => _ = solo.Node.QueryAsync("g1", 1, new byte[1]));
         Assert.InRange(reads, 0, 2);
         solo.Settle();
         Assert.Equal(10_000, reads);
         Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(write));
+    }
+
+    [Fact]
+    public void AnEventThatArrivesDuringATurn_IsHandledByTheSameThread()
+    {
+        SoloNode solo = new(["g1"]);
+        Task<Outcome>? read = null;
+        AfterAWrite(solo, () => read = solo.Node.QueryAsync("g1", 1, new byte[1]));
+        Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(read!));
+        Assert.False(solo.Scheduler.RunLoop());
+    }
+
+    [Fact]
+    public void TheLogsThread_BeginsNoTurn_WhileTheNextBatchWaits()
+    {
+        SoloNode solo = new(["g1"]);
+        Task<Outcome>? read = null;
+        AfterAWrite(solo, () =>
+        {
+            // The turn that accepts this write receives the read.
+            solo.Machines["g1"].Reading = () => read ??= solo.Node.QueryAsync("g1", 1, new byte[1]);
+            _ = solo.Node.ProposeAsync("g1", 1, new byte[1]);
+            _ = solo.Node.QueryAsync("g1", 1, new byte[1]);
+        });
+        Assert.Null(VirtualTrio.StatusOf(read!));
+        solo.Settle();
+        Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(read!));
     }
 
     [Fact]
@@ -91,5 +113,15 @@ public sealed class TurnTests
         Assert.Equal(before + 10, solo.Node.Statistics.Syncs);
         solo.Tick(5);
         Assert.Equal(before + 11, solo.Node.Statistics.Syncs);
+    }
+
+    /// <summary>Does the work of the log's thread for one write: writes the batch, and runs the loop when it is durable. The client whose write is complete continues there.</summary>
+    private static Task<Outcome> AfterAWrite(SoloNode solo, Action client)
+    {
+        Task<Outcome> write = solo.Node.ProposeAsync("g1", 1, new byte[1]);
+        _ = write.ContinueWith(_ => client(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        Assert.True(solo.Scheduler.RunLoop());
+        Assert.True(solo.Scheduler.Log.RunBatch());
+        return write;
     }
 }
