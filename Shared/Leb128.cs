@@ -48,6 +48,7 @@ internal static class Leb128
     /// <param name="at">The position; advanced.</param>
     /// <param name="value">The number.</param>
     /// <returns>False if the number is cut off, above <see cref="long.MaxValue"/>, or not in its shortest form.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryRead(ReadOnlySpan<byte> from, ref int at, out long value)
     {
         value = 0;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Quorleans.KeyValue.Store;
 
@@ -64,6 +65,7 @@ internal static class StrongHash
         return Finish(low, high, 4);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Absorb(ref ulong low, ref ulong high, ReadOnlySpan<byte> bytes)
     {
         while (bytes.Length >= 16)
@@ -83,6 +85,7 @@ internal static class StrongHash
         Fold(ref low, ref high, first, second);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Fold(ref ulong low, ref ulong high, ulong first, ulong second)
     {
         // Add the rotated old lane, so that it is not lost if a product is zero.
@@ -92,6 +95,7 @@ internal static class StrongHash
         high = nextHigh;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static UInt128 Finish(ulong low, ulong high, ulong length)
     {
         ulong first = Multiply(low ^ A1, high ^ length ^ A0);
@@ -99,6 +103,7 @@ internal static class StrongHash
         return new UInt128(Multiply(second ^ A0, first ^ A3) + low, first ^ high);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Multiply(ulong left, ulong right)
     {
         ulong high = Math.BigMul(left, right, out ulong low);

@@ -44,6 +44,25 @@ public sealed class CowTreeTests
             foreach ((CowTree<int> clone, SortedDictionary<byte[], int> then) in clones) AssertSame(clone, then);
         }, iter: 60);
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(ShortPrefix.Capacity - 1)]
+    [InlineData(ShortPrefix.Capacity)]
+    [InlineData(ShortPrefix.Capacity + 1)]
+    public void KeysThatDifferInZerosAtTheirEnd_StayApart_AfterAnyPrefix(int length) =>
+        Gen.Frequency((6, Gen.Const<byte>(0)), (1, Gen.Byte[1, 3])).Array[0, 12].Array[500].Sample(ends =>
+        {
+            byte[] prefix = [.. Enumerable.Repeat((byte)'p', length)];
+            var tree = new CowTree<int>();
+            var model = new SortedDictionary<byte[], int>(_byBytes);
+            for (int i = 0; i < ends.Length; i++) Set(tree, model, [.. prefix, 7, .. ends[i]], i);
+
+            // These keys go to copies of the nodes, and shorten their prefixes.
+            tree = tree.Clone();
+            for (int i = 0; i < ends.Length; i++) Set(tree, model, [.. prefix.AsSpan(0, length - Math.Min(length, i % 3)), 7, .. ends[i]], -i);
+            AssertSame(tree, model);
+        }, iter: 10);
+
     [Fact]
     public void Clone_MayBeChangedToo_WithoutTouchingItsOrigin()
     {

@@ -26,6 +26,9 @@ internal sealed partial class CowTree<TValue>
 
         /// <summary>The length of a prefix that all keys share; not always the longest one.</summary>
         private int _skip;
+
+        /// <summary>The prefix, if it fits. Reading it from the first key costs two cache misses.</summary>
+        private ShortPrefix _prefix;
         private ulong[] _words;
 
         private Node(object owner, int capacity, bool leaf)
@@ -57,7 +60,7 @@ internal sealed partial class CowTree<TValue>
 
         public Node CopyFor(object owner)
         {
-            var copy = new Node(owner, Keys.Length, IsLeaf) { Count = Count, _skip = _skip };
+            var copy = new Node(owner, Keys.Length, IsLeaf) { Count = Count, _skip = _skip, _prefix = _prefix };
             Array.Copy(_words, copy._words, Count);
             Array.Copy(Keys, copy.Keys, Count);
             if (IsLeaf) Array.Copy(Values!, copy.Values!, Count);
@@ -72,7 +75,7 @@ internal sealed partial class CowTree<TValue>
             int skip = _skip;
             if (skip > 0)
             {
-                ReadOnlySpan<byte> prefix = Keys[0].Span[..skip];
+                ReadOnlySpan<byte> prefix = skip <= ShortPrefix.Capacity ? _prefix[..skip] : Keys[0].Span[..skip];
                 int order = key.Length >= skip ? key[..skip].SequenceCompareTo(prefix) : key.SequenceCompareTo(prefix);
                 if (order != 0) return order < 0 ? 0 : Count;
             }
@@ -84,8 +87,7 @@ internal sealed partial class CowTree<TValue>
             {
                 int middle = (low + high) >>> 1;
                 ulong other = words[middle];
-                // Equal words do not decide: the following bytes may differ, and zeros at the end may be bytes or padding.
-                int order = other == word ? Keys[middle].Span[skip..].SequenceCompareTo(key[skip..]) : other < word ? -1 : 1;
+                int order = other == word ? CompareAfterWord(Keys[middle], key, skip + sizeof(ulong)) : other < word ? -1 : 1;
                 if (order == 0)
                 {
                     exact = true;
@@ -186,6 +188,7 @@ internal sealed partial class CowTree<TValue>
         {
             // The keys are in order, so all of them share the common prefix of the first and the last key.
             _skip = Count == 0 ? 0 : Keys[0].Span.CommonPrefixLength(Keys[Count - 1].Span);
+            if (_skip is > 0 and <= ShortPrefix.Capacity) Keys[0].Span[.._skip].CopyTo(_prefix);
             for (int i = 0; i < Count; i++) _words[i] = Word(Keys[i].Span, _skip);
         }
 
@@ -226,6 +229,13 @@ internal sealed partial class CowTree<TValue>
             Array.Resize(ref array, capacity);
             return array;
         }
+
+        /// <summary>
+        /// Compares two keys with the same prefix and word, which end at <paramref name="end"/>. A key that ends within its word is the beginning of the other key. Their lengths then
+        /// decide, and the stored key's array is not read.
+        /// </summary>
+        private static int CompareAfterWord(in Slice stored, ReadOnlySpan<byte> key, int end) =>
+            stored.Length <= end || key.Length <= end ? stored.Length - key.Length : stored.Span[end..].SequenceCompareTo(key[end..]);
 
         private static ulong Word(ReadOnlySpan<byte> key, int skip)
         {
