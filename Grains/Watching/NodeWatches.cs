@@ -14,6 +14,9 @@ namespace Quorleans.Grains.Watching;
 internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
 {
     private const int MaxWaitMs = 20_000;
+
+    // Without waiting requests, changes are processed in portions. All replicas reach this size together, so a larger portion would delay writes.
+    private const int MaxQueuedBytes = 256 << 10;
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
 
     // An empty batch of reads. Its answer proves that the replica has applied every write that was acknowledged before.
@@ -43,7 +46,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
     /// <param name="findNode">Returns a node that hosts a shard, according to the shard controller's map.</param>
     public NodeWatches(int shardCount, long windowBytes, TimeProvider time, Func<ShardId, string?> findNode)
     {
-        (_shardCount, _drainAt, _time) = (shardCount, windowBytes / 8, time);
+        (_shardCount, _drainAt, _time) = (shardCount, Math.Min(windowBytes / 8, MaxQueuedBytes), time);
         _desk = new WatchDesk(shardCount, windowBytes) { FindNode = findNode };
         _timer = time.CreateTimer(static state => _ = ((NodeWatches)state!).OnTimerAsync(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
