@@ -8,8 +8,6 @@ namespace Quorleans.Silo;
 /// <summary>The pages of a node with its own process: dashboard, health, metrics, administration, at its HTTP address.</summary>
 internal static class NodeWeb
 {
-    private const string DashboardPath = "/dashboard";
-
     public static WebApplication Build(WebApplicationBuilder builder, ServerOptions options, NodeProcess node)
     {
         ConfiguredNode at = node.Node;
@@ -27,12 +25,13 @@ internal static class NodeWeb
             // The dashboard's services are the silo's, which has a host of its own.
             app.Use((http, next) =>
             {
-                if (!http.Request.Path.StartsWithSegments(DashboardPath, StringComparison.Ordinal)) return next(http);
+                if (!http.Request.Path.StartsWithSegments(ServerWeb.DashboardPath)) return next(http);
                 http.RequestServices = node.Services;
                 if (node.Status.State == NodeState.Running) return next(http);
                 http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
                 return http.Response.WriteAsync($"The silo of node {node.Node.Name} is not up ({node.Status.State}); see /readyz.");
             });
+            app.UseLateRoutes(ServerWeb.DashboardPath, routes => new ServicesOf(routes, node.Services).MapOrleansDashboard(ServerWeb.DashboardPath));
         }
 
         app.UseRouting();
@@ -41,7 +40,6 @@ internal static class NodeWeb
         if (node.Users is not null) app.MapQuorleansUsers(node, node.Users);
         app.MapQuorleansStatus(new ClusterObserver(
             () => node.Status.State == NodeState.Running ? node.Services : null, () => [.. node.Cluster.Nodes.Select(one => Describe(one, node))], () => at.Name, node.Cluster.Cluster, TimeProvider.System));
-        if (options.Dashboard) new ServicesOf(app, node.Services).MapOrleansDashboard(DashboardPath);
         return app;
     }
 

@@ -32,9 +32,12 @@ internal static class ServerWeb
         app.MapQuorleansStatus(new ClusterObserver(
             () => AnySilo(cluster), () => [.. cluster.Nodes.Select(static node => new NodeOverview(node.Node, node.State.ToString(), null, node.Detail, null))],
             () => cluster.Nodes.FirstOrDefault(static node => node.State == NodeState.Running)?.Node ?? cluster.Nodes[0].Node, cluster: null, TimeProvider.System));
-        if (options.Dashboard) app.MapOrleansDashboard("/dashboard");
+        if (options.Dashboard) app.UseLateRoutes(DashboardPath, static routes => routes.MapOrleansDashboard(DashboardPath));
         return app;
     }
+
+    /// <summary>The path of Orleans' dashboard.</summary>
+    public const string DashboardPath = "/dashboard";
 
     /// <summary>Marks the checks of <c>/readyz</c>.</summary>
     public const string ReadyTag = "ready";

@@ -31,7 +31,7 @@ public sealed partial class SurroundingsTests : IDisposable
         Dictionary<string, string> proxied = new() { ["http_proxy"] = $"http://{proxy.LocalEndpoint}" };
         SiloSetup setup = new(Path.Combine(_data.Path, "data"))
         {
-            Nodes = 1, Folder = folder,
+            Nodes = 1, Folder = folder, Dashboard = true,
             Environment = new Dictionary<string, string>(proxied)
             {
                 ["Kestrel__Endpoints__B__Url"] = $"http://127.0.0.1:{foreign[1]}", ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{foreign[2]}", ["ASPNETCORE_HTTP_PORTS"] = $"{foreign[3]}",
@@ -46,8 +46,10 @@ public sealed partial class SurroundingsTests : IDisposable
         Assert.Equal(HttpStatusCode.OK, await GetAsync(web, "/admin/nodes", "kv1:8081"));
         Assert.Equal(HttpStatusCode.BadRequest, await GetAsync(web, "/admin/nodes", "page.example.com"));
         Assert.Equal(HttpStatusCode.OK, await GetAsync(web, "/", setup.HttpAddress));
+        Assert.Equal(HttpStatusCode.OK, await GetAsync(web, "/dashboard/", setup.HttpAddress));
+        Assert.Equal(HttpStatusCode.BadRequest, await GetAsync(web, "/dashboard/", "page.example.com"));
 
-        // The dashboard's queries name metrics that the node has.
+        // Grafana's queries name metrics that the node has.
         string metrics = await web.GetStringAsync(new Uri("/metrics", UriKind.Relative));
         string dashboard = await File.ReadAllTextAsync(Path.GetFullPath("../../Samples/grafana/quorleans.json", Path.GetDirectoryName(Programs.SiloProject)! + "/x"));
         string[] names = [.. MetricName().Matches(dashboard).Select(static match => match.Value).Distinct()];

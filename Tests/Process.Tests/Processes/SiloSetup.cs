@@ -23,6 +23,8 @@ internal sealed record SiloSetup(string Data)
 
     public Uri Http => new($"http://{HttpAddress}");
 
+    public bool Dashboard { get; init; }
+
     public int GatewayPort => FirstPort + 1;
 
     public int SiloPort => FirstPort + 1 + MostNodes;
@@ -31,7 +33,8 @@ internal sealed record SiloSetup(string Data)
 
     public IReadOnlyList<string> Arguments =>
     [
-        "--data", Data, "--nodes", Text(Nodes), "--http", Text(FirstPort), "--gateway-port", Text(GatewayPort), "--silo-port", Text(SiloPort), "--no-dashboard",
+        "--data", Data, "--nodes", Text(Nodes), "--http", Text(FirstPort), "--gateway-port", Text(GatewayPort), "--silo-port", Text(SiloPort),
+        .. Dashboard ? (string[])[] : ["--no-dashboard"],
     ];
 
     /// <summary>The arguments with which a client command finds the silo.</summary>
