@@ -70,7 +70,7 @@ internal static class MembershipFaults
         {
             0 => f.Administrator.Ask(leader, change with { Expected = now.Index.Next, Remove = [member.Id] }),
             1 => f.Administrator.Ask(leader, change with { Add = [new NewMember(member.Node, member.NodeId)] }),
-            _ => f.Administrator.Ask(f.Random.Of(f.Nodes), change with { Remove = [member.Id] }),
+            _ => f.Nodes.Any(node => node != leader && f.Administrator.Ask(node, change with { Remove = [member.Id] })),
         };
     }
 
