@@ -3,6 +3,7 @@ using CsCheck;
 using Quorleans.Clerk;
 using Quorleans.Client.Bench;
 using Quorleans.Client.Tests.Fakes;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Client.Tests;
 
@@ -43,11 +44,10 @@ public sealed class BenchTests
     [Fact]
     public void Histogram_AllocatesNothing_PerValue()
     {
-        LatencyHistogram histogram = new();
-        histogram.Record(1);
-        long before = GC.GetAllocatedBytesForCurrentThread();
-        for (int i = 0; i < 10_000; i++) histogram.Record(i * 997L);
-        Assert.Equal(before, GC.GetAllocatedBytesForCurrentThread());
+        Assert.Equal(0, Allocations.Of(static () => new LatencyHistogram(), static histogram =>
+        {
+            for (int i = 0; i < 10_000; i++) histogram.Record(i * 997L);
+        }));
     }
 
     [Theory]

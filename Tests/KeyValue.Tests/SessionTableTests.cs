@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using CsCheck;
 using Quorleans.KeyValue.Store;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.KeyValue.Tests;
 
@@ -87,24 +88,29 @@ public sealed class SessionTableTests
     [Fact]
     public void ClientThatDoesOneThingAtATime_AllocatesNothing_OnceItHasASession()
     {
-        var random = new Random(1);
-        var table = new SessionTable();
-        for (int i = 0; i < 5000; i++)
+        static SessionTable WithSessions()
         {
-            ref Session session = ref table.GetOrAdd(new ClientId(new UInt128((ulong)random.NextInt64(), (ulong)random.NextInt64())), out _);
-            session = new Session(0, 0);
-            session.Add(table.Owner, Result(1));
+            var random = new Random(1);
+            var table = new SessionTable();
+            for (int i = 0; i < 5000; i++)
+            {
+                ref Session session = ref table.GetOrAdd(new ClientId(new UInt128((ulong)random.NextInt64(), (ulong)random.NextInt64())), out _);
+                session = new Session(0, 0);
+                session.Add(table.Owner, Result(1));
+            }
+
+            return table;
         }
 
-        long allocated = GC.GetAllocatedBytesForCurrentThread();
-        for (SessionTable.Cursor cursor = table.SeekAfter(default); !cursor.IsEnd; cursor.MoveNext())
+        Assert.Equal(0, Allocations.Of(WithSessions, static table =>
         {
-            ref Session session = ref table.FindForUpdate(cursor.Client);
-            session.DropFirst(session.RaiseFloor(1));
-            session.Add(table.Owner, Result(2));
-        }
-
-        Assert.Equal(allocated, GC.GetAllocatedBytesForCurrentThread());
+            for (SessionTable.Cursor cursor = table.SeekAfter(default); !cursor.IsEnd; cursor.MoveNext())
+            {
+                ref Session session = ref table.FindForUpdate(cursor.Client);
+                session.DropFirst(session.RaiseFloor(1));
+                session.Add(table.Owner, Result(2));
+            }
+        }));
     }
 
     private static bool Change(SessionTable table, ClientId client, Step step, long sequence, SortedDictionary<ClientId, List<long>> model, bool again)
