@@ -20,7 +20,7 @@ internal sealed class PeersCommand : Command
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
 
     public PeersCommand()
-        : base("peers", "Measure Quorleans, etcd and Redis, each alone on this machine, in turn: about 15 minutes, or one with --quick. Status 1 when a goal is missed.")
+        : base("peers", "Measure Quorleans, etcd and Redis, each alone on this machine, in turn: about 20 minutes, or one with --quick. Status 1 when a goal is missed.")
     {
         foreach (Option option in (Option[])[_quick, _rounds, _seconds, _clients, _valueBytes, _only, _silo.AcceptExistingOnly(), _folder]) Add(option);
         _only.AcceptOnlyFromAmong(Names);
