@@ -27,9 +27,9 @@ public sealed class CallLinkTests
         Assert.Equal((OutcomeStatus.Ok, null, null), (put.Status, put.LeaderHint, put.Error));
         Assert.Equal((OperationStatus.Ok, "1"), ValueOf(await link.SubmitAsync(Group, Get("a"))));
 
-        SubmitReplies both = await link.SubmitAsync(new SubmitRequests([Group, "g9", Group], [Put("b", "2"), Put("b", "2"), Get("a")]));
-        Assert.Equal([OutcomeStatus.Ok, OutcomeStatus.Unavailable, OutcomeStatus.Ok], both.Replies.Select(static reply => reply!.Status));
-        Assert.Equal((OperationStatus.Ok, "1"), ValueOf(both.Replies[2]!));
+        List<SubmitReply> replies = await AllRepliesAsync(link, new SubmitRequests([Group, "g9", Group], [Put("b", "2"), Put("b", "2"), Get("a")]));
+        Assert.Equal([OutcomeStatus.Ok, OutcomeStatus.Unavailable, OutcomeStatus.Ok], replies.Select(static reply => reply.Status));
+        Assert.Equal((OperationStatus.Ok, "1"), ValueOf(replies[2]));
         Assert.Equal(OutcomeStatus.Unknown, (await link.AwaitAsync(12345)).Status);
     }
 
@@ -121,6 +121,17 @@ public sealed class CallLinkTests
         Socket accepted = await node.AcceptSocketAsync();
         accepted.Send(CallLink.Greeting);
         return (client, accepted);
+    }
+
+    /// <summary>Sends batches, and asks for late replies as the Clerk does. On a busy machine, the node answers the call before all outcomes are known.</summary>
+    private static async Task<List<SubmitReply>> AllRepliesAsync(CallLink link, SubmitRequests batches)
+    {
+        SubmitReplies answer = await link.SubmitAsync(batches);
+        Queue<long> tickets = new(answer.Tickets);
+        List<SubmitReply> replies = [];
+        foreach (SubmitReply? reply in answer.Replies) replies.Add(reply ?? await link.AwaitAsync(tickets.Dequeue()));
+        Assert.Empty(tickets);
+        return replies;
     }
 
     private static SubmitReply Copy(SubmitReply reply) => CallCodec.Read(CallCodec.Encode(reply));
