@@ -28,7 +28,7 @@ public sealed partial class ClerkCore
     // the calls are expensive. So while many operations are in flight, a small call waits until another one is answered, and the largest goes first.
     private bool CanCall(NodeGate gate)
     {
-        // A second call costs as many messages and syncs as the first. A few late callers would otherwise keep a call of their own in every round.
+        // A second call costs as many messages and syncs as the first. So a few late writes wait and join the next large call.
         if (2 * gate.Waiting < gate.HoldingOperations) return false;
         int calls = 0, operations = 0, fullest = 0;
         foreach (NodeGate other in _gates)

@@ -231,8 +231,8 @@ internal sealed partial class CowTree<TValue>
         }
 
         /// <summary>
-        /// Compares two keys with the same prefix and word, which end at <paramref name="end"/>. A key that ends within its word is the beginning of the other key. Their lengths then
-        /// decide, and the stored key's array is not read.
+        /// Compares two keys with the same prefix and the same word. The word ends at <paramref name="end"/>. If a key ends within the word, the shorter key is a prefix of
+        /// the longer one. Their lengths then decide, and the stored key's array is not read.
         /// </summary>
         private static int CompareAfterWord(in Slice stored, ReadOnlySpan<byte> key, int end) =>
             stored.Length <= end || key.Length <= end ? stored.Length - key.Length : stored.Span[end..].SequenceCompareTo(key[end..]);

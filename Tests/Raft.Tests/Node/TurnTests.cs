@@ -39,7 +39,7 @@ public sealed class TurnTests
         Task<Outcome>? read = null;
         AfterAWrite(solo, () =>
         {
-            // The turn that accepts this write receives the read.
+            // One turn starts the next batch and answers the first read. The second read arrives during that turn.
             solo.Machines["g1"].Reading = () => read ??= solo.Node.QueryAsync("g1", 1, new byte[1]);
             _ = solo.Node.ProposeAsync("g1", 1, new byte[1]);
             _ = solo.Node.QueryAsync("g1", 1, new byte[1]);
