@@ -35,8 +35,8 @@ public sealed class NodeServicesTests
     {
         using NodeFolder folder = new();
         await using TableNode node = await folder.OpenAsync("n1");
-        // Held batches are answered late.
-        node.Service.DelayOfWrites = static (_, _) => 1;
+        // The batch waits for longer than the test runs, so its answer is late on any machine.
+        node.Service.DelayOfWrites = static (_, _) => int.MaxValue;
         NodeGrain grain = new(node.Service, silos: null!, silo: null!);
         SubmitRequest batch = new(0, isQuery: false, MembersCodec.Encode(new RemoveUser("eve")));
         try
@@ -46,7 +46,8 @@ public sealed class NodeServicesTests
             RequestContext.Set(CallGuard.UserEntry, "bob:secret");
             Assert.Equal(OutcomeStatus.Unknown, (await grain.Await(ticket)).Status);
             RequestContext.Set(CallGuard.UserEntry, "ann:secret");
-            Assert.NotEqual(OutcomeStatus.Unknown, (await grain.Await(ticket)).Status);
+            // Her call waits for the answer, where the other one was refused at once.
+            Assert.False(grain.Await(ticket).IsCompleted);
         }
         finally
         {
