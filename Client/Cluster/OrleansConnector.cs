@@ -75,7 +75,9 @@ internal sealed class OrleansConnector : IClusterConnector
                     IHost host = build(hosts.Count);
                     CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                     hosts.Add((host, stop));
-                    starting.Add(Task.Run(() => host.StartAsync(stop.Token), CancellationToken.None), host);
+                    // Read now: the source may be disposed before the pool runs the start.
+                    CancellationToken token = stop.Token;
+                    starting.Add(Task.Run(() => host.StartAsync(token), CancellationToken.None), host);
                 }
 
                 TimeSpan left = timeout - time.GetElapsedTime(start);

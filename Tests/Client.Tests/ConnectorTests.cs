@@ -25,9 +25,11 @@ public sealed class ConnectorTests
         Assert.Same(_hosts[2], await start);
         Assert.Equal(3, _hosts.Count);
         Assert.False(_hosts[2].Disposed.IsCompleted);
-        await _hosts[0].Disposed.WaitAsync(Stop);
-        await _hosts[1].Disposed.WaitAsync(Stop);
-        Assert.All(_hosts[..2], static host => Assert.True(host.Stopping.IsCancellationRequested));
+        foreach (StartingHost host in _hosts[..2])
+        {
+            await host.Disposed.WaitAsync(Stop);
+            Assert.True((await host.TokenOfStart.WaitAsync(Stop)).IsCancellationRequested);
+        }
     }
 
     [Fact]
@@ -83,16 +85,18 @@ public sealed class ConnectorTests
     private sealed class StartingHost(Task started) : IHost
     {
         private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<CancellationToken> _token = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Task Disposed => _disposed.Task;
 
-        public CancellationToken Stopping { get; private set; }
+        // A start runs on the thread pool, so it may begin after it was given up.
+        public Task<CancellationToken> TokenOfStart => _token.Task;
 
         public IServiceProvider Services => throw new NotSupportedException();
 
         public Task StartAsync(CancellationToken cancellationToken = default)
         {
-            Stopping = cancellationToken;
+            _token.SetResult(cancellationToken);
             return started;
         }
 
