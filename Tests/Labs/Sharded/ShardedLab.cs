@@ -19,6 +19,7 @@ internal sealed class ShardedLab : Lab
     internal const int Shards = 10;
     private const int CopiedAtOnce = 4, PerGroup = 3, Controllers = 3, Groups = 3;
     private static readonly ShardFunction Function = ShardFunction.FirstByteModulo(Shards);
+    private static readonly string[] Names = [.. Enumerable.Range(100, Groups).Select(GroupNames.Of)];
     private readonly Watch _watch;
     private int _clerks;
 
@@ -144,7 +145,7 @@ internal sealed class ShardedLab : Lab
     {
         if (server < Controllers) return 0;
         long bytes = 0;
-        for (int group = 0; group < Groups; group++) bytes += Node(server).LogBytes(GroupNames.Of(100 + group));
+        foreach (string group in Names) bytes += Node(server).LogBytes(group);
         return bytes;
     }
 
