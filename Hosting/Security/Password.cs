@@ -20,12 +20,12 @@ internal static class Password
     /// <summary>Creates a random password of 130 bits.</summary>
     public static string Create() => RandomNumberGenerator.GetString("abcdefghijkmnopqrstuvwxyz23456789", 26);
 
-    /// <summary>Creates a verifier. Takes about 0.1 s of processor time.</summary>
-    public static byte[] Hash(string password)
+    /// <summary>Creates a verifier. With the usual rounds, this takes about 0.1 s of processor time.</summary>
+    public static byte[] Hash(string password, int rounds = Rounds)
     {
         byte[] verifier = new byte[Header + SaltBytes + HashBytes];
         verifier[0] = Format;
-        BinaryPrimitives.WriteInt32LittleEndian(verifier.AsSpan(1), Rounds);
+        BinaryPrimitives.WriteInt32LittleEndian(verifier.AsSpan(1), rounds);
         RandomNumberGenerator.Fill(verifier.AsSpan(Header, SaltBytes));
         Derive(password, verifier, verifier.AsSpan(Header + SaltBytes));
         return verifier;

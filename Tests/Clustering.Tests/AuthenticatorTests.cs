@@ -71,5 +71,5 @@ public sealed class AuthenticatorTests
         Task<string?[]> AskAsync(Func<int, string> credentials) => Task.WhenAll(Enumerable.Range(0, Calls).Select(i => users.RefuseAsync(credentials(i), UserRole.Read).AsTask()));
     }
 
-    private static ClusterUser User(string name, UserRole role, string password) => new(name, (int)role, Password.Hash(password));
+    private static ClusterUser User(string name, UserRole role, string password) => new(name, (int)role, Password.Hash(password, rounds: 1000));
 }

@@ -109,13 +109,24 @@ internal sealed class RunningCluster : IAsyncDisposable
 
     public async Task<ReplicaStatus> ReplicaAsync(string node) => (await Cluster.GetReplicasAsync("g1")).Single(replica => replica.Node == node);
 
+    /// <summary>Stops a client without a wait for its gateways. Orleans reports a cancellation if the client is just refreshing their list.</summary>
+    public static async Task StopAtOnceAsync(IHost client)
+    {
+        try
+        {
+            await client.StopAsync(new CancellationToken(canceled: true));
+        }
+        catch (OperationCanceledException)
+        {
+            // Its disposal closes the connections.
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         foreach (IHost client in _clients)
         {
-            using var now = new CancellationTokenSource();
-            await now.CancelAsync();
-            await client.StopAsync(now.Token);
+            await StopAtOnceAsync(client);
             await ((IAsyncDisposable)client).DisposeAsync();
         }
 

@@ -38,7 +38,7 @@ public sealed class GatewayTests(SharedCluster shared, ITestOutputHelper output)
         await clerk.PutAsync("key", "after");
         output.WriteLine($"a write after leaving the leader's gateway took {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F0} ms");
         Assert.Equal("after", await clerk.GetStringAsync("key"));
-        await client.StopAsync(new CancellationToken(canceled: true));
+        await RunningCluster.StopAtOnceAsync(client);
     }
 
     private static IHost Connect(ChosenGateways gateways)

@@ -74,7 +74,8 @@ internal sealed class TableNode : IAsyncDisposable
     private async Task OpenAsync()
     {
         ClusterDescription description = await _founding.FindAsync(_stopping.Token);
-        NodeServiceOptions options = new() { Node = Name, DataDirectory = _self.Data };
+        // A new log fills its segments with zeros, and the table needs little space.
+        NodeServiceOptions options = new() { Node = Name, DataDirectory = _self.Data, LogSegmentBytes = 2 << 20 };
         _service = await NodeService.OpenAsync(options, description, _links, NullLogger.Instance);
         _server.Raft = _service.Raft;
     }

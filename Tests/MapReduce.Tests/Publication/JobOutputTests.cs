@@ -7,7 +7,10 @@ namespace Quorleans.MapReduce.Tests.Publication;
 
 public sealed class JobOutputTests(ITestOutputHelper output) : IDisposable
 {
-    private readonly string _root = Directory.CreateTempSubdirectory("quorleans-mr-").FullName;
+    private const string Memory = "/dev/shm";
+
+    // Thousands of schedules each write and sync a few small files. On a disk, that takes most of their time.
+    private readonly string _root = Directory.CreateDirectory(Path.Combine(Directory.Exists(Memory) ? Memory : Path.GetTempPath(), $"quorleans-mr-{Guid.NewGuid():N}")).FullName;
 
     private string Output => Path.Combine(_root, "out");
 
