@@ -1,4 +1,5 @@
 using Quorleans.Clerk.Tests.World;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Clerk.Tests;
@@ -14,8 +15,9 @@ public sealed class RandomFaultTests
     [Theory]
     [InlineData(1, 16, true)]
     [InlineData(1001, 4, false)]
-    public void NothingIsLostDoubledOrMisreported_UnderRandomFaults(int firstSeed, int seeds, bool batching)
+    public void NothingIsLostDoubledOrMisreported_UnderRandomFaults(int firstSeed, int mostSeeds, bool batching)
     {
+        int seeds = Depth.Of(mostSeeds);
         int acknowledged = 0, unknown = 0, didNotHappen = 0, retried = 0;
         for (int seed = firstSeed; seed < firstSeed + seeds; seed++)
         {

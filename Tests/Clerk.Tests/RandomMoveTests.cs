@@ -1,5 +1,6 @@
 using Quorleans.Clerk.Tests.World;
 using Quorleans.KeyValue;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Clerk.Tests;
@@ -16,8 +17,9 @@ public sealed class RandomMoveTests
     [Theory]
     [InlineData(1, 10, true)]
     [InlineData(1001, 3, false)]
-    public void NothingIsLostDoubledOrMisreported_WhileShardsMove(int firstSeed, int seeds, bool batching)
+    public void NothingIsLostDoubledOrMisreported_WhileShardsMove(int firstSeed, int mostSeeds, bool batching)
     {
+        int seeds = Depth.Of(mostSeeds);
         Totals totals = new();
         for (int seed = firstSeed; seed < firstSeed + seeds; seed++)
         {

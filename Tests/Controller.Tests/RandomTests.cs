@@ -1,3 +1,5 @@
+using Quorleans.Tests.Shared;
+
 namespace Quorleans.KeyValue.Controller.Tests;
 
 /// <summary>Long random lives of a controller; <see cref="TestController"/> checks the invariants and the replicas' agreement after every entry.</summary>
@@ -36,7 +38,7 @@ public sealed class RandomTests
         Assert.Equal("a69d36fa1cf5956767840e09d511370e", controller.Machine.Digest.ToString("x32", null));
     }
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 40)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Depth.Of(40))];
 
     private static void Command(TestController controller, Random random)
     {

@@ -1,5 +1,6 @@
 using Quorleans.Jobs.Tests.Simulation;
 using Quorleans.MapReduce.Jobs;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Jobs.Tests;
 
@@ -56,7 +57,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(false)]
     public void CancelledJob_PublishesBeforeOrNever_WhateverStepTheCoordinatorIsLostAt(bool dies)
     {
-        for (int seed = 1; seed <= 6; seed++)
+        for (int seed = 1; seed <= Depth.Of(6); seed++)
         {
             WorldOptions options = new() { Seed = seed, Jobs = 1, Cancels = 100, FaultsUntilMs = 45_000 };
             int steps = Run(options).Steps;
@@ -70,7 +71,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void JobCancelledInItsCommit_IsPublishedAndDone_OrNeither_WhateverStepTheCoordinatorIsLostAt(bool dies)
     {
         Dictionary<JobPhase, int> ends = [];
-        for (int seed = 1; seed <= 10; seed++)
+        for (int seed = 1; seed <= Depth.Of(10); seed++)
         {
             WorldOptions options = new() { Seed = seed, Jobs = 1, CancelsInCommit = true };
             int steps = Run(options).Steps;
@@ -100,7 +101,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         Dictionary<JobPhase, int> ends = [];
         int takeOvers = 0;
-        for (int seed = 1; seed <= 300; seed++)
+        for (int seed = 1; seed <= Depth.Of(300); seed++)
         {
             World world = Run(new WorldOptions
             {

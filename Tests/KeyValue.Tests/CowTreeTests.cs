@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorleans.KeyValue.Store;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.KeyValue.Tests;
 
@@ -42,7 +43,7 @@ public sealed class CowTreeTests
 
             AssertSame(tree, model);
             foreach ((CowTree<int> clone, SortedDictionary<byte[], int> then) in clones) AssertSame(clone, then);
-        }, iter: 60);
+        }, iter: Depth.Of(60));
 
     [Theory]
     [InlineData(0)]
@@ -61,7 +62,7 @@ public sealed class CowTreeTests
             tree = tree.Clone();
             for (int i = 0; i < ends.Length; i++) Set(tree, model, [.. prefix.AsSpan(0, length - Math.Min(length, i % 3)), 7, .. ends[i]], -i);
             AssertSame(tree, model);
-        }, iter: 10);
+        }, iter: Depth.Of(10));
 
     [Fact]
     public void Clone_MayBeChangedToo_WithoutTouchingItsOrigin()
@@ -97,7 +98,7 @@ public sealed class CowTreeTests
                 Assert.Equal(expected, cursor.IsEnd ? null : cursor.Key.Span.ToArray());
             }
         }
-    }, iter: 100);
+    }, iter: Depth.Of(100));
 
     [Fact]
     public void Builder_MakesTheSameTree_ThatGoesOnWorking() => _key.Array[0, 5000].Sample(keys =>
@@ -112,7 +113,7 @@ public sealed class CowTreeTests
         for (int i = 0; i < 300; i++) Set(tree, model, Key(i), i);
         foreach (byte[] key in keys.Take(keys.Length / 2)) Assert.Equal(model.Remove(key), tree.Remove(key));
         AssertSame(tree, model);
-    }, iter: 30);
+    }, iter: Depth.Of(30));
 
     /// <summary>
     /// Three levels, where keys keep coming below all that were there, with other beginnings: inner nodes' first keys are then above what they
@@ -142,7 +143,7 @@ public sealed class CowTreeTests
         }
 
         AssertSame(tree, model);
-    }, iter: 20);
+    }, iter: Depth.Of(20));
 
     [Fact]
     public void Tree_IsEmptyAgain_AfterEverythingWasRemoved()

@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorleans.Tests.Shared;
 using static System.Text.Encoding;
 
 namespace Quorleans.KeyValue.Tests;
@@ -13,7 +14,7 @@ public sealed class HandoffModelTests
         Gen.Select(Gen.Int[0, 99], Gen.Int[0, 2], Gen.Int[0, 8], Gen.Int[0, 9999]).Array[50, 700];
 
     [Fact]
-    public void Groups_BehaveAsOneStore_WhateverHappensToMessagesAndLeaders() => _history.Sample(steps => new Run().Play(steps), iter: 50);
+    public void Groups_BehaveAsOneStore_WhateverHappensToMessagesAndLeaders() => _history.Sample(steps => new Run().Play(steps), iter: Depth.Of(50));
 
     [Fact]
     public void History_ExercisesCommitsAndAborts()

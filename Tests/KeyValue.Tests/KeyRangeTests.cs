@@ -1,3 +1,5 @@
+using Quorleans.Tests.Shared;
+
 namespace Quorleans.KeyValue.Tests;
 
 /// <summary>Ranges of keys, compared with the keys that are in them.</summary>
@@ -23,7 +25,7 @@ public sealed class KeyRangeTests
     public void Union_HasAllKeys_AndOthersOnlyIfItMustBeShort()
     {
         Random random = new(1);
-        for (int i = 0; i < 2_000; i++)
+        for (int i = 0; i < Depth.Of(2_000); i++)
         {
             KeyRange[] ranges = [.. Enumerable.Range(0, random.Next(1, 12)).Select(_ => Any(random))];
             int most = random.Next(1, 8);

@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorleans.Raft;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.KeyValue.Tests;
 
@@ -15,11 +16,11 @@ public sealed class ModelTests
         Gen.Select(Gen.Int[0, 99], Gen.Int[0, 2], Gen.Int[0, 25], Gen.Int[0, 9999]).Array[1, 400];
 
     [Fact]
-    public void Store_BehavesAsTheModel() => _history.Sample(steps => new Run(ShardFunction.HashTag(4)).Play(steps), iter: 400);
+    public void Store_BehavesAsTheModel() => _history.Sample(steps => new Run(ShardFunction.HashTag(4)).Play(steps), iter: Depth.Of(400));
 
     [Fact]
     public void Store_BehavesAsTheModel_WithTheLabsShards() =>
-        _history.Sample(steps => new Run(ShardFunction.FirstByteModulo(10)).Play(steps), iter: 100);
+        _history.Sample(steps => new Run(ShardFunction.FirstByteModulo(10)).Play(steps), iter: Depth.Of(100));
 
     private sealed class Run
     {

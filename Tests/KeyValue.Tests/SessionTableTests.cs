@@ -51,7 +51,7 @@ public sealed class SessionTableTests
 
                 AssertSame(table, model);
                 foreach ((SessionTable clone, SortedDictionary<ClientId, List<long>> then) in clones) AssertSame(clone, then);
-            }, iter: 60);
+            }, iter: Depth.Of(60));
 
     [Fact]
     public void ResultsOfAClone_StayAsTheyWere_WhenARemovalMovedTheSession()

@@ -1,7 +1,9 @@
+using Quorleans.Tests.Shared;
+
 namespace Quorleans.Labs.Tests;
 
 /// <summary>
-/// Every scenario of the labs under six seeds, those of lab 4B with their twelve nodes under two, as a test of its own with the trait <c>Lab</c>: <c>dotnet test --project Tests/Labs.Tests -- --filter-trait
+/// Every scenario of the labs under up to six seeds, those of lab 4B with their twelve nodes under up to two, as a test of its own with the trait <c>Lab</c>: <c>dotnet test --project Tests/Labs.Tests -- --filter-trait
 /// Lab=TestFigure82C</c>.
 /// </summary>
 public sealed class LabTests
@@ -17,7 +19,7 @@ public sealed class LabTests
     public void Limits_HoldUnderManySeeds(string lab)
     {
         Scenario scenario = Catalog.Find(lab)!;
-        ScenarioResult result = ScenarioRunner.Run(scenario, [.. Enumerable.Range(1, scenario.Part == "4B" ? ShardedSeeds : Seeds)], Threads);
+        ScenarioResult result = ScenarioRunner.Run(scenario, [.. Enumerable.Range(1, Depth.Of(scenario.Part == "4B" ? ShardedSeeds : Seeds))], Threads);
         Assert.True(result.FirstFailure is null, result.Explain());
     }
 

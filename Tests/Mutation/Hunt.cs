@@ -111,6 +111,7 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
         foreach (string file in Directory.EnumerateFiles(mutant, "*.dll"))
             if (File.Exists(Path.Combine(place, Path.GetFileName(file)))) File.Copy(file, Path.Combine(place, Path.GetFileName(file)), overwrite: true);
         ProcessStartInfo start = new("dotnet", [Path.Combine(place, assembly + ".dll"), .. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true };
+        start.Environment["QUORLEANS_THOROUGH"] = "1";
         Stopwatch clock = Stopwatch.StartNew();
         using Process process = Process.Start(start)!;
         using IDisposable guard = ExitGuard.Add(string.Create(CultureInfo.InvariantCulture, $"kill -9 {process.Id}"));

@@ -1,5 +1,6 @@
 using Quorleans.KeyValue;
 using Quorleans.Simulation.Cli;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Simulation.Tests;
@@ -7,12 +8,9 @@ namespace Quorleans.Simulation.Tests;
 /// <summary>The seeds of every test run. Many more: <c>dotnet run -c Release --project Tests/Simulation</c>.</summary>
 public sealed class NormalRunTests
 {
-    private const int Seeds = 280;
-    private const int ShardedSeeds = 100;
-    private const int WatchSeeds = 40;
-    private const int TransactionSeeds = 100;
     private const int LeastReached = 10;
     private const int LeastKindsOfFaults = 20;
+    private static readonly int Seeds = Depth.Of(280), ShardedSeeds = Depth.Of(100), WatchSeeds = Depth.Of(40), TransactionSeeds = Depth.Of(100);
 
     [Fact]
     public void Seeds_HoldEveryInvariant_AndReachEveryMark()
@@ -103,6 +101,8 @@ public sealed class NormalRunTests
 
     private static void RequireMarks(CampaignTotals totals, IReadOnlyList<string> required)
     {
+        // Fewer seeds would miss a rare case by chance, after any change of the code.
+        if (!Depth.IsThorough) return;
         string[] missed = [.. required.Select(name => (Name: name, Count: totals.Marks.Counts.GetValueOrDefault(name))).Where(mark => mark.Count < LeastReached).Select(mark => $"{mark.Count} x {mark.Name}")];
         Assert.True(missed.Length == 0, "Reached less than 10 times:\n" + string.Join('\n', missed));
     }

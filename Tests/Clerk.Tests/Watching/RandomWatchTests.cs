@@ -1,5 +1,6 @@
 using System.Text;
 using Quorleans.KeyValue;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Clerk.Tests.Watching;
@@ -12,7 +13,7 @@ public sealed class RandomWatchTests
 {
     private const int Steps = 900;
 
-    public static TheoryData<int> Seeds => new(Enumerable.Range(1, 60));
+    public static TheoryData<int> Seeds => new(Enumerable.Range(1, Depth.Of(60)));
 
     [Theory]
     [MemberData(nameof(Seeds))]

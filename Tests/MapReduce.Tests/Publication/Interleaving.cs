@@ -3,10 +3,11 @@ namespace Quorleans.MapReduce.Tests.Publication;
 /// <summary>Runs actors on separate threads, one at a time. After each step the schedule selects the next one.</summary>
 internal sealed class Interleaving(Func<int, int> next)
 {
-    private readonly Lock _lock = new();
-    private readonly List<SemaphoreSlim> _turns = [];
-    private readonly List<bool> _isDone = [];
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private readonly object _lock = new();
+    private readonly List<int> _left = [];
     private readonly List<string> _trace = [];
+    private int _turn;
     private Exception? _failure;
 
     public string Trace
@@ -17,32 +18,28 @@ internal sealed class Interleaving(Func<int, int> next)
         }
     }
 
-    /// <summary>Runs all of them to their ends. Each gets a function that it must call before each step.</summary>
+    /// <summary>Runs all of them to their ends, the first on this thread. Each gets a function that it must call before each step.</summary>
     public void Run(params Action<Action<string>>[] actors)
     {
-        foreach (Action<Action<string>> _ in actors)
-        {
-            _turns.Add(new SemaphoreSlim(0));
-            _isDone.Add(false);
-        }
-
-        Thread[] threads = [.. actors.Select((actor, i) => new Thread(() => Act(actor, i)) { IsBackground = true })];
-        foreach (Thread thread in threads) thread.Start();
+        _left.AddRange(Enumerable.Range(0, actors.Length));
         PassOn();
-        foreach (Thread thread in threads) Assert.True(thread.Join(TimeSpan.FromSeconds(60)), $"stuck after {Trace}");
+        Thread[] threads = [.. actors.Index().Skip(1).Select(actor => new Thread(() => Act(actor.Item, actor.Index)) { IsBackground = true })];
+        foreach (Thread thread in threads) thread.Start();
+        Act(actors[0], 0);
+        foreach (Thread thread in threads) Assert.True(thread.Join(Timeout), $"stuck after {Trace}");
         if (_failure is not null) throw new InvalidOperationException($"after {Trace}", _failure);
     }
 
     private void Act(Action<Action<string>> actor, int self)
     {
-        _turns[self].Wait();
         try
         {
+            WaitForTurn(self);
             actor(step =>
             {
                 lock (_lock) _trace.Add($"{self}:{step}");
                 PassOn();
-                _turns[self].Wait();
+                WaitForTurn(self);
             });
         }
         catch (Exception e)
@@ -50,16 +47,28 @@ internal sealed class Interleaving(Func<int, int> next)
             lock (_lock) _failure ??= e;
         }
 
-        lock (_lock) _isDone[self] = true;
+        lock (_lock) _left.Remove(self);
         PassOn();
+    }
+
+    // A monitor does not spin, as SemaphoreSlim would at each of the many turns.
+    private void WaitForTurn(int self)
+    {
+        lock (_lock)
+        {
+            while (_turn != self)
+                if (!Monitor.Wait(_lock, Timeout)) throw new TimeoutException($"Actor {_turn} is stuck.");
+        }
     }
 
     private void PassOn()
     {
         lock (_lock)
         {
-            int[] left = [.. Enumerable.Range(0, _turns.Count).Where(i => !_isDone[i])];
-            if (left.Length > 0) _turns[left[next(left.Length)]].Release();
+            if (_left.Count == 0) return;
+            int before = _turn;
+            _turn = _left[next(_left.Count)];
+            if (_turn != before) Monitor.PulseAll(_lock);
         }
     }
 }

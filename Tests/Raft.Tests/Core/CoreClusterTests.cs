@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Raft.Tests;
@@ -14,7 +15,7 @@ public sealed class CoreClusterTests
     [Fact]
     public void PropertiesHoldAndProgressResumes_UnderRandomFaults()
     {
-        int seeds = Setting("QUORLEANS_CORE_SEEDS", 300);
+        int seeds = Setting("QUORLEANS_CORE_SEEDS", Depth.Of(300));
         int first = Setting("QUORLEANS_CORE_FIRST_SEED", 1);
         long committed = 0;
         long reads = 0;
