@@ -8,6 +8,8 @@ jobs:
         os: [ubuntu-latest, windows-latest, macos-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
+    env:
+      QUORLEANS_THOROUGH: 1
     defaults:
       run:
         shell: bash
