@@ -38,6 +38,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     private Replica[] _replicas = []; // in the order of their creation, because a turn must not depend on hash codes
     private long _turnStarted;
     private int _claimedBytes;
+    private bool _snapshotHasEverFailed; // spares each write a look at all replicas
     private bool _isAbandoned;
 
     internal NodeLoop(
@@ -86,6 +87,12 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
             return false;
         }
     }
+
+    /// <summary>
+    /// Whether a snapshot did not fit on the disk, and the next one may. Clients' writes wait for it, even if the log has room: they would make the state
+    /// larger again and take the last space, and no snapshot would ever fit.
+    /// </summary>
+    internal bool AwaitsSmallerSnapshot => _snapshotHasEverFailed && Array.Exists(_replicas, static replica => replica.RetriesSnapshot);
 
     /// <summary>Whether this turn has used up its time. Each turn does at least one piece of work.</summary>
     internal bool IsTurnOver => Options.Time.GetElapsedTime(_turnStarted) >= TurnLimit;
@@ -246,6 +253,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// <param name="isReplicated">Whether another member, the leader, has accepted them.</param>
     internal bool TryClaimRoom(int bytes, bool isUrgent, bool isReplicated = false)
     {
+        if (!isUrgent && AwaitsSmallerSnapshot) return false;
         if (isReplicated && !isUrgent ? !Log.CanFollow(bytes, _claimedBytes) : !Log.CanAppend(bytes, isUrgent, _claimedBytes)) return false;
         _claimedBytes += bytes;
         return true;
@@ -410,7 +418,11 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         _stopping.Dispose();
     }
 
-    internal void ReportSnapshotFailure(GroupId group, Exception reason) => LogSnapshotFailed(_logger, group, Options.Node, reason);
+    internal void ReportSnapshotFailure(GroupId group, Exception reason)
+    {
+        _snapshotHasEverFailed = true;
+        LogSnapshotFailed(_logger, group, Options.Node, reason);
+    }
 
     [LoggerMessage(1, LogLevel.Critical, "Replica {Group} on {Node} stopped for good: {State}")]
     private static partial void LogReplicaFailed(ILogger logger, GroupId group, string node, Exception reason, ReplicaState state);

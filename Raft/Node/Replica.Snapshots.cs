@@ -11,7 +11,7 @@ internal sealed partial class Replica
     private readonly List<SnapshotFile> _snapshots = []; // the last one is the one that the log refers to
     private bool _snapshotBusy;
     private long _snapshotBytes;
-    private string? _snapshotFailure;
+    private Exception? _snapshotFailure;
     private int _retrySnapshotMs = FirstRetryMs;
     private long _nextSnapshotTick, _snapshotBegan;
     private bool _hasDeleted; // since the last snapshot
@@ -38,13 +38,16 @@ internal sealed partial class Replica
     /// </summary>
     private bool LogIsTooLong => LogGroup.LiveBytes > (4 * BytesBeforeSnapshot) + (2 * _node.Options.Raft.MaxPendingBytes);
 
-    private string WhyLogIsTooLong => _snapshotFailure is null ? SnapshotIsSlow : $"The log is too long, because {_node.Options.Node} cannot write a snapshot of {Group}: {_snapshotFailure}";
+    private string WhyLogIsTooLong => _snapshotFailure is null ? SnapshotIsSlow : $"The log is too long, because {_node.Options.Node} cannot write a snapshot of {Group}: {_snapshotFailure.Message}";
 
     /// <summary>An upper limit for the size of the next snapshot: deleted and overwritten values in the log count, too.</summary>
     internal long NextSnapshotBytes => Failure is null ? _snapshotBytes + LogGroup.LiveBytes : 0;
 
     /// <summary>Whether a snapshot may soon free space on the disk.</summary>
     internal bool MakesSpace => Failure is null && (_snapshotBusy || _snapshots.Count > 1 || ((_snapshotFailure is null || _hasDeleted) && NeedsSnapshot));
+
+    /// <summary>Whether the last snapshot found no space, and the next one runs or begins soon because of a deletion.</summary>
+    internal bool RetriesSnapshot => Failure is null && _snapshotFailure is DiskFullException && (_snapshotBusy || (_hasDeleted && NeedsSnapshot));
 
     /// <summary>
     /// Whether the log is long enough for a snapshot. If the disk has little space, the log is shortened early, because the next snapshot must fit beside the log and the last
@@ -131,7 +134,7 @@ internal sealed partial class Replica
 
     private void OnSnapshotFailed(Exception reason)
     {
-        _snapshotFailure = reason.Message;
+        _snapshotFailure = reason;
         // Deletions since the attempt began make the next one smaller.
         _nextSnapshotTick = _node.Ticks + ((_hasDeleted ? FirstRetryMs : _retrySnapshotMs) / _node.Options.Raft.TickMilliseconds);
         _retrySnapshotMs = Math.Min(2 * _retrySnapshotMs, LastRetryMs);

@@ -70,7 +70,7 @@ internal sealed partial class Replica : ReplicaPort
         {
             // The log fails on its own thread. The loop stops the node in its next turn.
             if (_node.Log.Failure is { } failure) proposal.SetResult(Answer(OutcomeStatus.Unavailable, error: $"The log of node {_node.Options.Node} failed: {failure.Message}"));
-            else if (_node.Log.HasRoom(size, isUrgent)) RefuseAsBusy(proposal, Writes, "The disk is slower than the clients' writes, and too many bytes are waiting for it.");
+            else if (_node.Log.HasRoom(size, isUrgent) && !_node.AwaitsSmallerSnapshot) RefuseAsBusy(proposal, Writes, "The disk is slower than the clients' writes, and too many bytes are waiting for it.");
             else if (_node.MakesSpace) RefuseAsBusy(proposal, Writes, $"{_node.DiskFullMessage} A snapshot is freeing space; try again soon.");
             else proposal.SetResult(Answer(OutcomeStatus.DiskFull, error: _node.DiskFullMessage));
             return;
@@ -320,7 +320,7 @@ internal sealed partial class Replica : ReplicaPort
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.
         DiskFull = !HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead),
         DiskExhausted = !HasRoom(LogEntry.Overhead),
-        SnapshotFailure = _snapshotFailure,
+        SnapshotFailure = _snapshotFailure?.Message,
         IsMember = Core.Membership.IsMember(Core.Self),
         Role = Core.Role,
         Term = Core.Term,

@@ -92,6 +92,36 @@ public sealed class FullDiskTests
         Assert.Equal(trio.State(leader).Applied, trio.State(follower).Applied);
     }
 
+    // The log's segments still have room, as they have after a restart. Writes into it would make the state too large for any snapshot.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void WritesAfterADeletion_WaitForTheSnapshotThatFitsNow(bool leaderHasSpace)
+    {
+        VirtualTrio trio = new(configure: static options => options with { LogSegmentBytes = 8 << 20, SnapshotThresholdBytes = 1 << 20 });
+        string leader = trio.AwaitLeader();
+        string[] full = [.. VirtualTrio.Names.Where(name => name != leader || !leaderHasSpace)];
+        foreach (string name in VirtualTrio.Names) trio.Machine(name).DeletesAll = true;
+        Write(40);
+        trio.Tick(100);
+        foreach (string name in full) trio.Disk(name).Capacity = trio.Disk(name).UsedBytes + (256 << 10);
+        Write(40);
+        trio.Tick(2000);
+
+        Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(trio.Propose(leader, ListMachine.Deletion)));
+        LogIndex deletion = trio.State(leader).Last;
+        trio.Tick(10);
+        for (int i = 0; i < 20; i++) _ = trio.Propose(leader, new byte[32 << 10]);
+        trio.Tick(2000);
+        Assert.All(full, name => Assert.True(trio.State(name).Snapshot >= deletion, $"{name} has no snapshot of the deletion."));
+        Write(1);
+
+        void Write(int count)
+        {
+            for (int i = 0; i < count; i++) Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(trio.Propose(leader, new byte[32 << 10])));
+        }
+    }
+
     [Fact]
     public void LeaderWithAFullDisk_HandsOverToAMemberThatHasSpace()
     {

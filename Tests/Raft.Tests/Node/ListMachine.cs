@@ -26,9 +26,17 @@ internal sealed class ListMachine : IStateMachine
         }
     }
 
+    /// <summary>Whether a <see cref="Deletion"/> removes all earlier items. Otherwise it frees nothing.</summary>
+    internal bool DeletesAll { get; set; }
+
     public ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult)
     {
-        lock (this) _items.Add(entry.Payload.ToArray());
+        lock (this)
+        {
+            if (DeletesAll && FreesSpace(entry.Payload)) _items.Clear();
+            _items.Add(entry.Payload.ToArray());
+        }
+
         return BitConverter.GetBytes(_items.Count);
     }
 
