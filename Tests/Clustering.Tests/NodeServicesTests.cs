@@ -46,7 +46,7 @@ public sealed class NodeServicesTests
             RequestContext.Set(CallGuard.UserEntry, "bob:secret");
             Assert.Equal(OutcomeStatus.Unknown, (await grain.Await(ticket)).Status);
             RequestContext.Set(CallGuard.UserEntry, "ann:secret");
-            // Her call waits for the answer, where the other one was refused at once.
+            // Ann's call waits for the answer. A refusal would complete at once.
             Assert.False(grain.Await(ticket).IsCompleted);
         }
         finally

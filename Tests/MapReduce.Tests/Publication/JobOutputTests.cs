@@ -9,7 +9,7 @@ public sealed class JobOutputTests(ITestOutputHelper output) : IDisposable
 {
     private const string Memory = "/dev/shm";
 
-    // Thousands of schedules each write and sync a few small files. On a disk, that takes most of their time.
+    // Each schedule writes and syncs a few small files, so use a memory file system if there is one.
     private readonly string _root = Directory.CreateDirectory(Path.Combine(Directory.Exists(Memory) ? Memory : Path.GetTempPath(), $"quorleans-mr-{Guid.NewGuid():N}")).FullName;
 
     private string Output => Path.Combine(_root, "out");

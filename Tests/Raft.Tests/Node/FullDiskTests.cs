@@ -92,7 +92,7 @@ public sealed class FullDiskTests
         Assert.Equal(trio.State(leader).Applied, trio.State(follower).Applied);
     }
 
-    // The log's segments still have room, as they have after a restart. Writes into it would make the state too large for any snapshot.
+    // The log's segments still have room, as they have after a restart. Further writes would make the state too large for any snapshot.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
