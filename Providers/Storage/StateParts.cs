@@ -131,7 +131,8 @@ internal sealed class StateParts
             }
 
             if (garbage.Count == 0 && (keep is not null || !list.Found)) return true;
-            return await DeleteAsync(key, version, garbage, list.Version, keep is { } kept ? Entry(kept, PartCount(bytes)) : [], cancellationToken).ConfigureAwait(false);
+            return await DeletePartsAsync(key, version, garbage, cancellationToken).ConfigureAwait(false)
+                && await ReplaceListAsync(key, version, list.Version, keep is { } kept ? Entry(kept, PartCount(bytes)) : [], cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is ClerkException or OperationCanceledException)
         {
@@ -180,7 +181,10 @@ internal sealed class StateParts
                     if (WriteId.Read(rest.Span) != write) kept.AddRange(rest.Span[..EntryBytes]);
 
                 // The write's last transaction may still arrive. It then finds the record changed, or parts missing, and this deletion finds the record changed if it is later.
-                if (await DeleteAsync(key, record.Version, PartKeys(key, write, bytes), list.Version, [.. kept], cancellationToken).ConfigureAwait(false)) return true;
+                if (!await DeletePartsAsync(key, record.Version, PartKeys(key, write, bytes), cancellationToken).ConfigureAwait(false)) continue;
+
+                // Writing an unchanged list would make the cleaning of another writer fail.
+                if (kept.Count == list.Value.Length || await ReplaceListAsync(key, record.Version, list.Version, [.. kept], cancellationToken).ConfigureAwait(false)) return true;
             }
         }
         catch (Exception e) when (e is ClerkException or OperationCanceledException or QuorleansStorageException)
@@ -191,8 +195,8 @@ internal sealed class StateParts
         return false;
     }
 
-    /// <summary>Deletes parts, and replaces the list of parts, while the record has a version.</summary>
-    private async Task<bool> DeleteAsync(StateKey key, long version, IEnumerable<byte[]> parts, long listVersion, byte[] list, CancellationToken cancellationToken)
+    /// <summary>Deletes parts while the record has a version.</summary>
+    private async Task<bool> DeletePartsAsync(StateKey key, long version, IEnumerable<byte[]> parts, CancellationToken cancellationToken)
     {
         TransactionCompare unchanged = When.Version(key.Record, CompareOperator.Equal, version);
         foreach (byte[][] some in parts.Chunk(_maxOperations))
@@ -201,8 +205,14 @@ internal sealed class StateParts
             if (!(await _clerk.TransactAsync(delete, cancellationToken).ConfigureAwait(false)).Succeeded) return false;
         }
 
+        return true;
+    }
+
+    /// <summary>Replaces the list of parts while the record has a version.</summary>
+    private async Task<bool> ReplaceListAsync(StateKey key, long version, long listVersion, byte[] list, CancellationToken cancellationToken)
+    {
         // Another writer may have appended its id since. The list then stays as it is, and that writer cleans.
-        Txn forget = Txn.If(unchanged, When.Version(key.PartList, CompareOperator.Equal, listVersion)).Then(list.Length > 0 ? Do.Put(key.PartList, list) : Do.Delete(key.PartList));
+        Txn forget = Txn.If(When.Version(key.Record, CompareOperator.Equal, version), When.Version(key.PartList, CompareOperator.Equal, listVersion)).Then(list.Length > 0 ? Do.Put(key.PartList, list) : Do.Delete(key.PartList));
         return (await _clerk.TransactAsync(forget, cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 

@@ -126,6 +126,17 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
     }
 
     [Fact]
+    public async Task Deletion_LeavesNoKey_WhileTheRemovalOfAFailedWriteIsRepeated()
+    {
+        LossyClerk lossy = new(cluster.Clerk);
+        StateStore store = new(lossy, Small, 1 << 20);
+        StateETag etag = await store.WriteAsync(_key, _holder, null, new byte[1000], default);
+        lossy.Writing = async () => Assert.True(await new StateParts(cluster.Clerk, Small).RemoveAsync(_key, WriteId.Next(), 1000, default));
+        await store.DeleteAsync(_key, _holder, etag.Text, default);
+        Assert.Equal(0, await CountKeysAsync());
+    }
+
+    [Fact]
     public async Task FailedWrite_WhosePartsAreStillToBeDeleted_DoesNotKeepTheStateInMemory()
     {
         LossyClerk lossy = new(cluster.Clerk);
@@ -248,7 +259,9 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
         now = await _store.WriteAsync(_key, last, now.Text, new byte[1000], default);
         Assert.Equal(1 + 1 + 4, await CountKeysAsync());
         await _store.DeleteAsync(_key, last, now.Text, default);
-        Assert.Equal(0, await CountKeysAsync());
+
+        // A removal that a failed writer left may still run and change the list of parts. The deletion is then completed after a later answer.
+        await Eventually.Holds("no key is left", async () => (await _store.ReadAsync(_key, default)).Content is null && await CountKeysAsync() == 0);
     }
 
     [Fact]
