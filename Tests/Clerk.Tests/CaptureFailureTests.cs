@@ -1,7 +1,7 @@
-using Microsoft.Extensions.Time.Testing;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.Raft.Node;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Clerk.Tests;
@@ -9,7 +9,7 @@ namespace Quorleans.Clerk.Tests;
 /// <summary>Captures of a store that is not healthy. Tests/Cluster.Tests captures real clusters.</summary>
 public sealed class CaptureFailureTests : IAsyncDisposable
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly WatchedTime _time = new();
     private readonly FakeReplicas _replicas = new();
     private readonly OrleansClerk _clerk;
 
@@ -60,8 +60,9 @@ public sealed class CaptureFailureTests : IAsyncDisposable
         Task<StoreCapture> capture = _clerk.CaptureAsync(TestContext.Current.CancellationToken);
         while (!capture.IsCompleted)
         {
-            _time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Yield();
+            // Time must stand still while the capture works, or nodes that answer at once would seem silent.
+            await _time.WaitedForAsync(capture, static wait => wait <= HedgedCalls.QuestionSilence);
+            _time.Advance(HedgedCalls.QuestionSilence);
         }
 
         return (await Assert.ThrowsAsync<TimeoutException>(() => capture)).Message;

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Time.Testing;
 using Quorleans.GrainInterfaces;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Clerk.Tests;
@@ -9,6 +11,9 @@ public sealed class NodeLinkTests : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private static readonly AsyncLocal<string?> Context = new();
+
+    // With a real clock, a pause of the machine makes the Clerk probe the node, and the tests count calls.
+    private readonly FakeTimeProvider _time = new();
     private readonly FakeReplicas _replicas = new();
     private readonly Links _links;
     private readonly OrleansClerk _clerk;
@@ -16,7 +21,7 @@ public sealed class NodeLinkTests : IAsyncDisposable
     public NodeLinkTests()
     {
         _links = new Links(_replicas);
-        _clerk = new OrleansClerk(_replicas, null, TimeProvider.System, null, null, home: null, _links);
+        _clerk = new OrleansClerk(_replicas, null, _time, null, null, home: null, _links);
     }
 
     public ValueTask DisposeAsync() => _clerk.DisposeAsync();
@@ -42,8 +47,8 @@ public sealed class NodeLinkTests : IAsyncDisposable
         await _clerk.PutAsync("a", "1").WaitAsync(Timeout);
         _links.IsOpen = true;
         _links.Breaks = true;
-        await _clerk.AppendAsync("a", "2").WaitAsync(Timeout);
-        Assert.Single(_links.Calls);
+        await RetriedAsync(_clerk.AppendAsync("a", "2"));
+        Assert.Single(_links.Calls, static call => !call.IsQuery);
         Assert.Equal("12", await _clerk.GetStringAsync("a").WaitAsync(Timeout));
     }
 
@@ -77,7 +82,7 @@ public sealed class NodeLinkTests : IAsyncDisposable
         };
         Task<long> put = _clerk.PutAsync("a", "2");
         Volatile.Write(ref isOver, true); // from now on, this thread may run the pool's work
-        await put.WaitAsync(Timeout);
+        await RetriedAsync(put);
         Assert.False(wasHere);
     }
 
@@ -91,6 +96,17 @@ public sealed class NodeLinkTests : IAsyncDisposable
         _links.Hold.SetResult();
         await Task.WhenAll(puts).WaitAsync(Timeout);
         Assert.InRange(_links.Calls.Count, 2, 10);
+    }
+
+    // The Clerk pauses before it sends an operation again.
+    private async Task RetriedAsync(Task operation)
+    {
+        await Eventually.Holds("the operation ends", () =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(10));
+            return operation.IsCompleted;
+        });
+        await operation;
     }
 
     private sealed class Links(FakeReplicas replicas) : INodeLinks, INodeLink

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 
-namespace Quorleans.MapReduce.Tests;
+namespace Quorleans.Tests.Shared;
 
 /// <summary>A clock that the test advances, and that reports when code waits for it. So a test advances it only after earlier steps have had their effect.</summary>
 internal sealed class WatchedTime : FakeTimeProvider
