@@ -13,9 +13,6 @@ internal static class QuickStart
 #if DEBUG
         // So does the protection of compiled code against writes. Benchmarks are Release builds, and measure the silo as users run it.
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
-
-        // Only the hottest methods repay being compiled again. The runtime reads this number as hexadecimal.
-        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "1400");
 #endif
     }
 }
