@@ -54,7 +54,12 @@ internal sealed class ClusterCertificates
     {
         LocalCertificateSelectionCallback = (_, _, _, _, _) => Own,
         RemoteCertificateValidationCallback = (_, certificate, _, _) => IsNode(certificate),
+        CertificateChainPolicy = OfflinePolicy(),
     };
+
+    /// <summary>A policy that uses neither the system's authorities nor the network.</summary>
+    /// <remarks>A handshake builds a chain before it calls our check. By default, it would load all authorities of the system and download from addresses in the peer's certificate.</remarks>
+    public static X509ChainPolicy OfflinePolicy() => new() { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
 
     /// <summary>Secures a port of Kestrel.</summary>
     /// <param name="port">The port.</param>
@@ -64,6 +69,7 @@ internal sealed class ClusterCertificates
         ServerCertificateSelector = (_, _) => Own,
         ClientCertificateMode = isOpen ? ClientCertificateMode.AllowCertificate : ClientCertificateMode.RequireCertificate,
         ClientCertificateValidation = (certificate, _, _) => IsClient(certificate),
+        OnAuthenticate = static (_, tls) => tls.CertificateChainPolicy = OfflinePolicy(),
     });
 
     private bool IsTrusted(X509Certificate? certificate, string usage)
@@ -71,10 +77,8 @@ internal sealed class ClusterCertificates
         if (certificate is null) return false;
         X509Certificate2 given = certificate as X509Certificate2 ?? X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
         if (!HasUsage(given, usage)) return false;
-        using X509Chain chain = new();
-        X509ChainPolicy policy = chain.ChainPolicy;
-        (policy.TrustMode, policy.RevocationMode, policy.DisableCertificateDownloads) = (X509ChainTrustMode.CustomRootTrust, X509RevocationMode.NoCheck, true);
-        policy.CustomTrustStore.AddRange(Current().Authorities);
+        using X509Chain chain = new() { ChainPolicy = OfflinePolicy() };
+        chain.ChainPolicy.CustomTrustStore.AddRange(Current().Authorities);
         return chain.Build(given);
     }
 

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 
@@ -27,5 +28,7 @@ internal static class OrleansTls
         LocalClientCertificateSelector = (_, _, _, _, _) => certificates.Own,
         RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
         RemoteCertificateValidation = (certificate, _, _) => isForClients ? certificates.IsClient(certificate) : certificates.IsNode(certificate),
+        OnAuthenticateAsServer = static (_, tls) => ((SslServerAuthenticationOptions)tls.SslServerAuthenticationOptions).CertificateChainPolicy = ClusterCertificates.OfflinePolicy(),
+        OnAuthenticateAsClient = static (_, tls) => ((SslClientAuthenticationOptions)tls.SslClientAuthenticationOptions).CertificateChainPolicy = ClusterCertificates.OfflinePolicy(),
     };
 }

@@ -56,6 +56,17 @@ public sealed class TlsTests : IDisposable
                 Assert.True(await RefusesAsync(port, wrong), $"Port {port - silo} accepts {wrong?.Issuer ?? "a client without a certificate"}, valid until {wrong?.NotAfter}.");
         Assert.True(await RefusesAsync(silo, client), "A client's certificate opens the silo port.");
 
+        // A stranger's certificate must not make a node connect to an address in it.
+        using TcpListener issuer = new(IPAddress.Loopback, 0);
+        issuer.Start();
+        using X509Certificate2 pointing = other.Issue(isNode: true, issuerAddress: $"http://{issuer.LocalEndpoint}/ca.crt");
+        foreach (int port in (int[])[silo, gateway, http, peer])
+        {
+            bool isRefused = await RefusesAsync(port, pointing);
+            Assert.False(issuer.Pending(), $"Port {port - silo} downloads from an address in a certificate.");
+            Assert.True(isRefused);
+        }
+
         // The pages answer probes without a certificate, and nothing else.
         foreach (X509Certificate2 wrong in (X509Certificate2[])[expired, foreign]) Assert.True(await RefusesAsync(http, wrong));
         Assert.Equal(HttpStatusCode.OK, await GetAsync(http, "/readyz", null));
@@ -196,7 +207,8 @@ public sealed class TlsTests : IDisposable
         using CancellationTokenSource limit = new(Timeout);
         try
         {
-            await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "localhost", ClientCertificates = certificate is null ? [] : [certificate] }, limit.Token);
+            SslStreamCertificateContext? own = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true);
+            await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "localhost", ClientCertificateContext = own }, limit.Token);
             return await tls.ReadAsync(new byte[1], limit.Token) == 0;
         }
         catch (Exception e) when (e is AuthenticationException or IOException)

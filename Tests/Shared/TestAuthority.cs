@@ -29,13 +29,15 @@ internal sealed class TestAuthority : IDisposable
     /// <summary>Makes a certificate with its key.</summary>
     /// <param name="isNode">Whether it is a node's; otherwise it is a client's.</param>
     /// <param name="isExpired">Whether it was valid until yesterday.</param>
-    public X509Certificate2 Issue(bool isNode = false, bool isExpired = false)
+    /// <param name="issuerAddress">Where the certificate says that its authority's certificate can be downloaded.</param>
+    public X509Certificate2 Issue(bool isNode = false, bool isExpired = false, string? issuerAddress = null)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new("CN=test", key, HashAlgorithmName.SHA256);
         OidCollection usages = [new Oid(Client)];
         if (isNode) usages.Add(new Oid(Server));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, false));
+        if (issuerAddress is not null) request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [issuerAddress]));
         DateTimeOffset now = DateTimeOffset.UtcNow;
         // An authority of today cannot have signed a certificate of last week, but only the certificate's own dates matter here.
         using X509Certificate2 signed = request.Create(_own.SubjectName, X509SignatureGenerator.CreateForECDsa(_own.GetECDsaPrivateKey()!), isExpired ? now.AddDays(-7) : now.AddHours(-1), isExpired ? now.AddDays(-1) : now.AddDays(1), RandomNumberGenerator.GetBytes(8));

@@ -5,6 +5,7 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Microsoft.Win32.SafeHandles;
 using Quorleans.MapReduce.Engine;
@@ -32,6 +33,8 @@ internal sealed class MapOutputFetcher : IDisposable
             SslOptions = new SslClientAuthenticationOptions
             {
                 RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null && _certificates.ContainsKey(certificate.GetCertHashString(HashAlgorithmName.SHA256)),
+                // By default, the handshake would download from addresses in the peer's certificate.
+                CertificateChainPolicy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true },
             },
         })
         {
