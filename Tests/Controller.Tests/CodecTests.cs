@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.KeyValue.Controller.Tests;
 
@@ -58,7 +59,7 @@ public sealed class CodecTests
     {
         byte[] message = [first, 1, kind, .. rest];
         if (!ErrorOf(message, first).IsError) Assert.Equal(message, Again(message));
-    }, iter: 20_000);
+    }, iter: Depth.Of(20_000));
 
     [Fact]
     public void ANewerVersion_IsNamedAsSuch()

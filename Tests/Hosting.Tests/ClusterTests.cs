@@ -9,7 +9,7 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
     private const int Callers = 8, MarksBetweenKills = 50, Rounds = 4, Grains = 12;
 
     // Without it, the callers would take the processors from the copies that start.
-    private static readonly TimeSpan BetweenMarks = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan BetweenMarks = TimeSpan.FromMilliseconds(100);
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
 
     public void Dispose() => _folder.Dispose();

@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorleans.Tests.Shared;
 using static System.Text.Encoding;
 
 namespace Quorleans.KeyValue.Tests;
@@ -176,7 +177,7 @@ public sealed class CodecTests
         }
 
         Assert.Equal(payload, builder.ToArray());
-    }, iter: 20_000);
+    }, iter: Depth.Of(20_000));
 
     [Fact]
     public void DamagedReads_AreRefusedOrReadConsistently() => Gen.Select(_read.Array[0, 4], Damage).Sample((operations, damage) =>
@@ -194,7 +195,7 @@ public sealed class CodecTests
         }
 
         Assert.Equal(payload, builder.ToArray());
-    }, iter: 20_000);
+    }, iter: Depth.Of(20_000));
 
     [Fact]
     public void DamagedResults_NeverThrow() => Damage.Sample(damage =>
@@ -217,7 +218,7 @@ public sealed class CodecTests
         }
 
         Assert.True(reader.Error.IsError || read == reader.Count);
-    }, iter: 20_000);
+    }, iter: Depth.Of(20_000));
 
     [Fact]
     public void RandomBytes_NeverThrow() => Gen.Byte.Array[0, 60].Sample(bytes =>
@@ -228,7 +229,7 @@ public sealed class CodecTests
         BatchValidator.CheckWrites(bytes, _limits, _oneShard);
         if (bytes.Length > 2) bytes[0] = KeyValueCodec.ReadBatch;
         BatchValidator.CheckReads(bytes, _limits, _oneShard);
-    }, iter: 20_000);
+    }, iter: Depth.Of(20_000));
 
     /// <summary>Each transaction has exactly one encoding: a damaged body that can be read encodes to the same bytes.</summary>
     [Fact]
@@ -252,7 +253,7 @@ public sealed class CodecTests
         TransactionStep[] then = ReadSteps(ref reader), otherwise = ReadSteps(ref reader);
         Assert.Equal(isReadOnly, then.Concat(otherwise).All(step => step.Kind == OperationKind.Get));
         Assert.Equal(body, TransactionCodec.Encode(compares, then, otherwise));
-    }, iter: 20_000);
+    }, iter: Depth.Of(20_000));
 
     private static TransactionStep[] ReadSteps(ref TransactionReader reader)
     {

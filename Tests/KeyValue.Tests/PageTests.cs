@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using CsCheck;
 using Quorleans.KeyValue.Store;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.KeyValue.Tests;
 
@@ -44,7 +45,7 @@ public sealed class PageTests
 
             AssertSame(tree, [.. model]);
             foreach ((CowTree<int> clone, KeyValuePair<string, int>[] then) in clones) AssertSame(clone, then);
-        }, iter: 60);
+        }, iter: Depth.Of(60));
 
     [Fact]
     public void Import_OfManySmallItems_TakesAnArrayForALeafOfThem_AndIsEqual()

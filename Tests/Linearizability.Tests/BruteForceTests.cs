@@ -1,3 +1,5 @@
+using Quorleans.Tests.Shared;
+
 namespace Quorleans.Linearizability.Tests;
 
 public sealed class BruteForceTests
@@ -9,8 +11,8 @@ public sealed class BruteForceTests
     {
         Random random = new(seed);
         int good = 0;
-        for (int i = 0; i < 15_000; i++) good += Compare(Histories.Wild(random, unique)) ? 1 : 0;
-        Assert.InRange(good, 1_000, 14_000);
+        for (int i = 0; i < Depth.Of(15_000); i++) good += Compare(Histories.Wild(random, unique)) ? 1 : 0;
+        Assert.InRange(good, Depth.Of(1_000), Depth.Of(14_000));
     }
 
     [Theory]
@@ -21,7 +23,7 @@ public sealed class BruteForceTests
     {
         Random random = new(seed);
         int bad = 0;
-        for (int i = 0; i < 8_000; i++)
+        for (int i = 0; i < Depth.Of(8_000); i++)
         {
             List<Operation> history = Histories.Correct(random, random.Next(3, 8), random.Next(1, 5), unique, 0.2, 1, reported);
             Assert.True(Compare(history), "a correct store's history");
@@ -36,7 +38,7 @@ public sealed class BruteForceTests
             bad += Compare(history) ? 0 : 1;
         }
 
-        Assert.InRange(bad, 500, 7_000);
+        Assert.InRange(bad, Depth.Of(500), Depth.Of(7_000));
     }
 
     private static bool Compare(List<Operation> history)

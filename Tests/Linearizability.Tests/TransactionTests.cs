@@ -1,4 +1,5 @@
 using System.Text;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Linearizability.Tests;
 
@@ -12,8 +13,8 @@ public sealed class TransactionTests
     {
         Random random = new(seed);
         int good = 0;
-        for (int i = 0; i < 15_000; i++) good += Compare(StoreHistories.Wild(random, unique)) ? 1 : 0;
-        Assert.InRange(good, 1_000, 14_000);
+        for (int i = 0; i < Depth.Of(15_000); i++) good += Compare(StoreHistories.Wild(random, unique)) ? 1 : 0;
+        Assert.InRange(good, Depth.Of(1_000), Depth.Of(14_000));
     }
 
     [Theory]
@@ -23,7 +24,7 @@ public sealed class TransactionTests
     {
         Random random = new(seed);
         int bad = 0;
-        for (int i = 0; i < 8_000; i++)
+        for (int i = 0; i < Depth.Of(8_000); i++)
         {
             List<Operation> history = StoreHistories.Correct(random, random.Next(3, 8), random.Next(1, 5), unique, unknown: 0.2, keys: 3);
             Assert.True(Compare(history), "a correct store's history");
@@ -31,14 +32,14 @@ public sealed class TransactionTests
             bad += Compare(history) ? 0 : 1;
         }
 
-        Assert.InRange(bad, 500, 7_000);
+        Assert.InRange(bad, Depth.Of(500), Depth.Of(7_000));
     }
 
     [Fact]
     public void LongHistories_AreDecided_WithManyClientsAndUnknownOutcomes()
     {
         Random random = new(5);
-        for (int i = 0; i < 3; i++)
+        for (int i = 0; i < Depth.Of(3); i++)
         {
             List<Operation> history = StoreHistories.Correct(random, 20_000, clients: 12, unique: true, unknown: 0.01, keys: 4);
             KeyResult result = Assert.Single(HistoryChecker.Check(history));

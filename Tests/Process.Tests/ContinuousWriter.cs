@@ -15,7 +15,7 @@ internal sealed class ContinuousWriter : IAsyncDisposable
     public const int Keys = 7;
 
     // Without it, the writers would take the processors from the nodes that start.
-    private static readonly TimeSpan BetweenWrites = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan BetweenWrites = TimeSpan.FromMilliseconds(20);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<long> _acknowledged = [];

@@ -39,8 +39,8 @@ public sealed class LiveMoveTests(ITestOutputHelper output)
         {
             List<string> acknowledged = await writers[writer];
             written += acknowledged.Count;
-            foreach (string key in acknowledged)
-                Assert.Equal(key, Encoding.UTF8.GetString((await clerk.GetAsync(Encoding.UTF8.GetBytes(key), TestContext.Current.CancellationToken)).Value.Span));
+            foreach (string[] keys in acknowledged.Chunk(200))
+                Assert.Equal(keys, await Task.WhenAll(keys.Select(key => clerk.GetStringAsync(key, TestContext.Current.CancellationToken))));
         }
 
         output.WriteLine($"{written} acknowledged writes are there");

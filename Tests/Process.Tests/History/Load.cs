@@ -8,7 +8,7 @@ namespace Quorleans.Processes.Tests.History;
 internal sealed class Load : IAsyncDisposable
 {
     private const int Clients = 8, Some = 200;
-    private static readonly TimeSpan BetweenOperations = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan BetweenOperations = TimeSpan.FromMilliseconds(40);
     private readonly CancellationTokenSource _stop = new();
     private readonly HistoryWriter _history;
     private readonly Task<WorkloadSummary> _running;

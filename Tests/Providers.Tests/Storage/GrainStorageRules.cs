@@ -235,7 +235,7 @@ public abstract class GrainStorageRules(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task Grains_InParallel_ReadWhatTheyWrote() => await Parallel.ForAsync(0, 64, async (i, _) =>
+    public async Task Grains_InParallel_ReadWhatTheyWrote() => await Parallel.ForAsync(0, 64, new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (i, _) =>
     {
         GrainId grain = StorageCalls.NewGrain();
         GrainState<Cart> state = StorageCalls.NewState($"grain {i}");

@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Raft.Tests;
@@ -86,7 +87,7 @@ public sealed class MessageCodecTests
 
     [Fact]
     public void DecodeNeverThrows_ForArbitraryBytes() => Gen.Byte.Array[0, 300].Sample(
-        bytes => MessageCodec.TryDecode(Cluster, Group, bytes, out RaftMessage? message) == MessageError.None == message is not null, iter: 50_000);
+        bytes => MessageCodec.TryDecode(Cluster, Group, bytes, out RaftMessage? message) == MessageError.None == message is not null, iter: Depth.Of(50_000));
 
     [Fact]
     public void DecodeTellsStrangersApart()
