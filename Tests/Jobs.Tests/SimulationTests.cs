@@ -117,7 +117,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{takeOvers} take-overs; {string.Join(", ", ends.Select(static end => $"{end.Value} {end.Key}"))}");
-        Assert.All([JobPhase.Done, JobPhase.Failed, JobPhase.Cancelled], end => Assert.True(ends.GetValueOrDefault(end) > 5, $"{ends.GetValueOrDefault(end)} jobs ended as {end}: no test"));
+        Assert.All([JobPhase.Done, JobPhase.Failed, JobPhase.Cancelled], end => Assert.True(ends.GetValueOrDefault(end) > Depth.Of(5), $"{ends.GetValueOrDefault(end)} jobs ended as {end}: no test"));
     }
 
     private static World Run(WorldOptions options)
