@@ -78,7 +78,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     /// <inheritdoc/>
     public ShardFunction Shards => _shards;
 
-    /// <summary>Runs flushes, after the work that is already queued: the thread pool, or a scheduler of a test that must know when the Clerk is idle.</summary>
+    /// <summary>Runs flushes and effects, after the work that is already queued: the thread pool, or a scheduler of a test that must know when the Clerk is idle.</summary>
     internal Action<IThreadPoolWorkItem> Queue { private get; init; } = static flush => ThreadPool.UnsafeQueueUserWorkItem(flush, preferLocal: false);
 
     /// <inheritdoc/>
@@ -255,7 +255,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     {
         if (effects is not { Sends: [var attempt], Completions.Count: 0 } || ((Route)attempt.Route!).DirectTo(attempt.Node, attempt.Payload.Length) is not { } direct)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(CarryOut, effects, preferLocal: false);
+            Queue(new QueuedEffects(this, effects));
             return;
         }
 
@@ -295,7 +295,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         }
 
         // Not on this thread, which is handling the interruption.
-        if (effects is not null) ThreadPool.UnsafeQueueUserWorkItem(CarryOut, effects, preferLocal: false);
+        if (effects is not null) Queue(new QueuedEffects(this, effects));
     }
 
     private TimeSpan Elapsed => _time.GetElapsedTime(_start);
@@ -511,5 +511,10 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         if (!certain && status is not (OutcomeStatus.Ok or OutcomeStatus.Invalid)) status = OutcomeStatus.Unknown;
         if (reply.Status == OutcomeStatus.Busy) ClerkMetrics.Refused();
         return new ClerkReply(status, reply.Result, reply.LeaderHint, reply.LogTimeMs, reply.Error, MayBeCopy: !certain, reply.RetryAfterMs) { IsForbidden = reply.IsForbidden };
+    }
+
+    private sealed class QueuedEffects(OrleansClerk clerk, ClerkEffects effects) : IThreadPoolWorkItem
+    {
+        public void Execute() => clerk.CarryOut(effects);
     }
 }
