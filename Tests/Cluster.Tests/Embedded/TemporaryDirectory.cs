@@ -5,5 +5,20 @@ internal sealed class TemporaryDirectory : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("quorleans-").FullName;
 
-    public void Dispose() => Directory.Delete(Path, recursive: true);
+    public void Dispose()
+    {
+        // A job that has ended may still be removing its working folder.
+        for (int attempts = 1; ; attempts++)
+        {
+            try
+            {
+                Directory.Delete(Path, recursive: true);
+                return;
+            }
+            catch (IOException) when (attempts < 20)
+            {
+                // The next attempt finds less.
+            }
+        }
+    }
 }
