@@ -78,7 +78,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     /// <inheritdoc/>
     public ShardFunction Shards => _shards;
 
-    /// <summary>Runs flushes and effects, after the work that is already queued: the thread pool, or a scheduler of a test that must know when the Clerk is idle.</summary>
+    /// <summary>Queues flushes and effects on the thread pool. Tests replace it to know when the Clerk is idle.</summary>
     internal Action<IThreadPoolWorkItem> Queue { private get; init; } = static flush => ThreadPool.UnsafeQueueUserWorkItem(flush, preferLocal: false);
 
     /// <inheritdoc/>

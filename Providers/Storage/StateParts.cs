@@ -183,7 +183,7 @@ internal sealed class StateParts
                 // The write's last transaction may still arrive. It then finds the record changed, or parts missing, and this deletion finds the record changed if it is later.
                 if (!await DeletePartsAsync(key, record.Version, PartKeys(key, write, bytes), cancellationToken).ConfigureAwait(false)) continue;
 
-                // Writing an unchanged list would make the cleaning of another writer fail.
+                // A put of an unchanged list would raise its version, and another writer's comparison of that version would fail.
                 if (kept.Count == list.Value.Length || await ReplaceListAsync(key, record.Version, list.Version, [.. kept], cancellationToken).ConfigureAwait(false)) return true;
             }
         }
@@ -195,7 +195,7 @@ internal sealed class StateParts
         return false;
     }
 
-    /// <summary>Deletes parts while the record has a version.</summary>
+    /// <summary>Deletes parts, if the record still has the given version.</summary>
     private async Task<bool> DeletePartsAsync(StateKey key, long version, IEnumerable<byte[]> parts, CancellationToken cancellationToken)
     {
         TransactionCompare unchanged = When.Version(key.Record, CompareOperator.Equal, version);
@@ -208,7 +208,7 @@ internal sealed class StateParts
         return true;
     }
 
-    /// <summary>Replaces the list of parts while the record has a version.</summary>
+    /// <summary>Replaces the list of parts, if the record and the list still have the given versions.</summary>
     private async Task<bool> ReplaceListAsync(StateKey key, long version, long listVersion, byte[] list, CancellationToken cancellationToken)
     {
         // Another writer may have appended its id since. The list then stays as it is, and that writer cleans.

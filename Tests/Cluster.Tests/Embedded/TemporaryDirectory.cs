@@ -17,7 +17,7 @@ internal sealed class TemporaryDirectory : IDisposable
             }
             catch (IOException) when (attempts < 20)
             {
-                // The next attempt finds less.
+                // The job deleted an entry first. Try again.
             }
         }
     }

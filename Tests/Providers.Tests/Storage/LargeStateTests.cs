@@ -260,7 +260,7 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
         Assert.Equal(1 + 1 + 4, await CountKeysAsync());
         await _store.DeleteAsync(_key, last, now.Text, default);
 
-        // A removal that a failed writer left may still run and change the list of parts. The deletion is then completed after a later answer.
+        // A failed writer's background removal can make this deletion leave the list of parts. The next read starts a retry that deletes it.
         await Eventually.Holds("no key is left", async () => (await _store.ReadAsync(_key, default)).Content is null && await CountKeysAsync() == 0);
     }
 
