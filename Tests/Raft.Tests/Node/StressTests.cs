@@ -104,8 +104,10 @@ public sealed class StressTests(ITestOutputHelper output)
                 catch (Exception e) when (e is RaftRefusedException or DiskException or InvalidOperationException)
                 {
                     refusals.AddOrUpdate(e.GetType().Name, 1, static (_, n) => n + 1);
-                    await Task.Yield();
                 }
+
+                // Some calls complete at once. Their loops would keep the pool's threads from all other calls.
+                await Task.Yield();
             }
         }, cancel))];
 
