@@ -15,17 +15,20 @@ internal static class Password
     public const int Shortest = 8;
 
     private const byte Format = 1;
-    private const int Rounds = 600_000, SaltBytes = 16, HashBytes = 32, Header = 1 + sizeof(int);
+    private const int SaltBytes = 16, HashBytes = 32, Header = 1 + sizeof(int);
+
+    /// <summary>The rounds of new verifiers. Only tests change it.</summary>
+    public static int Rounds { get; set; } = 600_000;
 
     /// <summary>Creates a random password of 130 bits.</summary>
     public static string Create() => RandomNumberGenerator.GetString("abcdefghijkmnopqrstuvwxyz23456789", 26);
 
-    /// <summary>Creates a verifier. With the usual rounds, this takes about 0.1 s of processor time.</summary>
-    public static byte[] Hash(string password, int rounds = Rounds)
+    /// <summary>Creates a verifier. With the usual rounds, this takes 0.1 to 1 s of processor time.</summary>
+    public static byte[] Hash(string password, int? rounds = null)
     {
         byte[] verifier = new byte[Header + SaltBytes + HashBytes];
         verifier[0] = Format;
-        BinaryPrimitives.WriteInt32LittleEndian(verifier.AsSpan(1), rounds);
+        BinaryPrimitives.WriteInt32LittleEndian(verifier.AsSpan(1), rounds ?? Rounds);
         RandomNumberGenerator.Fill(verifier.AsSpan(Header, SaltBytes));
         Derive(password, verifier, verifier.AsSpan(Header + SaltBytes));
         return verifier;

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.Hosting;
 using Quorleans.KeyValue.Members;
@@ -70,6 +71,10 @@ public sealed class AuthenticatorTests
 
         Task<string?[]> AskAsync(Func<int, string> credentials) => Task.WhenAll(Enumerable.Range(0, Calls).Select(i => users.RefuseAsync(credentials(i), UserRole.Read).AsTask()));
     }
+
+    // The number that OWASP recommends for PBKDF2 with SHA-256.
+    [Fact]
+    public void NewVerifier_Has600000Rounds() => Assert.Equal(600_000, BinaryPrimitives.ReadInt32LittleEndian(Password.Hash("a password").AsSpan(1)));
 
     private static ClusterUser User(string name, UserRole role, string password) => new(name, (int)role, Password.Hash(password, rounds: 1000));
 }

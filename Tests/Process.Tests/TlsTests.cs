@@ -27,6 +27,8 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task EveryPort_RefusesCertificatesThatItShould_AndUsersMayDoWhatTheirRolesAllow()
     {
+        // Each node hashes each password, which would take half of this test's time.
+        if (!Depth.IsThorough) Password.Rounds = 1000;
         NodePlace[] places = NodePlace.OnLoopback(3);
         await using HostedCluster cluster = await StartAsync(places, "\"tls\": {}, \"users\": true");
         await CertificatesAsync(cluster, places);
