@@ -6,16 +6,16 @@ namespace Quorleans.Tests.Shared;
 public static class Corpus
 {
     private static readonly string[] Separators = [" ", " ", " ", " ", ", ", ". ", "\n", "\n", "\r\n", " - ", "'", "’", "\t", " 42 ", "\0", "_"];
+    private static readonly string[] Words = [.. Enumerable.Range(0, 5000).Select(static i => Word(new Random(i)))];
 
     public static byte[] Text(int seed, int bytes)
     {
         Random random = new(seed);
-        string[] words = [.. Enumerable.Range(0, 5000).Select(i => Word(new Random(i)))];
         StringBuilder text = new(bytes + 64);
         while (text.Length < bytes)
         {
             // Zipf: the rank's logarithm is uniform.
-            text.Append(words[(int)Math.Exp(random.NextDouble() * Math.Log(words.Length)) - 1]);
+            text.Append(Words[(int)Math.Exp(random.NextDouble() * Math.Log(Words.Length)) - 1]);
             text.Append(Separators[random.Next(Separators.Length)]);
         }
 
