@@ -217,7 +217,7 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
         {
             object holder = new();
             StateETag etag = default;
-            while (Volatile.Read(ref written) < 200)
+            while (Volatile.Read(ref written) < Depth.Of(200))
             {
                 // Each state is one letter many times, of any length from none to many parts.
                 byte[] state = new byte[Random.Shared.Next(5000)];
