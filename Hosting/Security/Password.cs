@@ -17,8 +17,8 @@ internal static class Password
     private const byte Format = 1;
     private const int SaltBytes = 16, HashBytes = 32, Header = 1 + sizeof(int);
 
-    /// <summary>The rounds of new verifiers. Only tests change it.</summary>
-    public static int Rounds { get; set; } = 600_000;
+    /// <summary>The rounds of new verifiers.</summary>
+    public const int Rounds = 600_000;
 
     /// <summary>Creates a random password of 130 bits.</summary>
     public static string Create() => RandomNumberGenerator.GetString("abcdefghijkmnopqrstuvwxyz23456789", 26);

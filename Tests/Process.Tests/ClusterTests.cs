@@ -69,7 +69,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         Assert.InRange(gaps[gaps.Count / 2], 1, 5000);
     }
 
-    [Fact]
+    [SlowFact]
     public async Task WritesGoOn_WhileTheLeadersProcessIsPaused_NoReadIsStale_AndOnceEvictedItEndsWithItsNamedStatus()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -114,7 +114,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // It learns only during its farewell that the others think it dead.
-    [Fact]
+    [SlowFact]
     public async Task APausedProcess_ThatIsToldToStopWhileItSleeps_EndsWhenItWakes()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -136,7 +136,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // The first one is stopped by a command, which leaves its start to the supervisor.
-    [Fact]
+    [SlowFact]
     public async Task RollingRestart_UnderLoad_NoOperationFails()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -172,7 +172,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // The last one finds no majority for its farewell.
-    [Fact]
+    [SlowFact]
     public async Task NodesThatStopInTurn_AllEndWithStatus0()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();

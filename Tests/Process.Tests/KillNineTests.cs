@@ -14,7 +14,7 @@ public sealed class KillNineTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [Fact]
+    [SlowFact]
     public async Task KillNine_AgainAndAgain_LosesNothingAcknowledged()
     {
         int kills = LongRun.Rounds(2);

@@ -11,7 +11,7 @@ public sealed class StatusPageTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [Fact]
+    [SlowFact]
     public async Task LeaderChangesAndMoves_AreShown_WhileTheyHappen()
     {
         await using HostedCluster cluster = new(_data.Path);

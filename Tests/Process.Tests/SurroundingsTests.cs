@@ -14,7 +14,7 @@ public sealed partial class SurroundingsTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [Fact]
+    [SlowFact]
     public async Task Silo_ListensOnlyWhereTold_AndAnswersMonitoringByAnyName()
     {
         int[] foreign = [Ports.FindRun(4), 0, 0, 0];

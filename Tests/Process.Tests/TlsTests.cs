@@ -24,11 +24,9 @@ public sealed class TlsTests : IDisposable
     public void Dispose() => _data.Dispose();
 
     // One cluster for both: as long as it has no users, every client with a certificate may do everything.
-    [Fact]
+    [SlowFact]
     public async Task EveryPort_RefusesCertificatesThatItShould_AndUsersMayDoWhatTheirRolesAllow()
     {
-        // Each node hashes each password, which would take half of this test's time.
-        if (!Depth.IsThorough) Password.Rounds = 1000;
         NodePlace[] places = NodePlace.OnLoopback(3);
         await using HostedCluster cluster = await StartAsync(places, "\"tls\": {}, \"users\": true");
         await CertificatesAsync(cluster, places);
