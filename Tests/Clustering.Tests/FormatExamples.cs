@@ -14,6 +14,9 @@ namespace Quorleans.Clustering.Tests;
 /// <summary>The examples in the pages about formats, as the product writes them.</summary>
 internal static class FormatExamples
 {
+    // Snapshots name their cluster version. Their examples stay the same when a version is added.
+    private const int Version = 2;
+
     private static readonly Guid Cluster = Id(0xcc);
     private static readonly GroupId Group = new("g1", 1);
     private static readonly Membership Members = Membership.Initial([("n1", Id(0x11))]);
@@ -137,7 +140,7 @@ internal static class FormatExamples
         return stream.ToArray();
     }
 
-    private static KeyValueStateMachine Store() => new(ShardFunction.FirstByteModulo(2), KeyValueLimits.Default);
+    private static KeyValueStateMachine Store() => new(ShardFunction.FirstByteModulo(2), KeyValueLimits.Default) { ClusterVersion = Version };
 
     private static byte[] StoreSnapshot()
     {
@@ -156,7 +159,10 @@ internal static class FormatExamples
     }
 
     private static ControllerStateMachine Controller() =>
-        new(new ControllerOptions { ShardCount = 2, Nodes = [new ControllerNode("n1", Id(0x11))], Groups = [new JoiningGroup(1, ["n1"])] });
+        new(new ControllerOptions { ShardCount = 2, Nodes = [new ControllerNode("n1", Id(0x11))], Groups = [new JoiningGroup(1, ["n1"])] })
+        {
+            ClusterVersion = Version,
+        };
 
     private static byte[] ControllerSnapshot()
     {
@@ -167,7 +173,7 @@ internal static class FormatExamples
 
     private static byte[] MembersSnapshot()
     {
-        MembersStateMachine members = new();
+        MembersStateMachine members = new() { ClusterVersion = Version };
         MembersCommand[] commands = [Row, new AddNode(Node), new PutUser(User)];
         for (int i = 0; i < commands.Length; i++) Apply(members, i + 1, MembersCodec.Encode(commands[i]));
         return Snapshot(members);
@@ -175,7 +181,7 @@ internal static class FormatExamples
 
     private static byte[] SnapshotFile()
     {
-        byte[] content = Snapshot(new MembersStateMachine());
+        byte[] content = Snapshot(new MembersStateMachine { ClusterVersion = Version });
         byte[] head = SnapshotFormat.EncodeHead(Group, new SnapshotMetadata(new LogIndex(368), new Term(2), new LogTime(1500), Members), out uint crc);
         byte[] block = [.. new byte[SnapshotFormat.BlockHeadBytes], .. content];
         SnapshotFormat.SealBlock(block, ref crc);

@@ -4,7 +4,8 @@ using static Quorleans.KeyValue.Tests.TestStore;
 namespace Quorleans.KeyValue.Tests;
 
 /// <summary>
-/// The cluster version in the store's state. Version 3 is simulated: transactions, which have a batch format of their own, stand for what the next program adds.
+/// The cluster version in the store's state. Two programs are simulated: transactions, which have a batch format of
+/// their own, stand for what the later one adds.
 /// </summary>
 public sealed class VersionTests
 {

@@ -24,13 +24,16 @@ public sealed record ClusterFormats
     public const int First = 1;
 
     /// <summary>The newest version that this program supports.</summary>
-    public const int Newest = 2;
+    public const int Newest = 3;
 
     /// <summary>From this version on, the shard controller forgets commands without a deadline, and snapshots name the cluster version.</summary>
     public const int SessionsEnd = 2;
 
     /// <summary>From this version on, keys can expire.</summary>
     public const int Expiry = 2;
+
+    /// <summary>From this version on, prepared transactions hold leases, and shards keep the results of a commit for its client.</summary>
+    public const int Holds = 3;
 
     /// <summary>The formats of this program.</summary>
     public static ClusterFormats Own { get; } = new();
