@@ -49,6 +49,7 @@ public static class QuorleansSiloExtensions
             options.AdvertisedIPAddress = node.Address;
             options.SiloPort = node.SiloPort;
             options.GatewayPort = node.GatewayPort;
+            if (node.GatewayListeningAddress is { } address) options.GatewayListeningEndpoint = new(address, node.GatewayPort);
         });
         silo.Configure<ClusterMembershipOptions>(SetLiveness);
         silo.Configure<SiloMessagingOptions>(SetMessaging);

@@ -11,7 +11,8 @@ internal static class NodeWeb
     public static WebApplication Build(WebApplicationBuilder builder, ServerOptions options, NodeProcess node)
     {
         ConfiguredNode at = node.Node;
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(at.Address, at.Http, port => node.Certificates?.Secure(port, isOpen: true)));
+        builder.WebHost.ConfigureKestrel(kestrel =>
+            kestrel.Listen(at.ListeningAddress, at.Http, port => node.Certificates?.Secure(port, isOpen: true)));
         ServerWeb.AddCommon(builder);
         builder.Services.AddHealthChecks()
             .AddCheck($"node {at.Name}", () => CheckNode(node), tags: [ServerWeb.ReadyTag])

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 
 namespace Quorleans.Hosting;
@@ -26,7 +27,14 @@ internal static class OwnAddress
             {
                 IPAddress[] all = await node.ResolveAsync(cancellationToken).ConfigureAwait(false);
                 if (Choose(all) is { } own)
-                    return configuration with { Nodes = [.. configuration.Nodes.Select(known => known == node ? node with { Address = own } : known)] };
+                {
+                    bool isHidden = IsHiddenByLoopback(node.Host, own, Dns.GetHostName());
+                    ConfiguredNode placed = isHidden && await FindOutwardAsync(configuration, cancellationToken).ConfigureAwait(false) is { } outward
+                        ? node with { Address = outward, ListensEverywhere = true }
+                        : node with { Address = own };
+                    return configuration with { Nodes = [.. configuration.Nodes.Select(known => known == node ? placed : known)] };
+                }
+
                 problem = $"resolves to {string.Join(", ", all.AsEnumerable())}, which is not an address of this machine";
             }
             catch (SocketException cause)
@@ -60,6 +68,47 @@ internal static class OwnAddress
         {
             return node.Address;
         }
+    }
+
+    /// <summary>
+    /// Whether a name has a loopback address only because it is this machine's name. Debian's <c>/etc/hosts</c> gives it 127.0.1.1, while
+    /// other machines find its real address.
+    /// </summary>
+    /// <param name="host">The name.</param>
+    /// <param name="address">Its address on this machine.</param>
+    /// <param name="machine">The name of this machine, with or without its domain.</param>
+    internal static bool IsHiddenByLoopback(string host, IPAddress address, string machine) =>
+        IPAddress.IsLoopback(address) && host.Split('.')[0] is var label
+        && label.Equals(machine.Split('.')[0], StringComparison.OrdinalIgnoreCase)
+        && !label.Equals("localhost", StringComparison.OrdinalIgnoreCase);
+
+    // The address from which this machine reaches the other nodes; without any, that of its network with a router.
+    private static async Task<IPAddress?> FindOutwardAsync(ClusterConfiguration configuration, CancellationToken cancellationToken)
+    {
+        foreach (ConfiguredNode other in configuration.Nodes)
+        {
+            try
+            {
+                IPAddress[] all = await other.ResolveAsync(cancellationToken).ConfigureAwait(false);
+                if (all.Length == 0 || all.Any(LocalMachine.IsAddress)) continue;
+                IPAddress remote = all.MinBy(static address => address.AddressFamily != AddressFamily.InterNetwork)!;
+                // Connecting a UDP socket sends nothing. It only selects the route.
+                using Socket route = new(remote.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+                await route.ConnectAsync(remote, other.Peer, cancellationToken).ConfigureAwait(false);
+                return ((IPEndPoint)route.LocalEndPoint!).Address;
+            }
+            catch (SocketException)
+            {
+                // The next node may have a name and a route.
+            }
+        }
+
+        return Choose(NetworkInterface.GetAllNetworkInterfaces()
+            .Where(static network => network.OperationalStatus != OperationalStatus.Down)
+            .Select(static network => network.GetIPProperties())
+            .OrderBy(static network => network.GatewayAddresses.Count == 0)
+            .SelectMany(static network => network.UnicastAddresses.Select(static unicast => unicast.Address))
+            .Where(static address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal));
     }
 
     // Prefer IPv4 if the name has addresses of both families, because all nodes and clients support it.

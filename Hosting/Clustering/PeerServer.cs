@@ -61,8 +61,10 @@ internal sealed class PeerServer : IAsyncDisposable
             kestrel.Limits.MaxRequestHeadersTotalSize = 8 << 10;
             kestrel.Limits.MaxConcurrentConnections = 1024;
             kestrel.Limits.Http2.MaxStreamsPerConnection = 256;
-            Listen(kestrel, node.Address);
-            if (second is not null && !second.Equals(node.Address) && !node.Address.Equals(IPAddress.Any) && !node.Address.Equals(IPAddress.IPv6Any)) Listen(kestrel, second);
+            IPAddress first = node.ListeningAddress;
+            Listen(kestrel, first);
+            bool isEverywhere = first.Equals(IPAddress.Any) || first.Equals(IPAddress.IPv6Any);
+            if (second is not null && !second.Equals(first) && !isEverywhere) Listen(kestrel, second);
         });
         // Links are not encrypted, so a cluster with certificates does not use them.
         if (_peers.Certificates is null) builder.Services.AddSingleton<IConnectionListenerFactory>(_ => new PeerListener(KindForRaft(), KindForCalls()));

@@ -134,6 +134,14 @@ public sealed record ConfiguredNode
     /// <summary>Whether the configuration file names the data directory, and not only the node.</summary>
     internal bool NamesData { get; init; }
 
+    /// <summary>Whether processes of its own machine find it at a loopback address, and others at <see cref="Address"/>.</summary>
+    internal bool ListensEverywhere { get; init; }
+
+    /// <summary>The address on which it opens the ports that processes find by its name.</summary>
+    internal IPAddress ListeningAddress => !ListensEverywhere ? Address
+        : Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any
+        : IPAddress.Any;
+
     /// <summary>A node on another machine, whose data directory is unknown here.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="address">See <see cref="Address"/>.</param>
@@ -178,7 +186,11 @@ public sealed record ConfiguredNode
     }
 
     /// <summary>The parts of its silo.</summary>
-    public NodeOptions ToOptions() => new() { Name = Name, DataDirectory = Data, Address = Address, SiloPort = Silo, GatewayPort = Gateway };
+    public NodeOptions ToOptions() => new()
+    {
+        Name = Name, DataDirectory = Data, Address = Address, SiloPort = Silo, GatewayPort = Gateway,
+        GatewayListeningAddress = ListensEverywhere ? ListeningAddress : null,
+    };
 
     private Uri At(int port) => new UriBuilder(HasTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp, Host ?? Address.ToString(), port).Uri;
 }

@@ -27,10 +27,18 @@ internal sealed class PeerListener(params IReadOnlyList<LinkKind> kinds) : IConn
     /// <inheritdoc/>
     public EndPoint EndPoint { get; private set; } = null!;
 
+    /// <summary>Creates the socket for an endpoint. On <c>[::]</c> it also accepts IPv4, as those of Orleans and Kestrel do.</summary>
+    public static Socket CreateSocket(EndPoint endpoint)
+    {
+        Socket socket = new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        if (endpoint is IPEndPoint { Address: var address } && address.Equals(IPAddress.IPv6Any)) socket.DualMode = true;
+        return socket;
+    }
+
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        _socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        _socket = CreateSocket(endpoint);
         try
         {
             _socket.Bind(endpoint);

@@ -28,4 +28,7 @@ public sealed record NodeOptions
 
     /// <summary>Its gateway for clients.</summary>
     public IPEndPoint Gateway => new(Address, GatewayPort);
+
+    /// <summary>The address on which the gateway listens, if that is not <see cref="Address"/>.</summary>
+    internal IPAddress? GatewayListeningAddress { get; init; }
 }
