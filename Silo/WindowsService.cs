@@ -1,5 +1,5 @@
-using System.Text;
 using Microsoft.Extensions.Hosting.WindowsServices;
+using Microsoft.Extensions.Logging.EventLog;
 
 namespace Quorleans.Silo;
 
@@ -18,6 +18,8 @@ internal static class WindowsService
         Environment.CurrentDirectory = AppContext.BaseDirectory;
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "Quorleans.Silo" });
         builder.Services.AddWindowsService(static service => service.ServiceName = "Quorleans");
+        // The program has already selected the lines of its log. The event log's own filter would drop those below a warning.
+        builder.Logging.AddFilter<EventLogLoggerProvider>(typeof(WindowsService).FullName, LogLevel.Information);
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Server.StopTimeout + TimeSpan.FromSeconds(5));
         builder.Services.AddHostedService(services => new Program(args, services.GetRequiredService<ILogger<Program>>()));
         using IHost host = builder.Build();
@@ -39,17 +41,5 @@ internal static class WindowsService
             // The service manager restarts a service only if its process ends without having been stopped.
             if (!stoppingToken.IsCancellationRequested) Environment.Exit(status);
         }
-    }
-
-    /// <summary>Writes the program's error messages to the event log.</summary>
-    private sealed class EventLogWriter(ILogger eventLog) : TextWriter
-    {
-        public override Encoding Encoding => Encoding.UTF8;
-
-        public override void Write(char value) { } // all messages are lines
-
-        public override void WriteLine(string? value) => LogMessage(eventLog, value ?? "", null);
-
-        private static readonly Action<ILogger, string, Exception?> LogMessage = LoggerMessage.Define<string>(LogLevel.Error, new EventId(1, "Message"), "{Message}");
     }
 }

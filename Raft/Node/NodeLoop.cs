@@ -366,7 +366,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
 
     /// <summary>
     /// Stops the node after a failed write or sync of a snapshot. A second sync could succeed although data or directory entries are lost. The node
-    /// continues if the disk is full, or if a file cannot be opened or renamed, because the next attempt uses another file.
+    /// continues if the disk is full, or if a file cannot be opened, renamed or deleted, because the next attempt uses
+    /// another file.
     /// </summary>
     private void StopIfDiskFailed(Exception reason)
     {

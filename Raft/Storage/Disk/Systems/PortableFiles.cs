@@ -6,12 +6,20 @@ namespace Quorleans.Raft.Storage;
 /// <summary>
 /// Uses .NET's file operations, and on Windows the system's own for durable names. On Unix .NET hides some errors; see <see cref="UnixFiles"/>.
 /// </summary>
-internal sealed partial class PortableFiles : SystemFiles
+/// <param name="hasWindowsErrors">Whether error numbers are those of Windows.</param>
+internal sealed partial class PortableFiles(bool hasWindowsErrors) : SystemFiles
 {
     private const int InvalidFunction = 1, TooManyOpenFiles = 4, AccessDenied = 5, WriteProtected = 19, SharingViolation = 32, NotSupported = 50, InvalidParameter = 87;
     private const int HandleDiskFull = 39, DiskFull = 112, QuotaExceeded = 1295;
     private const uint ReadWrite = 0xC0000000, ShareAll = 7, OpenExisting = 3, BackupSemantics = 0x02000000;
     private const uint ReplaceExisting = 1, WriteThrough = 8;
+    private const int LongestPauseMs = 256;
+
+    /// <summary>Creates the implementation for this system.</summary>
+    public PortableFiles()
+        : this(OperatingSystem.IsWindows())
+    {
+    }
 
     /// <inheritdoc/>
     public override void Sync(SafeFileHandle file, string path)
@@ -42,7 +50,20 @@ internal sealed partial class PortableFiles : SystemFiles
     public override void Rename(string from, string to)
     {
         if (!OperatingSystem.IsWindows()) base.Rename(from, to);
-        else if (!MoveFile(from, to, ReplaceExisting | WriteThrough)) throw Describe("rename", from, Marshal.GetLastPInvokeError());
+        else Rename(from, () => MoveFile(from, to, ReplaceExisting | WriteThrough) ? 0 : Marshal.GetLastPInvokeError(), Thread.Sleep);
+    }
+
+    /// <summary>Repeats a rename for half a second while another program, such as a virus scanner, has one of the files open.</summary>
+    /// <param name="from">The file's name.</param>
+    /// <param name="move">Renames once, and returns the error number or 0.</param>
+    /// <param name="pause">Waits for a number of milliseconds.</param>
+    public void Rename(string from, Func<int> move, Action<int> pause)
+    {
+        for (int ms = 1; move() is not 0 and int error; ms *= 2)
+        {
+            if (ms > LongestPauseMs || !IsBusy("rename", error)) throw Describe("rename", from, error);
+            pause(ms);
+        }
     }
 
     /// <inheritdoc/>
@@ -59,13 +80,15 @@ internal sealed partial class PortableFiles : SystemFiles
     }
 
     /// <inheritdoc/>
-    public override bool IsForbidden(int error) => OperatingSystem.IsWindows() && error is (AccessDenied or WriteProtected);
+    public override bool IsForbidden(int error) => hasWindowsErrors && error is (AccessDenied or WriteProtected);
 
     /// <inheritdoc/>
-    protected override bool IsFull(int error) => OperatingSystem.IsWindows() ? error is HandleDiskFull or DiskFull or QuotaExceeded : error == UnixFiles.Enospc;
+    protected override bool IsFull(int error) => hasWindowsErrors ? error is HandleDiskFull or DiskFull or QuotaExceeded : error == UnixFiles.Enospc;
 
     /// <inheritdoc/>
-    protected override bool IsBusy(int error) => OperatingSystem.IsWindows() && error is TooManyOpenFiles or SharingViolation;
+    /// <remarks>Windows reports "access denied" for an attempt to replace or delete a file that another program has open.</remarks>
+    protected override bool IsBusy(string operation, int error) =>
+        hasWindowsErrors && (error is TooManyOpenFiles or SharingViolation || (error == AccessDenied && operation != "open"));
 
     [LibraryImport("kernel32", EntryPoint = "CreateFileW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
     private static partial SafeFileHandle CreateFile(string path, uint access, uint share, nint security, uint disposition, uint flags, nint template);

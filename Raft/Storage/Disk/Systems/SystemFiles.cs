@@ -36,14 +36,15 @@ internal abstract class SystemFiles
     /// <summary>Creates the exception for a system's error number.</summary>
     protected DiskException Describe(string operation, string path, int error, Exception? cause = null) =>
         IsFull(error) ? new DiskFullException(operation, path, error, cause)
-        : IsBusy(error) && operation is "open" or "rename" ? new FileUnavailableException(operation, path, error, cause)
+        : operation is "open" or "rename" or "delete" && IsBusy(operation, error)
+            ? new FileUnavailableException(operation, path, error, cause)
         : new DiskException(operation, path, error, cause);
 
     /// <summary>Whether the error means that there is no space or quota left.</summary>
     protected abstract bool IsFull(int error);
 
     /// <summary>Whether the error means that too many files are open, or that another program uses the file.</summary>
-    protected abstract bool IsBusy(int error);
+    protected abstract bool IsBusy(string operation, int error);
 
     // On Unix the HResult of the system's IOException is the error number. On Windows it contains the number.
     private static int ErrorOf(Exception cause) => cause.HResult switch

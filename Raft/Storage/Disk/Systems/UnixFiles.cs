@@ -21,7 +21,7 @@ internal abstract partial class UnixFiles : SystemFiles
     public override bool IsForbidden(int error) => error is Eperm or Eacces or Erofs;
 
     /// <inheritdoc/>
-    protected override bool IsBusy(int error) => error is Enfile or Emfile;
+    protected override bool IsBusy(string operation, int error) => error is Enfile or Emfile;
 
     /// <inheritdoc/>
     public override void SyncDirectory(string path)
