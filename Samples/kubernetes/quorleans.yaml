@@ -57,7 +57,8 @@ spec:
               podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: quorleans } } }
       containers:
         - name: node
-          image: quorleans
+          # Built from Samples/container/Containerfile. A new tag starts a rolling upgrade; without one, any restart might change the program.
+          image: quorleans:0.1.0
           args: [--config, /config/cluster.json, --node, $(POD)]
           env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
           readinessProbe: { httpGet: { path: /readyz, port: 8081, scheme: HTTPS }, periodSeconds: 5, timeoutSeconds: 5 }
