@@ -34,4 +34,5 @@ jobs:
       - name: Packages, and the application of README's first screen
         run: |
           dotnet pack -c Release -o "$RUNNER_TEMP/packages"
+          Tests/Packages/restore.sh "$RUNNER_TEMP/packages"
           Tests/Packages/readme.sh "$RUNNER_TEMP/packages"
