@@ -46,6 +46,12 @@ public sealed record NodeDetails
     /// <summary>The maximum number of open files and connections of the process; -1 when unknown.</summary>
     [Id(13)] public long FileLimit { get; init; } = -1;
 
+    /// <summary>The time at which its certificate or one of its authorities expires, in milliseconds since 1970; null without TLS.</summary>
+    [Id(20)] public long? CertificateExpiresMs { get; init; }
+
+    /// <summary>Whether its configuration asks for passwords, but the cluster has no user, so that no client needs one.</summary>
+    [Id(21)] public bool LacksUsers { get; init; }
+
     /// <summary>The reason why the node does not serve; null if it does.</summary>
     [Id(14)] public string? Problem { get; init; }
 

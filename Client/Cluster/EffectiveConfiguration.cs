@@ -9,7 +9,7 @@ internal static class EffectiveConfiguration
     /// <param name="path">The file.</param>
     /// <param name="timeout">The timeout if the cluster does not answer although some of its nodes are up.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <exception cref="ClientException">The file is missing or invalid.</exception>
+    /// <exception cref="ClientException">The file is missing or invalid, or TLS fails with every node that runs.</exception>
     public static async Task<ClusterConfiguration> ReadAsync(string path, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ClusterConfiguration file = GlobalOptions.ReadConfiguration(path);
@@ -20,6 +20,7 @@ internal static class EffectiveConfiguration
         }
         catch (ClusterException)
         {
+            await TlsDiagnosis.CheckAsync(file, cancellationToken);
             return file;
         }
     }

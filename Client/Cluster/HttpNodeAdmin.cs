@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Quorleans.Hosting;
 
 namespace Quorleans.Client;
@@ -40,8 +41,13 @@ internal sealed class HttpNodeAdmin(Endpoint endpoint, ClusterCertificates? cert
         {
             throw new ClientException(e.Message, e);
         }
+        catch (HttpRequestException e) when (e.InnerException is AuthenticationException tls)
+        {
+            throw new ClientException($"cannot connect to the node at {endpoint}: {tls.Message}", tls);
+        }
         catch (Exception e) when (e is HttpRequestException or SocketException)
         {
+            if (certificates is null) await TlsDiagnosis.CheckPlainAsync([endpoint], cancellationToken);
             throw new ClientException(
                 $"no Quorleans silo answers at http://{endpoint}; start one with: dotnet run -c Release --project Silo, or name its port with --http", e);
         }

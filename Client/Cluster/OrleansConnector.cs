@@ -46,6 +46,9 @@ internal sealed class OrleansConnector : IClusterConnector
             }
             catch (Exception e) when (e is not OperationCanceledException)
             {
+                await (configuration is null
+                    ? TlsDiagnosis.CheckPlainAsync(endpoints, cancellationToken)
+                    : TlsDiagnosis.CheckAsync(configuration, cancellationToken));
                 throw new ClientException(
                     $"a program listens at {string.Join(",", gateways.AsEnumerable())} but does not answer as a Quorleans cluster ({e.GetType().Name}); is it still starting?", e);
             }

@@ -24,10 +24,18 @@ internal sealed class DoctorCommand : ClientCommand
         (IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad) = parsed.GetValue(_node) is { } node
             ? MachineCheck.Run(Find(parsed, node))
             : await LookAsync(parsed, cancellationToken);
+        bad = [.. bad, .. CheckOwnCertificate(parsed)];
         bool json = Json(parsed);
         foreach (string text in good) Write(json, "ok", null, text, null);
         foreach (ClusterAlarm alarm in bad) Write(json, alarm.IsSerious ? "serious" : "warning", alarm.Kind, alarm.Text, alarm.Action);
         return bad.Count == 0 ? ExitCode.Ok : ExitCode.Error;
+    }
+
+    private IEnumerable<ClusterAlarm> CheckOwnCertificate(ParseResult parsed)
+    {
+        if (Context.Options.ConfigOf(parsed) is not { } config || GlobalOptions.ReadConfiguration(config).Tls is not { } tls) yield break;
+        ClusterCertificates own = new(tls, Context.Time);
+        if (SecurityAlarms.FindExpiry($"The certificate '{own.OwnFile}'", own.Expiry, DateTimeOffset.UtcNow) is { } alarm) yield return alarm;
     }
 
     private ConfiguredNode Find(ParseResult parsed, string node)

@@ -13,13 +13,15 @@ internal static class NodeRegistryCommands
     /// <summary>Changes the cluster's list of nodes, and turns a refusal into one line.</summary>
     public static async Task ExplainAsync(ClientContext context, ParseResult parsed, string config, Func<NodeRegistry, Task> action)
     {
-        using NodeRegistry registry = new(GlobalOptions.ReadConfiguration(config), TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout)), context.Time);
+        ClusterConfiguration cluster = GlobalOptions.ReadConfiguration(config);
+        using NodeRegistry registry = new(cluster, TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout)), context.Time);
         try
         {
             await action(registry);
         }
         catch (ClusterException e)
         {
+            if (e.Error == ClusterError.MembersUnavailable) await TlsDiagnosis.CheckAsync(cluster, CancellationToken.None);
             throw new ClientException(e.Message, e);
         }
     }

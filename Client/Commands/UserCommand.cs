@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quorleans.Hosting;
+using Quorleans.KeyValue.Members;
 using Quorleans.MapReduce.Engine;
 
 namespace Quorleans.Client.Commands;
@@ -26,8 +27,7 @@ internal abstract class UserAdminCommand(ClientContext context, string name, str
         string config = NodeRegistryCommands.RequireConfig(Context, parsed, $"user {Name}");
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
         ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, timeout, cancellationToken);
-        if (!cluster.HasUsers || cluster.Tls is not { } tls) throw ClientException.Usage($"the configuration '{config}' has no \"users\": true; see docs/operations.md");
-        ClusterCertificates certificates = new(tls, Context.Time);
+        ClusterCertificates certificates = new(RequireUsers(cluster, config), Context.Time);
         Exception? last = null;
         foreach (ConfiguredNode node in cluster.Nodes)
         {
@@ -48,6 +48,11 @@ internal abstract class UserAdminCommand(ClientContext context, string name, str
 
         throw new ClientException($"no node of {config} answers at its http port: {last!.Message}", last);
     }
+
+    /// <summary>Returns the certificates of a cluster with users.</summary>
+    protected static TlsConfiguration RequireUsers(ClusterConfiguration cluster, string config) => cluster is { HasUsers: true, Tls: { } tls }
+        ? tls
+        : throw ClientException.Usage($"the configuration '{config}' has no \"users\": true; see docs/operations.md");
 
     /// <summary>Prints a user.</summary>
     protected void Write(ParseResult parsed, UserReport user, string text)
@@ -73,6 +78,11 @@ internal sealed class UserAddCommand : UserAdminCommand
     private readonly Argument<string> _name = new("NAME") { Description = "The user's name." };
     private readonly Option<string> _role = new("--role") { Description = "read; write: also writes keys; operate: also runs jobs and backups, and changes the cluster.", HelpName = "ROLE", Required = true };
     private readonly Option<string?> _password = new("--password-file") { Description = "A file with the password, or - for standard input. Without this option the command prints a random one.", HelpName = "FILE" };
+    private readonly Option<string?> _node = new("--as-node")
+    {
+        Description = "For a lost password: use this node's certificate and key instead of a user. Only with --role operate.",
+        HelpName = "NODE",
+    };
 
     public UserAddCommand(ClientContext context)
         : base(context, "add", "Add a user, or change the role and password of one.",
@@ -82,6 +92,7 @@ internal sealed class UserAddCommand : UserAdminCommand
         Add(_name);
         Add(_role);
         Add(_password);
+        Add(_node);
     }
 
     /// <inheritdoc/>
@@ -97,9 +108,33 @@ internal sealed class UserAddCommand : UserAdminCommand
             password = (await reader.ReadLineAsync(cancellationToken) ?? "").Trim();
         }
 
-        UserReport added = await AskAsync(parsed, node => node.PutUserAsync(new UserReport(parsed.GetRequiredValue(_name), parsed.GetRequiredValue(_role), password), cancellationToken), cancellationToken);
+        UserReport wanted = new(parsed.GetRequiredValue(_name), parsed.GetRequiredValue(_role), password);
+        UserReport added = parsed.GetValue(_node) is { } asNode
+            ? await PutAsNodeAsync(parsed, asNode, wanted, cancellationToken)
+            : await AskAsync(parsed, node => node.PutUserAsync(wanted, cancellationToken), cancellationToken);
         Write(parsed, added, added.Password is null ? $"{added.Name}: {added.Role}" : $"{added.Name}: {added.Role}, password {added.Password}");
         return ExitCode.Ok;
+    }
+
+    // A node's key already allows every change of the cluster, so this gives its owner no further right.
+    private async Task<UserReport> PutAsNodeAsync(ParseResult parsed, string node, UserReport wanted, CancellationToken cancellationToken)
+    {
+        string config = NodeRegistryCommands.RequireConfig(Context, parsed, "user add");
+        TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
+        try
+        {
+            (ClusterUser user, UserReport report) = UserApi.Make(wanted);
+            if (user.Role != (int)UserRole.Operate) throw ClientException.Usage("--as-node needs --role operate");
+            ClusterConfiguration cluster = ClusterConfigurationFile.Read(config);
+            using NodeRegistry registry = new(cluster with { Tls = RequireUsers(cluster, config).For(node) }, timeout);
+            _ = await registry.ReadAsync(cancellationToken);
+            await registry.PutUserAsync(user, cancellationToken);
+            return report;
+        }
+        catch (ClusterException e)
+        {
+            throw e.Error == ClusterError.Configuration ? ClientException.Usage(e.Message) : new ClientException(e.Message, e);
+        }
     }
 
     private static StreamReader Open(ClientContext context, string file)
@@ -142,6 +177,12 @@ internal sealed class UserRemoveCommand : UserAdminCommand
     {
         UserReport removed = await AskAsync(parsed, node => node.RemoveUserAsync(parsed.GetRequiredValue(_name), cancellationToken), cancellationToken);
         Write(parsed, removed, $"{removed.Name} is removed");
+        if (removed.WasLast)
+        {
+            await Output.Error.WriteLineAsync(
+                "warning: that was the last user. Every client with a certificate may do everything until you add one.");
+        }
+
         return ExitCode.Ok;
     }
 }

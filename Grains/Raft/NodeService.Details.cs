@@ -15,6 +15,9 @@ public sealed partial class NodeService
     /// <summary>The shards whose replicas differed at the last comparison by this node, one sentence for each.</summary>
     public IReadOnlyList<string> Findings { get; set; } = [];
 
+    /// <summary>Returns the values for <see cref="NodeDetails.CertificateExpiresMs"/> and <see cref="NodeDetails.LacksUsers"/>.</summary>
+    internal Func<(DateTimeOffset? CertificateExpiry, bool LacksUsers)> DescribeSecurity { get; set; } = static () => default;
+
     /// <summary>Returns the node's status.</summary>
     public async Task<NodeDetails> DescribeNodeAsync()
     {
@@ -22,6 +25,7 @@ public sealed partial class NodeService
         (long free, long size) = Space(_directory.Path);
         List<ReplicaStatus> replicas = [];
         foreach (GroupId group in Raft?.Groups.Order() ?? Enumerable.Empty<GroupId>()) replicas.Add(await DescribeAsync(group.Name).ConfigureAwait(false));
+        (DateTimeOffset? expiry, bool lacksUsers) = DescribeSecurity();
         return new NodeDetails
         {
             Node = Node,
@@ -38,6 +42,8 @@ public sealed partial class NodeService
             LatencyP99Us = _activity.LatencyP99Us,
             MemoryBytes = process.WorkingSet64,
             FileLimit = FileLimit(),
+            CertificateExpiresMs = expiry?.ToUnixTimeMilliseconds(),
+            LacksUsers = lacksUsers,
             Problem = Problem,
             Replicas = replicas,
             Findings = Findings,

@@ -48,6 +48,7 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
             alarms.Add(new ClusterAlarm("replicas-differ", true, finding, "Keep the data directories for analysis. Then replace the replica that differs from the others: remove-replica GROUP NODE, then add-replica GROUP NODE"));
         if (details.SyncP99Us > SlowSyncUs)
             alarms.Add(new ClusterAlarm("slow-disk", false, Say($"One of 100 syncs of the log takes {details.SyncP99Us / 1000:F0} ms or more on node {node.Name}; every write waits for one."), "Use a disk that is not shared, or a faster one."));
+        alarms.AddRange(SecurityAlarms.Find(node, overview));
         if (details.FileLimit is >= 0 and < LeastFiles)
             alarms.Add(new ClusterAlarm("file-limit", false, Say($"Node {node.Name} may open {details.FileLimit} files and connections."), Say($"Raise the limit to {LeastFiles} or more (ulimit -n, LimitNOFILE).")));
         if (Math.Abs(details.ClockMs - overview.ClockMs) > LargestClockDifference.TotalMilliseconds)

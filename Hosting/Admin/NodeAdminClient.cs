@@ -1,5 +1,4 @@
 using System.Net.Http.Json;
-using System.Net.Security;
 
 namespace Quorleans.Hosting;
 
@@ -20,7 +19,9 @@ public sealed class NodeAdminClient : IDisposable
     internal NodeAdminClient(Uri address, TimeSpan? timeout, ClusterCertificates? certificates, ClusterCredentials? credentials)
     {
         // No proxy, because the address is the node's own.
-        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false, SslOptions = certificates?.Outgoing() ?? new SslClientAuthenticationOptions() })
+        SocketsHttpHandler handler = new() { UseProxy = false, AllowAutoRedirect = false };
+        certificates?.Secure(handler);
+        _http = new HttpClient(handler)
         {
             BaseAddress = address, Timeout = timeout ?? TimeSpan.FromSeconds(30),
         };

@@ -40,22 +40,34 @@ internal static class UserApi
         endpoints.MapGet(Path, () => Results.Json(users.Users.Select(static user => new UserReport(user.Name, Authenticator.Name((UserRole)user.Role)))));
         endpoints.MapPost(Path, (HttpContext http, UserReport user) => RunAsync(http, async () =>
         {
-            if (!Enum.TryParse(user.Role, ignoreCase: true, out UserRole role) || !Enum.IsDefined(role)) throw Wrong($"There is no role '{user.Role}'; the roles are read, write and operate.");
-            if (user.Name.Length is 0 or > 64 || user.Name.Any(static c => c is ':' or '/' || char.IsControl(c))) throw Wrong("A user's name has 1 to 64 characters, without colons and slashes.");
-            if (user.Password is { Length: < Password.Shortest }) throw Wrong($"A password has {Password.Shortest} characters or more.");
-            if (role != UserRole.Operate) RequireOperator(users, user.Name);
-            string? created = user.Password is null ? Password.Create() : null;
-            byte[] verifier = await Task.Run(() => Password.Hash(created ?? user.Password!));
-            await node.ChangeUsersAsync(new PutUser(new ClusterUser(user.Name, (int)role, verifier)), http.RequestAborted);
-            return new UserReport(user.Name, Authenticator.Name(role), created);
+            (ClusterUser made, UserReport report) = await Task.Run(() => Make(user));
+            if (made.Role != (int)UserRole.Operate) RequireOperator(users, user.Name);
+            await node.ChangeUsersAsync(new PutUser(made), http.RequestAborted);
+            return report;
         }));
         endpoints.MapPost(Path + "/{name}/remove", (HttpContext http, string name) => RunAsync(http, async () =>
         {
             ClusterUser user = users.Users.FirstOrDefault(known => known.Name == name) ?? throw Wrong($"There is no user '{name}'.");
-            if (users.Users.Count > 1) RequireOperator(users, name);
+            bool isLast = users.Users.Count == 1;
+            if (!isLast) RequireOperator(users, name);
             await node.ChangeUsersAsync(new RemoveUser(name), http.RequestAborted);
-            return new UserReport(name, Authenticator.Name((UserRole)user.Role));
+            return new UserReport(name, Authenticator.Name((UserRole)user.Role)) { WasLast = isLast };
         }));
+    }
+
+    /// <summary>Checks the request for a user, and hashes the password. This takes long.</summary>
+    /// <returns>The user, and the response to the request.</returns>
+    /// <exception cref="ClusterException">The name, the role or the password is not allowed.</exception>
+    public static (ClusterUser User, UserReport Report) Make(UserReport user)
+    {
+        if (!Enum.TryParse(user.Role, ignoreCase: true, out UserRole role) || !Enum.IsDefined(role))
+            throw Wrong($"There is no role '{user.Role}'; the roles are read, write and operate.");
+        if (user.Name.Length is 0 or > 64 || user.Name.Any(static c => c is ':' or '/' || char.IsControl(c)))
+            throw Wrong("A user's name has 1 to 64 characters, without colons and slashes.");
+        if (user.Password is { Length: < Password.Shortest }) throw Wrong($"A password has {Password.Shortest} characters or more.");
+        string? created = user.Password is null ? Password.Create() : null;
+        byte[] verifier = Password.Hash(created ?? user.Password!);
+        return (new ClusterUser(user.Name, (int)role, verifier), new UserReport(user.Name, Authenticator.Name(role), created));
     }
 
     // Without an operator the users could not be changed any more.
@@ -84,4 +96,8 @@ internal static class UserApi
 /// <param name="Name">The name.</param>
 /// <param name="Role">read, write or operate.</param>
 /// <param name="Password">In a request the new password, or null for a random one; in the answer the random one.</param>
-internal sealed record UserReport(string Name, string Role, string? Password = null);
+internal sealed record UserReport(string Name, string Role, string? Password = null)
+{
+    /// <summary>Whether the removal of this user has left the cluster without users.</summary>
+    public bool WasLast { get; init; }
+}

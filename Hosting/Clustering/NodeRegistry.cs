@@ -73,6 +73,14 @@ public sealed class NodeRegistry : IDisposable
             throw new ClusterException(ClusterError.WrongState, $"{MembersLimits.MaxRemovedNodes} nodes were removed from this cluster, which is the limit for their names. Stop the node and leave it in the list.");
     }
 
+    /// <summary>Adds or changes a user without a password of the caller. The configuration must name a node's certificate.</summary>
+    /// <exception cref="ClusterException">The certificate is a client's, there are too many users, or the group does not answer.</exception>
+    internal async Task PutUserAsync(ClusterUser user, CancellationToken cancellationToken)
+    {
+        if (await _members.ExecuteAsync(new PutUser(user), cancellationToken).ConfigureAwait(false) == MembersStatus.Full)
+            throw new ClusterException(ClusterError.WrongState, $"There are {MembersLimits.MaxUsers} users. Name one of them.");
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _peers.Dispose();
 

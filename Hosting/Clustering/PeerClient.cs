@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
-using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text.Json;
 using Quorleans.KeyValue.Members;
 
@@ -184,19 +184,29 @@ public sealed class PeerClient : IDisposable
         // A connection that fails while it is established throws the socket's exception.
         catch (Exception cause) when (cause is HttpRequestException or SocketException)
         {
-            throw new PeerException("Unreachable", cause.InnerException is SocketException or System.Security.Authentication.AuthenticationException or IOException ? cause.InnerException.Message : cause.Message, null, cause);
+            throw new PeerException("Unreachable", Explain(cause), null, cause);
         }
+    }
+
+    private string Explain(Exception failure)
+    {
+        Exception cause = failure.InnerException is SocketException or AuthenticationException or IOException ? failure.InnerException : failure;
+        if (cause is SocketException or AuthenticationException) return cause.Message;
+        // A node that refuses a certificate, or a connection without TLS, only closes the connection.
+        return $"{cause.Message.TrimEnd('.')} (if this repeats, "
+            + (Certificates?.DescribeRefusal() ?? "the node may use TLS, which this process does not") + ")";
     }
 
     private static HttpClient Connect(string cluster, ProtocolRange protocol, ClusterCertificates? certificates, ClusterCredentials? credentials)
     {
         // No redirects and no proxy: a peer listens at its configured address.
-        HttpClient http = new(new SocketsHttpHandler
+        SocketsHttpHandler handler = new()
         {
             AllowAutoRedirect = false, UseProxy = false, UseCookies = false, ConnectTimeout = TimeSpan.FromSeconds(1), EnableMultipleHttp2Connections = true,
             KeepAlivePingDelay = TimeSpan.FromSeconds(2), KeepAlivePingTimeout = TimeSpan.FromSeconds(2), MaxResponseDrainSize = 0,
-            SslOptions = certificates?.Outgoing() ?? new SslClientAuthenticationOptions(),
-        })
+        };
+        certificates?.Secure(handler);
+        HttpClient http = new(handler)
         {
             Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = PeerProtocol.MaximumBytes,
         };

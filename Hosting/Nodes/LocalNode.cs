@@ -17,6 +17,7 @@ internal sealed class LocalNode : IAsyncDisposable
     private readonly PeerServer? _server;
     private readonly Founding _founding;
     private readonly NodeFollower _follower;
+    private readonly CertificateMetrics? _certificateMetrics;
     private LinkedTransport? _links;
     private Task? _opening;
 
@@ -41,6 +42,9 @@ internal sealed class LocalNode : IAsyncDisposable
         _server = plan.HasPeers ? new PeerServer(peers, _answers) : null;
         _follower = new NodeFollower(Self, peers, members, () => Service?.Nodes, options.Host?.Users, TimeProvider.System, loggers.CreateLogger<NodeFollower>()) { KeepsAll = plan.HasSeeds };
         peers.Local = (Self.Name, _answers);
+        if (peers.Certificates is not { } certificates) return;
+        certificates.Logger = loggers.CreateLogger<ClusterCertificates>();
+        _certificateMetrics = new CertificateMetrics(Self.Name, certificates);
     }
 
     /// <summary>Its addresses and its data directory.</summary>
@@ -96,6 +100,7 @@ internal sealed class LocalNode : IAsyncDisposable
     {
         await Hosted.DisposeAsync().ConfigureAwait(false);
         _links?.Dispose();
+        _certificateMetrics?.Dispose();
         if (_server is not null) await _server.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -108,7 +113,9 @@ internal sealed class LocalNode : IAsyncDisposable
         NodeServiceOptions service = new() { Node = Self.Name, DataDirectory = Self.Data };
         service = _options.ConfigureNode?.Invoke(service) ?? service;
         await Hosted.OpenAsync(service, description, Link, cancellationToken).ConfigureAwait(false);
-        if (Service is { } open) open.IsRemoved = node => Peers.Configuration.Removed.Contains(node);
+        if (Service is not { } open) return;
+        open.IsRemoved = node => Peers.Configuration.Removed.Contains(node);
+        open.DescribeSecurity = () => (Peers.Certificates?.Expiry, _options.Host?.Users is { Secret: not null, HasUsers: false });
     }
 
     private async Task<ClusterDescription> FindClusterAsync(CancellationToken cancellationToken)

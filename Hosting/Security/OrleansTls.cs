@@ -1,4 +1,6 @@
 using System.Net.Security;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 
@@ -8,27 +10,33 @@ namespace Quorleans.Hosting;
 internal static class OrleansTls
 {
     /// <summary>Secures a silo's ports. Only nodes may use the silo port; clients may use the gateway.</summary>
-    public static void UseCertificates(this ISiloBuilder silo, ClusterCertificates certificates) => silo.Configure<SiloConnectionOptions>(options =>
-    {
-        options.ConfigureSiloInboundConnection(port => port.UseServerTls(Make(certificates, isForClients: false)));
-        options.ConfigureSiloOutboundConnection(port => port.UseClientTls(Make(certificates, isForClients: false)));
-        options.ConfigureGatewayInboundConnection(port => port.UseServerTls(Make(certificates, isForClients: true)));
-    });
+    public static void UseCertificates(this ISiloBuilder silo, ClusterCertificates certificates) =>
+        silo.Services.AddOptions<SiloConnectionOptions>().Configure<ILogger<ClusterCertificates>>((options, logger) =>
+        {
+            certificates.Logger = logger;
+            options.ConfigureSiloInboundConnection(port => port.UseServerTls(Make(certificates, isForClients: false)));
+            options.ConfigureSiloOutboundConnection(port => port.UseClientTls(Make(certificates, isForClients: false)));
+            options.ConfigureGatewayInboundConnection(port => port.UseServerTls(Make(certificates, isForClients: true)));
+        });
 
     /// <summary>Secures a client's connections to gateways, and adds its user to its calls.</summary>
     public static void UseCertificates(this IClientBuilder client, ClusterCertificates certificates, ClusterCredentials? credentials)
     {
-        client.Configure<ClientConnectionOptions>(options => options.ConfigureConnection(port => port.UseClientTls(Make(certificates, isForClients: false))));
+        client.Services.AddOptions<ClientConnectionOptions>().Configure<ILogger<ClusterCertificates>>((options, logger) =>
+        {
+            certificates.Logger = logger;
+            options.ConfigureConnection(port => port.UseClientTls(Make(certificates, isForClients: false)));
+        });
         if (credentials is not null) client.AddOutgoingGrainCallFilter(new ClientLogin(credentials));
     }
 
     private static TlsOptions Make(ClusterCertificates certificates, bool isForClients) => new()
     {
         LocalServerCertificateSelector = (_, _) => certificates.Own,
-        LocalClientCertificateSelector = (_, _, _, _, _) => certificates.Own,
         RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
-        RemoteCertificateValidation = (certificate, _, _) => isForClients ? certificates.IsClient(certificate) : certificates.IsNode(certificate),
-        OnAuthenticateAsServer = static (_, tls) => ((SslServerAuthenticationOptions)tls.SslServerAuthenticationOptions).CertificateChainPolicy = ClusterCertificates.OfflinePolicy(),
-        OnAuthenticateAsClient = static (_, tls) => ((SslClientAuthenticationOptions)tls.SslClientAuthenticationOptions).CertificateChainPolicy = ClusterCertificates.OfflinePolicy(),
+        RemoteCertificateValidation = (certificate, chain, _) =>
+            isForClients ? certificates.IsClient(certificate, chain) : certificates.IsNode(certificate, chain),
+        OnAuthenticateAsServer = (_, tls) => certificates.Prepare((SslServerAuthenticationOptions)tls.SslServerAuthenticationOptions),
+        OnAuthenticateAsClient = (_, tls) => certificates.Prepare((SslClientAuthenticationOptions)tls.SslClientAuthenticationOptions),
     };
 }

@@ -31,10 +31,15 @@ public sealed class TlsTests : IDisposable
         await using HostedCluster cluster = await StartAsync(places, "\"tls\": {}, \"users\": true");
         await CertificatesAsync(cluster, places);
         await RolesAsync(cluster);
+        await LostPasswordAsync(cluster);
     }
 
     private async Task CertificatesAsync(HostedCluster cluster, NodePlace[] places)
     {
+        // Prometheus and browsers compare names.
+        using X509Certificate2 made = X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Certificates, "n1.crt"));
+        Assert.All(["quorleans", "n1", "localhost", "127.0.0.1"], name => Assert.True(made.MatchesHostname(name, allowCommonName: false)));
+
         await SucceedsAsync(cluster, "put", "k", "v");
         await Eventually.Holds("all nodes run", async () => (await SucceedsAsync(cluster, "node", "list")).Output.Split("Running").Length == 4);
 
@@ -130,9 +135,18 @@ public sealed class TlsTests : IDisposable
         Assert.Equal(new ClientRun(0, "after\n", ""), await RunAsync(cluster, bob, "get", "k"));
     }
 
-    private static async Task<string> AddAsync(HostedCluster cluster, string? by, string name, string role)
+    private static async Task LostPasswordAsync(HostedCluster cluster)
     {
-        ClientRun run = await RunAsync(cluster, by, "user", "add", name, "--role", role, "--json");
+        ClientRun asClient = await RunAsync(cluster, null, "user", "add", "ann", "--role", "operate", "--as-node", "client");
+        Assert.Contains("only a node may send this request", asClient.OneErrorLine, StringComparison.Ordinal);
+        string ann = await AddAsync(cluster, null, "ann", "operate", "--as-node", "n2");
+        Assert.Equal(new ClientRun(0, "bob is removed\n", ""), await RunAsync(cluster, ann, "user", "remove", "bob"));
+        Assert.Contains("that was the last user", (await RunAsync(cluster, ann, "user", "remove", "ann")).Error, StringComparison.Ordinal);
+    }
+
+    private static async Task<string> AddAsync(HostedCluster cluster, string? by, string name, string role, params string[] options)
+    {
+        ClientRun run = await RunAsync(cluster, by, ["user", "add", name, "--role", role, "--json", .. options]);
         Assert.True(run.Status == 0, run.Error);
         return $"{name}:{JsonDocument.Parse(run.Output).RootElement.GetProperty("password").GetString()}";
     }

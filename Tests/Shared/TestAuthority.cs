@@ -8,6 +8,7 @@ internal sealed class TestAuthority : IDisposable
 {
     private const string Server = "1.3.6.1.5.5.7.3.1", Client = "1.3.6.1.5.5.7.3.2";
     private readonly X509Certificate2 _own;
+    private readonly bool _isIntermediate;
 
     /// <summary>A new authority.</summary>
     public TestAuthority()
@@ -16,6 +17,22 @@ internal sealed class TestAuthority : IDisposable
         CertificateRequest request = new("CN=test authority", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         _own = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddYears(-2), DateTimeOffset.UtcNow.AddYears(2));
+    }
+
+    /// <summary>A new intermediate authority.</summary>
+    /// <param name="root">The authority that signs it.</param>
+    /// <param name="isForClients">Whether its own usage is that of a client.</param>
+    /// <param name="isAuthority">Whether its certificate says that it may sign others.</param>
+    public TestAuthority(TestAuthority root, bool isForClients = false, bool isAuthority = true)
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        CertificateRequest request = new("CN=test intermediate", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(isAuthority, false, 0, true));
+        if (isForClients) request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(Client)], false));
+        using X509Certificate2 signed = request.Create(
+            root._own.SubjectName, X509SignatureGenerator.CreateForECDsa(root._own.GetECDsaPrivateKey()!),
+            DateTimeOffset.UtcNow.AddYears(-1), DateTimeOffset.UtcNow.AddYears(1), RandomNumberGenerator.GetBytes(8));
+        (_own, _isIntermediate) = (signed.CopyWithPrivateKey(key), true);
     }
 
     /// <summary>The authority that <c>make-certs.sh</c> made in a folder.</summary>
@@ -45,11 +62,11 @@ internal sealed class TestAuthority : IDisposable
         return X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pfx), null, X509KeyStorageFlags.Exportable);
     }
 
-    /// <summary>Makes a certificate and writes it and its key as PEM files.</summary>
-    public void Write(string folder, string name, bool isNode)
+    /// <summary>Makes a certificate and writes it and its key as PEM files. An intermediate authority appends its own.</summary>
+    public void Write(string folder, string name, bool isNode, bool isExpired = false)
     {
-        using X509Certificate2 made = Issue(isNode);
+        using X509Certificate2 made = Issue(isNode, isExpired);
         File.WriteAllText(Path.Combine(folder, name + ".key"), made.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
-        File.WriteAllText(Path.Combine(folder, name + ".crt"), made.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(folder, name + ".crt"), made.ExportCertificatePem() + (_isIntermediate ? "\n" + Pem : ""));
     }
 }
