@@ -7,7 +7,7 @@ public sealed partial class KeyValueStateMachine
     /// <summary>
     /// Describes the transactions over several shards that have a record in a shard served here. Called on the thread that applies entries.
     /// </summary>
-    /// <param name="most">The maximum number of transactions.</param>
+    /// <param name="most">The maximum number of transactions. If there are more, the oldest ones of each primary are described.</param>
     public IReadOnlyList<OpenTransaction> DescribeTransactions(int most = MostDescribed)
     {
         List<OpenTransaction>? open = null;
@@ -15,7 +15,7 @@ public sealed partial class KeyValueStateMachine
         {
             if (shard.Transactions is not { } transactions || !_state.Serves(shard.Id.Value)) continue;
             open ??= [];
-            for (CowTree<byte[]>.Cursor cursor = transactions.Seek([], inclusive: true); !cursor.IsEnd && open.Count < most; cursor.MoveNext())
+            for (CowTree<byte[]>.Cursor cursor = transactions.Seek([], inclusive: true); !cursor.IsEnd; cursor.MoveNext())
             {
                 // Records of aborted transactions expire without further steps.
                 if (cursor.Key.Span[0] == TransactionTable.Aborted) break;
@@ -34,6 +34,28 @@ public sealed partial class KeyValueStateMachine
             }
         }
 
-        return open ?? (IReadOnlyList<OpenTransaction>)[];
+        if (open is null) return [];
+        return open.Count <= most ? open : ShareAmongPrimaries(open, most);
+    }
+
+    /// <summary>
+    /// Selects transactions from each primary in turn. Those that wait for a group without a majority do not end. If they filled the list,
+    /// the leader would never resolve the locks of the others.
+    /// </summary>
+    private static OpenTransaction[] ShareAmongPrimaries(List<OpenTransaction> open, int most)
+    {
+        open.Sort(static (left, right) => left.Id.DeadlineMs.CompareTo(right.Id.DeadlineMs));
+        Dictionary<(ShardId Primary, bool IsDecided), int> counts = [];
+        var order = new (int Turn, int Index)[open.Count];
+        for (int i = 0; i < order.Length; i++)
+        {
+            (ShardId, bool) queue = (open[i].Primary, open[i].Others is not null);
+            order[i] = (counts[queue] = counts.GetValueOrDefault(queue) + 1, i);
+        }
+
+        Array.Sort(order);
+        var selected = new OpenTransaction[most];
+        for (int i = 0; i < most; i++) selected[i] = open[order[i].Index];
+        return selected;
     }
 }
