@@ -13,4 +13,15 @@ public sealed class WatchReply(byte[] answer, string? error)
     /// <summary>The reason why there is no answer, or null.</summary>
     [Id(1)]
     public string? Error { get; } = error;
+
+    /// <summary>
+    /// Identifies the history that the answer's revisions count. A new cluster, such as one that a backup is restored into, has another
+    /// number, and so has a cluster after <c>recover</c>. 0 from a node whose program does not name it.
+    /// </summary>
+    [Id(2)]
+    public long History { get; init; }
+
+    /// <summary>The highest cluster version of the node's replicas; 0 if it is unknown.</summary>
+    [Id(3)]
+    public int ClusterVersion { get; init; }
 }

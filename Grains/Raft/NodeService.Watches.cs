@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Watching;
 using Quorleans.KeyValue;
@@ -21,4 +22,18 @@ public sealed partial class NodeService
 
     /// <summary>Ends the clients' watches on this node. Orleans deactivates the node's grain only after its calls have ended, so a silo that stops would wait for them.</summary>
     internal void EndWatches() => _watches?.Dispose();
+
+    private NodeWatches CreateWatches(NodeServiceOptions options) =>
+        new(Shards.ShardCount, options.WatchWindowBytes, options.Time, shard => NodeOfShard?.Invoke(shard))
+        {
+            History = HistoryOf(_cluster.ClusterId),
+            ClusterVersion = () => _machines.Select(machine => VersionOf(machine.Key)).DefaultIfEmpty().Max(),
+        };
+
+    // A new cluster and a recovered one have new ids. Tokens contain the result, so the formula must not change. 0 means unknown.
+    private static long HistoryOf(Guid cluster)
+    {
+        byte[] id = cluster.ToByteArray(bigEndian: true);
+        return (BinaryPrimitives.ReadInt64BigEndian(id) ^ BinaryPrimitives.ReadInt64BigEndian(id.AsSpan(sizeof(long)))) | 1;
+    }
 }

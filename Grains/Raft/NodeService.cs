@@ -105,7 +105,7 @@ public sealed partial class NodeService : IAsyncDisposable
         Handoff = options.Handoff;
         SpokenVersion = Math.Min(options.HighestVersion, ClusterFormats.Newest);
         VersionSettle = options.VersionSettle;
-        _watches = new NodeWatches(Shards.ShardCount, options.WatchWindowBytes, options.Time, shard => NodeOfShard?.Invoke(shard));
+        _watches = CreateWatches(options);
         RaftNodeOptions raft = new()
         {
             ClusterId = _cluster.ClusterId, Node = Node, NodeId = _directory.Identity.NodeId, Raft = options.Raft,

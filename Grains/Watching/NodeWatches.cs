@@ -51,6 +51,12 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         _timer = time.CreateTimer(static state => _ = ((NodeWatches)state!).OnTimerAsync(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>See <see cref="WatchReply.History"/>.</summary>
+    public required long History { get; init; }
+
+    /// <summary>Returns <see cref="WatchReply.ClusterVersion"/>.</summary>
+    public required Func<int> ClusterVersion { get; init; }
+
     /// <summary>The node's replicas, or null while the node is not open.</summary>
     public RaftNode? Raft
     {
@@ -78,7 +84,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         {
             if (_isEnded) return new WatchReply([], "The node stops.");
             Drain();
-            if (_desk.Answer(request!, heads, isFinal: waitMs <= 0) is { } answer) return new WatchReply(answer, null);
+            if (_desk.Answer(request!, heads, isFinal: waitMs <= 0) is { } answer) return ReplyWith(answer);
             if (_callers.TryGetValue(channel, out Caller? earlier)) Dismiss(earlier);
             caller = new Caller(channel, _desk.Wait(request!));
             if (caller.Wait.Tag is List<Caller> others) others.Add(caller);
@@ -92,7 +98,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         await ((Task)caller.Task).WaitAsync(TimeSpan.FromMilliseconds(Math.Min(waitMs, MaxWaitMs)), _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!caller.Task.IsCompleted)
             lock (_lock) End(caller.Wait);
-        return new WatchReply(await caller.Task.ConfigureAwait(false), null);
+        return ReplyWith(await caller.Task.ConfigureAwait(false));
     }
 
     /// <summary>Processes the queued changes, and answers the requests that waited for them.</summary>
@@ -232,21 +238,28 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         }
 
         if (needed.Count == 0) return [];
-        // Watches of both kinds send a "ready" event. It follows all changes whose writes are acknowledged to the client.
-        HashSet<ShardId> settled = [.. request.Positions.Where(static position => position.Kind is PositionKind.State or PositionKind.Begin).Select(static position => position.Shard)];
-        ShardHeads?[] heads = await Task.WhenAll(needed.Select(group => ReadHeadsAsync(raft, group.Key, settled, group.Value, _time))).ConfigureAwait(false);
+        ShardHeads?[] heads = await Task.WhenAll(needed.Select(
+            group => ReadHeadsAsync(raft, group.Key, new HeadReader(request, withState: group.Value)))).ConfigureAwait(false);
         return [.. heads.OfType<ShardHeads>()];
     }
 
-    private static async Task<ShardHeads?> ReadHeadsAsync(RaftNode raft, GroupRef group, HashSet<ShardId> settled, bool withState, TimeProvider time)
+    /// <summary>Reads the revisions of one replica. If locks last longer than <see cref="MostLockWait"/>, the client asks again.</summary>
+    private async Task<ShardHeads?> ReadHeadsAsync(RaftNode raft, GroupRef group, HeadReader reader)
     {
         string name = GroupNames.Of(group.Gid);
         try
         {
             Outcome outcome = await raft.QueryAsync(name, group.Incarnation, NoReads, onFollower: true, isUrgent: true).ConfigureAwait(false);
             if (outcome.Status != OutcomeStatus.Ok) return null;
-            if (settled.Count > 0 && !await AreLocksGoneAsync(raft, name, settled, time).ConfigureAwait(false)) return null;
-            return await raft.LookAsync(name, (machine, _, _) => ((KeyValueStateMachine)machine).ReadHeads(withState)).ConfigureAwait(false);
+            long start = _time.GetTimestamp();
+            while (true)
+            {
+                bool isLast = _time.GetElapsedTime(start) >= MostLockWait;
+                ShardHeads? heads = await raft.LookAsync(
+                    name, (machine, _, _) => reader.TryRead((KeyValueStateMachine)machine, isLast)).ConfigureAwait(false);
+                if (heads is not null) return heads;
+                await Task.Delay(LockPause, _time).ConfigureAwait(false);
+            }
         }
         catch (RaftRefusedException)
         {
@@ -254,26 +267,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>
-    /// Waits until the transactions have ended that hold locks in some shards now. The client may already know that one of them was committed, although a shard here has not
-    /// executed it yet. Reads wait for these locks too.
-    /// </summary>
-    /// <returns>Whether they have ended within <see cref="MostLockWait"/>. If not, the client asks again.</returns>
-    private static async Task<bool> AreLocksGoneAsync(RaftNode raft, string group, HashSet<ShardId> shards, TimeProvider time)
-    {
-        HashSet<(TransactionId, ShardId)>? first = null;
-        for (long start = time.GetTimestamp(); time.GetElapsedTime(start) < MostLockWait;)
-        {
-            IReadOnlyList<OpenTransaction> open = await raft.LookAsync(group, static (machine, _, _) => ((KeyValueStateMachine)machine).DescribeTransactions(int.MaxValue)).ConfigureAwait(false);
-            HashSet<(TransactionId, ShardId)> prepared = [.. open.Where(transaction => transaction.Others is null && shards.Contains(transaction.Shard)).Select(static transaction => (transaction.Id, transaction.Shard))];
-            if (first is null) first = prepared;
-            else first.IntersectWith(prepared);
-            if (first.Count == 0) return true;
-            await Task.Delay(LockPause, time).ConfigureAwait(false);
-        }
-
-        return false;
-    }
+    private WatchReply ReplyWith(byte[] answer) => new(answer, null) { History = History, ClusterVersion = ClusterVersion() };
 
     private GroupRef OwnerOf(ShardId shard)
     {

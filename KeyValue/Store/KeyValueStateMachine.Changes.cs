@@ -38,6 +38,9 @@ public sealed partial class KeyValueStateMachine
         return new ShardHeads(Self, revisions, withState ? _view ??= _state.Clone() : null);
     }
 
+    /// <summary>A shard that the replica serves; null for any other.</summary>
+    internal Shard? FindServed(ShardId shard) => _state.Serves(shard.Value) ? _state.Shards[shard.Value] : null;
+
     private void BeginChanges(ReadOnlyMemory<byte> payload)
     {
         if (_recorder is null) return;

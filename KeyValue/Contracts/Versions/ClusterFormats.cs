@@ -35,6 +35,9 @@ public sealed record ClusterFormats
     /// <summary>From this version on, prepared transactions hold leases, and shards keep the results of a commit for its client.</summary>
     public const int Holds = 3;
 
+    /// <summary>From this version on, the token of a watch names its history. Earlier programs cannot read such a token.</summary>
+    public const int WatchHistory = 3;
+
     /// <summary>The formats of this program.</summary>
     public static ClusterFormats Own { get; } = new();
 

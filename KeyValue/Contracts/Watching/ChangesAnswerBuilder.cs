@@ -23,12 +23,13 @@ public enum ChangesStatus : byte
 /// part   = u shard  change*  0x00  flags(1 byte)  u to  [u head]  [bytes node]
 /// change = kind(1 byte)  u revision  bytes key  [bytes value]          no value with Delete
 ///   flags: 0 Ok, 1 Elsewhere, 2 Behind, 3 Ahead; 0x04 with the shard's revision at a linearizable read; 0x08 with the node that is to be asked next;
-///          0x10 more of the state follows after its last key in this part, or after the last known one if there is none
+///          0x10 more of the state follows after its last key in this part, or after the last known one if there is none;
+///          0x20 with Elsewhere: a transaction has locked a wanted key, so the watch cannot begin yet
 /// </code>
 /// </summary>
 public sealed class ChangesAnswerBuilder
 {
-    internal const byte Format = 1, HasHead = 0x04, HasNode = 0x08, HasMore = 0x10, StatusMask = 0x03;
+    internal const byte Format = 1, HasHead = 0x04, HasNode = 0x08, HasMore = 0x10, IsLocked = 0x20, StatusMask = 0x03;
     private readonly PayloadWriter _writer = new();
     private int _start;
 
@@ -75,18 +76,26 @@ public sealed class ChangesAnswerBuilder
     /// <param name="head">The shard's revision at a linearizable read; negative: there was none.</param>
     /// <param name="node">The node that is to be asked next; null: this one.</param>
     /// <param name="hasMore">Whether more of the state follows.</param>
-    public void EndPart(ChangesStatus status, long to, long head = -1, string? node = null, bool hasMore = false)
-    {
-        _writer.Byte((byte)ChangeKind.None);
-        _writer.Byte((byte)((byte)status | (head >= 0 ? HasHead : 0) | (node is null ? 0 : HasNode) | (hasMore ? HasMore : 0)));
-        _writer.Varint(to);
-        if (head >= 0) _writer.Varint(head);
-        if (node is not null) _writer.Bytes(System.Text.Encoding.UTF8.GetBytes(node));
-    }
+    public void EndPart(ChangesStatus status, long to, long head = -1, string? node = null, bool hasMore = false) =>
+        End((int)status | (hasMore ? HasMore : 0), to, head, node);
+
+    /// <summary>Ends the part of a shard in which a watch cannot begin yet, because a transaction has locked a wanted key.</summary>
+    /// <param name="to">The revision up to which the shard's changes were known before.</param>
+    /// <param name="node">The node that is to be asked next; null: this one.</param>
+    internal void EndLockedPart(long to, string? node) => End((int)ChangesStatus.Elsewhere | IsLocked, to, head: -1, node);
 
     /// <summary>Removes the part that was begun, because it is empty.</summary>
     public void DropPart() => _writer.Truncate(_start);
 
     /// <summary>The encoded answer in an array of its own.</summary>
     public byte[] ToArray() => _writer.ToArray();
+
+    private void End(int flags, long to, long head, string? node)
+    {
+        _writer.Byte((byte)ChangeKind.None);
+        _writer.Byte((byte)(flags | (head >= 0 ? HasHead : 0) | (node is null ? 0 : HasNode)));
+        _writer.Varint(to);
+        if (head >= 0) _writer.Varint(head);
+        if (node is not null) _writer.Bytes(System.Text.Encoding.UTF8.GetBytes(node));
+    }
 }

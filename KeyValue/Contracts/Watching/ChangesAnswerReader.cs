@@ -15,7 +15,11 @@ public readonly record struct ShardChange(ChangeKind Kind, long Revision, ReadOn
 /// <param name="Head">The shard's revision at a linearizable read; -1 if there was none.</param>
 /// <param name="Node">The node that is to be asked next; null: the same.</param>
 /// <param name="HasMore">Whether more of the state follows.</param>
-public readonly record struct ChangesEnd(ChangesStatus Status, long To, long Head, string? Node, bool HasMore);
+public readonly record struct ChangesEnd(ChangesStatus Status, long To, long Head, string? Node, bool HasMore)
+{
+    /// <summary>With <see cref="ChangesStatus.Elsewhere"/>: the node serves the shard, but a transaction has locked a wanted key.</summary>
+    public bool IsLocked { get; init; }
+}
 
 /// <summary>Reads the answer to a <see cref="ChangesRequest"/> without copying. For each part call <see cref="TryReadChange"/> until it returns false, then <see cref="End"/>.</summary>
 public ref struct ChangesAnswerReader
@@ -71,7 +75,11 @@ public ref struct ChangesAnswerReader
         long head = (flags & ChangesAnswerBuilder.HasHead) != 0 ? _reader.Varint() : -1;
         string? node = (flags & ChangesAnswerBuilder.HasNode) != 0 ? Encoding.UTF8.GetString(_reader.Bytes()) : null;
         IsMalformed |= _reader.Failed;
-        return new ChangesEnd((ChangesStatus)(flags & ChangesAnswerBuilder.StatusMask), to, head, node, (flags & ChangesAnswerBuilder.HasMore) != 0);
+        var status = (ChangesStatus)(flags & ChangesAnswerBuilder.StatusMask);
+        return new ChangesEnd(status, to, head, node, (flags & ChangesAnswerBuilder.HasMore) != 0)
+        {
+            IsLocked = (flags & ChangesAnswerBuilder.IsLocked) != 0,
+        };
     }
 
     private ReadOnlyMemory<byte> Bytes()

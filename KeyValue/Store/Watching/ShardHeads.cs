@@ -3,6 +3,7 @@ namespace Quorleans.KeyValue.Store;
 /// <summary>A snapshot of the revisions of one replica's shards, and optionally of their keys. Thread-safe.</summary>
 public sealed class ShardHeads
 {
+    private const long Locked = -2;
     private readonly long[] _revisions;
 
     internal ShardHeads(GroupRef group, long[] revisions, StoreState? state) => (Group, _revisions, State) = (group, revisions, state);
@@ -15,6 +16,12 @@ public sealed class ShardHeads
 
     /// <summary>A shard's revision.</summary>
     /// <param name="shard">The shard.</param>
-    /// <returns>-1 if the replica does not serve the shard.</returns>
-    public long Of(ShardId shard) => _revisions[shard.Value];
+    /// <returns>-1 if the replica does not serve the shard, or if the watch cannot begin in it yet.</returns>
+    public long Of(ShardId shard) => Math.Max(-1, _revisions[shard.Value]);
+
+    /// <summary>Whether the watch cannot begin in a shard, because a transaction has locked a watched key.</summary>
+    internal bool IsLocked(ShardId shard) => _revisions[shard.Value] == Locked;
+
+    /// <summary>Withholds a shard's revision. Called before the instance is shared.</summary>
+    internal void SetLocked(ShardId shard) => _revisions[shard.Value] = Locked;
 }

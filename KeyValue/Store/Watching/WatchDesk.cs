@@ -250,7 +250,8 @@ public sealed class WatchDesk
         bool hasRest = isPlain && (owner.IsNone || position.AnyReplica) && _window.FindNext(shard, position.Revision) is not null;
         if (!isServed && !hasRest)
         {
-            _builder.EndPart(ChangesStatus.Elsewhere, position.Revision, node: node);
+            if (!isPlain && IsLocked(heads, position.Shard)) _builder.EndLockedPart(position.Revision, node);
+            else _builder.EndPart(ChangesStatus.Elsewhere, position.Revision, node: node);
             return true;
         }
 
@@ -350,6 +351,13 @@ public sealed class WatchDesk
         for (int i = 0; i < heads.Count; i++)
             if (heads[i].Of(shard) >= 0) return heads[i];
         return null;
+    }
+
+    private static bool IsLocked(IReadOnlyList<ShardHeads> heads, ShardId shard)
+    {
+        for (int i = 0; i < heads.Count; i++)
+            if (heads[i].IsLocked(shard)) return true;
+        return false;
     }
 
     private readonly record struct Contact(bool Leads, string? Leader);
