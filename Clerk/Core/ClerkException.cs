@@ -49,7 +49,10 @@ public enum ClerkError
     /// <summary>A write to a key that is reserved for the product; see <see cref="SystemKeys"/>.</summary>
     KeyReserved,
 
-    /// <summary>A watch has missed changes, because the cluster keeps only recent ones. Begin it again with the current keys.</summary>
+    /// <summary>
+    /// A watch has missed changes: the cluster keeps only recent ones, or it was rebuilt from a backup or recovered. Begin the watch again
+    /// with the current keys.
+    /// </summary>
     WatchFellBehind,
 
     /// <summary>The key's value is not an integer in decimal digits, so it cannot be incremented.</summary>

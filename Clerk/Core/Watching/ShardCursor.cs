@@ -40,6 +40,9 @@ internal sealed class ShardCursor(ShardId shard, PositionKind kind, long revisio
     /// <summary>Whether no node has the next change.</summary>
     public bool IsLost { get; set; }
 
+    /// <summary>Whether a transaction's lock on a watched key has kept the watch from beginning.</summary>
+    public bool IsLocked { get; set; }
+
     /// <summary>Whether all changes up to the beginning of the watch were delivered.</summary>
     public bool IsReady => Kind == PositionKind.After && Revision >= Goal;
 

@@ -5,9 +5,9 @@ public sealed class WatchBatch
 {
     private const int EventBytes = 64;
 
-    internal WatchBatch(WatchEvent[] events, long[]? before)
+    internal WatchBatch(WatchEvent[] events, long[]? before, long history)
     {
-        (Items, Before) = (events, before);
+        (Items, Before, History) = (events, before, history);
         foreach (WatchEvent next in events) Bytes += EventBytes + next.Key.Length + next.Value.Length;
     }
 
@@ -21,4 +21,7 @@ public sealed class WatchBatch
 
     /// <summary>The revisions before the first event: of all shards, or of the only watched one. Null if no watch can begin there.</summary>
     internal long[]? Before { get; }
+
+    /// <summary>The history that tokens of these revisions name; 0 for none.</summary>
+    internal long History { get; }
 }

@@ -61,6 +61,9 @@ internal sealed class WatchCursor(long channel, KeyRanges ranges, WatchNodes nod
     /// <summary>The last error message.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>Whether a node has answered one of its polls.</summary>
+    public bool WasAnswered { get; private set; }
+
     /// <summary>Whether all changes up to the beginning of the watch were delivered.</summary>
     public bool IsReady => !IsLost && _shards.TrueForAll(static shard => shard.IsReady);
 
@@ -120,6 +123,7 @@ internal sealed class WatchCursor(long channel, KeyRanges ranges, WatchNodes nod
     {
         Drop(poll);
         nodes.Answered(poll.Node);
+        WasAnswered = true;
         ChangesAnswerReader reader = new(answer);
         while (reader.TryReadPart(out ShardId id))
         {
@@ -170,6 +174,7 @@ internal sealed class WatchCursor(long channel, KeyRanges ranges, WatchNodes nod
 
     private void Take(ShardCursor shard, in ChangesEnd end, WatchPoll poll, IChangeReceiver receiver, long nowMs)
     {
+        shard.IsLocked |= end.IsLocked;
         switch (end.Status)
         {
             case ChangesStatus.Elsewhere when shard.Refused is not null:

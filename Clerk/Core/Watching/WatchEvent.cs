@@ -40,7 +40,7 @@ public interface IWatch : IAsyncEnumerable<WatchEvent>
     /// <summary>
     /// A token for <see cref="WatchRequest.Continuation"/>. Another watch can continue from it after the last event that this one has returned. Null
     /// until <see cref="WatchEventKind.Ready"/>. The cluster keeps only recent changes, so a token is valid for seconds to hours, depending on the
-    /// load.
+    /// load. A watch that continues from a token has one from its beginning.
     /// </summary>
     string? Continuation { get; }
 }

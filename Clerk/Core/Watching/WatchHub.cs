@@ -20,7 +20,7 @@ namespace Quorleans.Clerk;
 /// <para>A slow consumer never delays the others. If too many events wait for it, its watch leaves the common cursor. Later it catches up from the cluster's
 /// window of recent changes.</para>
 /// </remarks>
-public sealed class WatchHub : IChangeReceiver
+public sealed partial class WatchHub : IChangeReceiver
 {
     private const int JoinAfterMs = 20;
     private const long MaxQueuedBytes = 4 << 20, ReadAheadBytes = 1 << 20;
@@ -77,14 +77,17 @@ public sealed class WatchHub : IChangeReceiver
         ArgumentNullException.ThrowIfNull(request);
         WatchMember member = new(_shards, request, showsSystemKeys) { DeadlineMs = nowMs + _timeoutMs };
         long[]? revisions = null;
+        long history = 0;
         string? problem = member.Range.IsEmpty ? "The watched range is empty: its end is not after its beginning." : null;
-        if (problem is null && request.Continuation is { } token) problem = WatchToken.Read(member.Range, token, member.Slots, out revisions);
+        if (problem is null && request.Continuation is { } token)
+            problem = WatchToken.Read(member.Range, token, member.Slots, out history, out revisions);
         if (problem is not null)
         {
             member.Fail(ClerkError.Invalid, problem);
             return member;
         }
 
+        member.History = history;
         _members.Add(member);
         Read(member, revisions is not null ? PositionKind.Begin : request.Start == WatchStart.State ? PositionKind.State : PositionKind.Now, revisions, nowMs);
         return member;
@@ -123,7 +126,8 @@ public sealed class WatchHub : IChangeReceiver
     public void Drained(WatchMember member, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(member);
-        if (member.State == MemberState.Resting) Read(member, PositionKind.Begin, member.Floor, nowMs);
+        // Not as a beginning watch, which would wait for locks and for all groups.
+        if (member.State == MemberState.Resting) Read(member, PositionKind.After, member.Floor, nowMs);
         else if (member is { State: MemberState.Apart, Own: { } own }) Attend(own, nowMs);
     }
 
@@ -137,7 +141,7 @@ public sealed class WatchHub : IChangeReceiver
         ArgumentNullException.ThrowIfNull(member);
         if (!member.IsEmpty || !member.WasReady || member.State == MemberState.Over) return null;
         long[]? revisions = member.Floor ?? (member.State == MemberState.Common ? member.ToSlots(_high) : RevisionsOf(member.Own!));
-        return revisions is null ? null : WatchToken.Create(member.Range, revisions);
+        return revisions is null ? null : WatchToken.Create(member.Range, TokenHistory, revisions);
     }
 
     /// <summary>Handles timeouts, and lets watches join the common cursor.</summary>
@@ -156,13 +160,23 @@ public sealed class WatchHub : IChangeReceiver
         else if (nowMs >= _joinAtMs || _common is null or { Polls.Count: 0 }) Join(nowMs);
     }
 
-    /// <summary>Handles an answer.</summary>
+    /// <summary>Handles an answer that does not name its history.</summary>
     /// <param name="poll">The poll. Ignored if it has ended.</param>
     /// <param name="answer">The answer. Its bytes must not change any more, because events are slices of them.</param>
     /// <param name="nowMs">The current time.</param>
-    public void OnAnswer(WatchPoll poll, ReadOnlyMemory<byte> answer, long nowMs)
+    public void OnAnswer(WatchPoll poll, ReadOnlyMemory<byte> answer, long nowMs) => OnAnswer(poll, answer, history: 0, version: 0, nowMs);
+
+    /// <summary>Handles an answer.</summary>
+    /// <param name="poll">The poll. Ignored if it has ended.</param>
+    /// <param name="answer">The answer. Its bytes must not change any more, because events are slices of them.</param>
+    /// <param name="history">The history to which its revisions belong; 0 if the node does not name it.</param>
+    /// <param name="version">The cluster version; 0 if the node does not name it.</param>
+    /// <param name="nowMs">The current time.</param>
+    internal void OnAnswer(WatchPoll poll, ReadOnlyMemory<byte> answer, long history, int version, long nowMs)
     {
         ArgumentNullException.ThrowIfNull(poll);
+        if (!poll.IsLive) return;
+        CompareHistory(poll, history, version, nowMs);
         if (!poll.IsLive) return;
         if (poll.Cursor.Member is { } member) TakeOwn(member, poll, answer, nowMs);
         else TakeCommon(poll, answer, nowMs);
@@ -258,7 +272,10 @@ public sealed class WatchHub : IChangeReceiver
         for (int slot = 0; slot < member.Slots; slot++)
         {
             ShardId shard = member.ShardAt(slot);
-            own.Add(new ShardCursor(shard, kind, revisions?[slot] ?? 0) { Node = _common?.Find(shard)?.Node });
+            ShardCursor? others = _common?.Find(shard);
+            // A watch that catches up has done so when it reaches the others. A beginning one learns its goal from the node.
+            long goal = kind != PositionKind.After ? -1 : others is null ? 0 : _high[shard.Value];
+            own.Add(new ShardCursor(shard, kind, revisions?[slot] ?? 0) { Node = others?.Node, Goal = goal });
         }
 
         // Answers to polls from before a restart must be ignored.
@@ -275,8 +292,7 @@ public sealed class WatchHub : IChangeReceiver
             if (member.Own != cursor || member.QueuedBytes >= ReadAheadBytes) return;
             if (nowMs >= member.DeadlineMs && !member.WasReady && !cursor.HasBegun)
             {
-                End(member, ClerkError.DeadlineExceeded,
-                    $"No node answered the watch within {_timeoutMs} ms. The last problem: {cursor.Problem ?? "no answer"}. Nodes with an older program do not support watches; upgrade them.");
+                End(member, ClerkError.DeadlineExceeded, $"The watch did not begin within {_timeoutMs} ms: {ExplainWait(cursor)}");
                 return;
             }
         }
@@ -312,7 +328,7 @@ public sealed class WatchHub : IChangeReceiver
         poll.Cursor.Take(poll, answer, this, nowMs);
         foreach (WatchTopic topic in _touched)
         {
-            WatchBatch batch = new([.. topic.Pending], before);
+            WatchBatch batch = new([.. topic.Pending], before, TokenHistory);
             topic.Pending.Clear();
             foreach (WatchMember member in topic.Members) Deliver(member, batch);
         }
@@ -334,7 +350,7 @@ public sealed class WatchHub : IChangeReceiver
     private void Flush(WatchMember member, long[]? before)
     {
         if (member.Pending.Count == 0) return;
-        WatchBatch batch = new([.. member.Pending], before);
+        WatchBatch batch = new([.. member.Pending], before, TokenHistory);
         member.Pending.Clear();
         Deliver(member, batch);
     }
@@ -364,66 +380,25 @@ public sealed class WatchHub : IChangeReceiver
         }
 
         if (member.Own != cursor) return;
-        if (cursor.IsAhead)
+        if (cursor.IsAhead && !member.Request.RestartsWhenBehind)
         {
             End(member, ClerkError.Invalid, "The token is later than the cluster's state. It belongs to another cluster, or is from before a restore of the data. Begin the watch again.");
         }
-        else if (cursor.IsLost)
+        else if (cursor.IsLost || cursor.IsAhead)
         {
-            FallBehind(member, nowMs);
+            FallBehind(member, ChangeIsGone, nowMs);
         }
         else if (cursor.IsReady && cursor.HasBegun)
         {
             long[] revisions = RevisionsOf(cursor)!;
-            if (!member.WasReady) Deliver(member, new WatchBatch([new WatchEvent(WatchEventKind.Ready, default, default, 0)], [.. revisions]));
+            WatchEvent ready = new(WatchEventKind.Ready, default, default, 0);
+            if (!member.WasReady) Deliver(member, new WatchBatch([ready], [.. revisions], TokenHistory));
             member.WasReady = true;
             cursor.Stop();
             (member.State, member.Own, member.Floor) = (MemberState.Joining, null, revisions);
             _joining.Add(member);
             _joinAtMs = Math.Min(_joinAtMs, nowMs + JoinAfterMs);
         }
-    }
-
-    private void LoseCommon(long nowMs)
-    {
-        List<WatchMember> behind = [];
-        foreach (WatchMember member in _members)
-        {
-            if (member.State != MemberState.Common) continue;
-            for (int slot = 0; slot < member.Slots; slot++)
-            {
-                if (_common!.Find(member.ShardAt(slot)) is not { IsLost: true }) continue;
-                behind.Add(member);
-                break;
-            }
-        }
-
-        foreach (WatchMember member in behind) Leave(member);
-        Rebuild();
-        foreach (WatchMember member in behind) FallBehind(member, nowMs);
-        if (_common is not null) Attend(_common, nowMs);
-    }
-
-    private void FallBehind(WatchMember member, long nowMs)
-    {
-        if (!member.Request.RestartsWhenBehind)
-        {
-            End(member, ClerkError.WatchFellBehind, "The watch has fallen behind: no node has the next change any more. Begin it again with the current keys.");
-            return;
-        }
-
-        member.WasReady = false;
-        member.DeadlineMs = nowMs + _timeoutMs;
-        Deliver(member, new WatchBatch([new WatchEvent(WatchEventKind.Restart, default, default, 0)], null));
-        Read(member, PositionKind.State, null, nowMs);
-    }
-
-    private void End(WatchMember member, ClerkError error, string message)
-    {
-        Leave(member);
-        _members.Remove(member);
-        member.Fail(error, message);
-        News.Add(member);
     }
 
     /// <summary>Removes a watch from its cursor and topic.</summary>

@@ -54,6 +54,9 @@ public sealed class WatchMember
     /// </summary>
     internal long[]? Floor { get; set; }
 
+    /// <summary>The history to which its revisions belong; 0 while it is unknown.</summary>
+    internal long History { get; set; }
+
     internal WatchTopic? Topic { get; set; }
 
     /// <summary>Whether <see cref="WatchEventKind.Ready"/> was delivered.</summary>

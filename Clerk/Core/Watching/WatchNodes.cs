@@ -13,6 +13,9 @@ internal sealed class WatchNodes
         foreach (string name in names) Find(name);
     }
 
+    /// <summary>Whether any node has ever answered.</summary>
+    public bool HaveAnswered { get; private set; }
+
     /// <summary>The time that a poll may wait at the node. It is short after a failure, so that the next failure is detected early.</summary>
     public int WaitOf(string name) => Find(name).WaitMs;
 
@@ -23,6 +26,7 @@ internal sealed class WatchNodes
     public void Answered(string name)
     {
         Node node = Find(name);
+        HaveAnswered = true;
         node.SuspectUntilMs = long.MinValue;
         node.WaitMs = Math.Min(2 * node.WaitMs, LastWaitMs);
     }

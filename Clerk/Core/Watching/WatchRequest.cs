@@ -38,7 +38,8 @@ public sealed record WatchRequest
 
     /// <summary>
     /// Whether a watch that has fallen behind begins again by itself, with a <see cref="WatchEventKind.Restart"/> and the current keys. Default:
-    /// false; the watch then ends with <see cref="ClerkError.WatchFellBehind"/>.
+    /// false; the watch then ends with <see cref="ClerkError.WatchFellBehind"/>. A watch also falls behind when its cluster is rebuilt
+    /// from a backup or recovered.
     /// </summary>
     public bool RestartsWhenBehind { get; init; }
 

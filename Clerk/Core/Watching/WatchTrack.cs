@@ -30,7 +30,8 @@ public sealed class WatchTrack(WatchMember member)
     /// <summary>The token of the position after the last event; null if no watch can begin there.</summary>
     public string? Continuation()
     {
-        if (_batch?.Before is not { } before) return null;
+        if (_batch is null) return member.Request.Continuation;
+        if (_batch.Before is not { } before) return null;
         _revisions ??= member.ToSlots(before);
         for (; _counted < _next; _counted++)
         {
@@ -38,6 +39,6 @@ public sealed class WatchTrack(WatchMember member)
             if (passed.Kind <= WatchEventKind.Delete) _revisions[member.SlotOf(passed.Key.Span)] = passed.Version;
         }
 
-        return WatchToken.Create(member.Range, _revisions);
+        return WatchToken.Create(member.Range, _batch.History, _revisions);
     }
 }

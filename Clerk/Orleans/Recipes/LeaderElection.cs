@@ -67,7 +67,7 @@ public sealed class LeaderElection(IClerk clerk, string name, TimeSpan timeToLiv
     public async IAsyncEnumerable<string?> WatchLeaderAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         Dictionary<string, WatchEvent> candidates = new(StringComparer.Ordinal);
-        long last = -1;
+        WatchEvent? last = null;
         bool isReady = false;
         WatchRequest request = new() { Prefix = _lock.Prefix, Start = WatchStart.State, RestartsWhenBehind = true };
         await foreach (WatchEvent change in clerk.Watch(request).WithCancellation(cancellationToken).ConfigureAwait(false))
@@ -78,9 +78,10 @@ public sealed class LeaderElection(IClerk clerk, string name, TimeSpan timeToLiv
             if (change.Kind == WatchEventKind.Restart) candidates.Clear();
             if (!isReady) continue;
             WatchEvent leader = candidates.Count == 0 ? default : candidates.Values.MinBy(static candidate => candidate.Version);
-            if (leader.Version == last) continue;
-            last = leader.Version;
-            yield return last == 0 ? null : ClerkText.Decode(leader.Value.Span);
+            // Versions repeat after a restore or a recovery, but each candidacy has its own key.
+            if (last is { } known && known.Key.Span.SequenceEqual(leader.Key.Span)) continue;
+            last = leader;
+            yield return leader.Key.IsEmpty ? null : ClerkText.Decode(leader.Value.Span);
         }
     }
 }

@@ -140,6 +140,11 @@ internal sealed class WatchDriver : ISleeper, IDisposable
         {
             reply = await ((Route)poll.Route!).WatchAsync(poll.Node, poll.Channel, poll.WaitMs, poll.Request).ConfigureAwait(false);
         }
+        catch (UnauthorizedAccessException e)
+        {
+            Do(_ => _hub.OnRefused(poll, e.Message));
+            return;
+        }
 #pragma warning disable CA1031 // Any exception means that the node gave no answer. Another one is asked.
         catch (Exception e)
 #pragma warning restore CA1031
@@ -152,7 +157,7 @@ internal sealed class WatchDriver : ISleeper, IDisposable
         {
             if (reply is not null) _failures.Remove(poll.Node);
             else if (poll.IsLive) _failures[poll.Node] = _failures.GetValueOrDefault(poll.Node) + 1;
-            if (reply is not null) _hub.OnAnswer(poll, reply.Answer, nowMs);
+            if (reply is not null) _hub.OnAnswer(poll, reply.Answer, reply.History, reply.ClusterVersion, nowMs);
             else _hub.OnFailed(poll, problem, nowMs);
         });
     }

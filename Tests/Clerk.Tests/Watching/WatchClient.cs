@@ -38,8 +38,8 @@ internal sealed class WatchClient
             _world.Send(poll, answer => Do(nowMs =>
             {
                 if (answer is null) _hub.OnFailed(poll, "down", nowMs);
-                else _hub.OnAnswer(poll, answer, nowMs);
-            }));
+                else _hub.OnAnswer(poll, answer.Answer, answer.History, answer.ClusterVersion, nowMs);
+            }), refusal => Do(_ => _hub.OnRefused(poll, refusal)));
         }
 
         if (_hub.NextWakeMs >= _wakeMs) return;

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorleans.Clerk.Tests.World;
+using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
@@ -46,6 +47,15 @@ internal sealed class WatchWorld
     /// <summary>Whether messages are lost and late.</summary>
     public bool IsFaulty { get; set; }
 
+    /// <summary>The history that the nodes name; 0 as in an earlier program.</summary>
+    public long History { get; set; } = 1;
+
+    /// <summary>The cluster version that the nodes name.</summary>
+    public int ClusterVersion { get; set; } = ClusterFormats.Newest;
+
+    /// <summary>The reason why the nodes refuse the user; null if they do not.</summary>
+    public string? Refusal { get; set; }
+
     public static int ShardOf(string key) => Shards.Of(Encoding.UTF8.GetBytes(key)).Value;
 
     public void Write(OperationKind kind, string key, string value)
@@ -70,6 +80,32 @@ internal sealed class WatchWorld
         shard.Add(new Expected(appends ? WatchEventKind.Append : WatchEventKind.Put, key, value, version));
     }
 
+    /// <summary>Prepares a transaction that writes a key, and whose primary never decides.</summary>
+    public void Lock(string key)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(key);
+        byte[] body = TransactionCodec.Encode([], [new TransactionStep(OperationKind.Put, bytes, bytes)], []);
+        TransactionId id = new(5000, new ClientId(1), ++_sequence);
+        var builder = new WriteBatchBuilder(KeyValueLimits.Default);
+        builder.Begin(new ClientId(1));
+        Assert.True(builder.TryAdd(new WriteOperation
+        {
+            Kind = OperationKind.CommitStep, Sequence = _sequence, Floor = _sequence - 1, Key = bytes, Number = (long)CommitPhase.Prepare,
+            Value = CommitStep.Encode(id, new ShardId((ShardOf(key) + 1) % Shards.ShardCount), body),
+        }));
+        _log.Add(builder.ToArray());
+    }
+
+    /// <summary>Replaces the cluster with an empty one at the same addresses.</summary>
+    public void Replace()
+    {
+        History++;
+        _log.Clear();
+        _data.Clear();
+        foreach (List<Expected> shard in Truth) shard.Clear();
+        foreach (Node node in Nodes) node.Restart(hasSnapshot: false);
+    }
+
     public void Elect(int leader)
     {
         Leader = leader;
@@ -87,15 +123,17 @@ internal sealed class WatchWorld
     }
 
     /// <summary>A poll travels to its node, and the answer back. Any of both may be lost.</summary>
-    public void Send(WatchPoll poll, Action<byte[]?> answer)
+    public void Send(WatchPoll poll, Action<WatchReply?> answer, Action<string> refuse)
     {
         Node node = Nodes.Single(node => node.Name == poll.Node);
         if (IsFaulty && Random.Next(12) == 0) return;
         Time.After(Delay(), () =>
         {
             if (!node.IsUp) Time.After(Delay(), () => answer(null));
-            else node.Ask(poll, reply =>
+            else if (Refusal is { } refusal) Time.After(Delay(), () => refuse(refusal));
+            else node.Ask(poll, bytes =>
             {
+                WatchReply reply = new(bytes, null) { History = History, ClusterVersion = ClusterVersion };
                 if (!IsFaulty || Random.Next(12) > 0) Time.After(Delay(), () => answer(reply));
             });
         });
@@ -163,7 +201,7 @@ internal sealed class WatchWorld
             if (request!.Positions.Any(position => position.Kind != PositionKind.After && (Leads || position.AnyReplica) && !IsCut))
             {
                 Apply(int.MaxValue);
-                heads.Add(_machine.ReadHeads(withState: true));
+                heads.Add(new HeadReader(request, withState: true).TryRead(_machine, isLast: true)!);
             }
 
             if (_desk.Answer(request, heads) is { } known)
