@@ -37,6 +37,11 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
         }
 
         await context.Invoke();
+        // A watch's call waits for seconds. A user who was removed meanwhile must not get the changes that were made after that.
+        if (!users.HasUsers || context.InterfaceMethod.ReturnType != typeof(Task<WatchReply>)) return;
+        if (users.IsNode(RequestContext.Get(NodeEntry) as string)) return;
+        if (await users.RefuseAsync(RequestContext.Get(UserEntry) as string, UserRole.Read) is { } late)
+            context.Result = Refuse(context, late);
     }
 
     // Clients repeat calls that end with an exception. So the refusal is an answer if the answer's type can contain one.

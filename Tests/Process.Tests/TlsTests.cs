@@ -7,6 +7,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Processes.Tests.Processes;
 using Quorleans.Tests.Shared;
@@ -32,6 +33,39 @@ public sealed class TlsTests : IDisposable
         await CertificatesAsync(cluster, places);
         await RolesAsync(cluster);
         await LostPasswordAsync(cluster);
+    }
+
+    [SlowFact]
+    public async Task Watch_EndsWithTheReason_WhenItsUserIsRemovedOrGetsAnotherPassword()
+    {
+        await MakeCertificatesAsync("n1");
+        await using HostedCluster cluster = new(_data.Path, nodes: 1) { HasTls = true };
+        string settings = await File.ReadAllTextAsync(cluster.Config), file = Path.Combine(_data.Path, "password");
+        settings = settings.Replace("\"nodes\"", "\"tls\": {}, \"users\": true, \"nodes\"", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(cluster.Config, settings);
+        await cluster.StartAsync("n1");
+        string ann = await AddAsync(cluster, null, "ann", "operate");
+        ClusterCredentials app = new("app", "example-password");
+        await File.WriteAllTextAsync(file, app.Password);
+
+        string[] add = ["user", "add", "app", "--password-file", file, "--role"];
+        foreach (string[] change in (string[][])[["user", "add", "app", "--role", "read"], ["user", "remove", "app"]])
+        {
+            await AllowsAsync(cluster, ann, [.. add, "write"]);
+            await using TestClient client = await TestClient.ConnectAsync(cluster, app);
+            await using TestWatch watch = new(client.Clerk, new WatchRequest { Key = "k"u8.ToArray() });
+            await watch.ExpectAsync("Ready");
+
+            // Every role may watch.
+            await AllowsAsync(cluster, ann, [.. add, "read"], ["put", "k", "allowed"]);
+            await watch.ExpectAsync("Put allowed");
+
+            // The watch's call is already waiting when the user changes.
+            ClientRun changed = await RunAsync(cluster, ann, change);
+            Assert.True(changed.Status == 0, changed.Error);
+            await AllowsAsync(cluster, ann, ["put", "k", "secret"]);
+            await watch.ExpectEndAsync(ClerkError.Invalid, "The user app does not exist, or the password is wrong");
+        }
     }
 
     private async Task CertificatesAsync(HostedCluster cluster, NodePlace[] places)

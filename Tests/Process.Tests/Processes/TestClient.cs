@@ -26,6 +26,11 @@ internal sealed class TestClient : IAsyncDisposable
     public static Task<TestClient> ConnectAsync(ClusterPlaces cluster) =>
         ConnectAsync(client => client.UseQuorleansClustering(ClusterConfigurationFile.Read(cluster.Config)), configure: null);
 
+    /// <summary>Connects to a cluster of processes as a user.</summary>
+    public static Task<TestClient> ConnectAsync(ClusterPlaces cluster, ClusterCredentials user) => ConnectAsync(
+        client => client.UseQuorleansClustering(ClusterConfigurationFile.Read(cluster.Config) with { Credentials = user }),
+        configure: null);
+
     private static async Task<TestClient> ConnectAsync(Action<IClientBuilder> useClustering, Action<ClerkOptions>? configure)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
