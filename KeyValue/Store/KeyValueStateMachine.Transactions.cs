@@ -17,8 +17,8 @@ public sealed partial class KeyValueStateMachine
             open ??= [];
             for (CowTree<byte[]>.Cursor cursor = transactions.Seek([], inclusive: true); !cursor.IsEnd; cursor.MoveNext())
             {
-                // Records of aborted transactions expire without further steps.
-                if (cursor.Key.Span[0] == TransactionTable.Aborted) break;
+                // The other records end without steps of their own.
+                if (cursor.Key.Span[0] >= TransactionTable.Aborted) break;
                 TransactionId id = TransactionId.Read(cursor.Key.Span[1..]);
                 PayloadReader reader = new(cursor.Value);
                 int first = (int)reader.Varint();

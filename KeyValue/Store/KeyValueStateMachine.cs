@@ -126,8 +126,8 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
                 continue;
             }
 
-            if (_state.Phases[shard] != ShardPhase.Serving) _handoff.Record(shard, now, batch.Client, batch.Encoded);
-            CachedResult result = _state.Shards[shard].Apply(batch.Client, operation, now, _limits);
+            if (_state.Phases[shard] != ShardPhase.Serving) _handoff.Record(shard, now, batch.Client, batch.Encoded, _state.Version);
+            CachedResult result = _state.Shards[shard].Apply(batch.Client, operation, now, _limits, _state.Version);
             bodies += result.BodyBytes;
             if (!wantResult) continue;
             if (result.Body is null) _results.Add(result.Status, result.Version);

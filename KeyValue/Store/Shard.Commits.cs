@@ -3,7 +3,7 @@ namespace Quorleans.KeyValue.Store;
 /// <summary>The shard's part of transactions over several shards (<see cref="CommitPhase"/>).</summary>
 internal sealed partial class Shard
 {
-    /// <summary>The time by which the end of a key is postponed while a transaction holds the key.</summary>
+    /// <summary>The time by which the end of a key is postponed while a transaction without holds locks the key.</summary>
     private const long PostponedMs = 1000;
 
     /// <summary>Prepared transactions and decisions; null if there are none.</summary>
@@ -44,12 +44,13 @@ internal sealed partial class Shard
     private byte[]? FindLock(in WriteOperationView operation, in CommitStep step)
     {
         if (Transactions is not { } table) return null;
+        if (FindHold(table, operation.Operation, prepares: false) is { IsEmpty: false } granter) return table.Describe(granter, Id);
         switch (operation.Kind)
         {
             case OperationKind.CommitStep:
-                return step.Body.IsEmpty ? null : FindLockOf(step.Body);
+                return step.Body.IsEmpty ? null : FindLockOf(step.Body) ?? FindHoldOf(table, step.Body, step.IsPrepare);
             case OperationKind.Transaction:
-                return FindLockOf(operation.Value);
+                return FindLockOf(operation.Value) ?? FindHoldOf(table, operation.Value, prepares: false);
             case OperationKind.RevokeLease:
                 // All keys of the lease end at once, so none of them may be locked.
                 return table.FindUser(operation.Number, _expiry) is { IsEmpty: false } user ? table.Describe(user, Id) : null;
@@ -89,6 +90,8 @@ internal sealed partial class Shard
             return prepared;
         }
 
+        if (step.Phase == CommitPhase.Commit && Transactions?.Find(TransactionTable.Results, step.Id) is { } results)
+            return new TransactionPlan { Holds = true, IsExact = true, ResultBytes = results.Length };
         TransactionPlan plan = step.Body.IsEmpty || (step.Phase == CommitPhase.Decide && IsAborted(step)) ? new TransactionPlan { Holds = true, IsExact = true } : Plan(step.Body, limits);
         if (plan.Holds) return plan;
         // The answer contains the key whose comparison is false.
@@ -98,14 +101,15 @@ internal sealed partial class Shard
     }
 
     /// <summary>Executes a step.</summary>
-    private CachedResult Take(in CommitStep step, ReadOnlySpan<byte> body, in TransactionPlan plan, KeyValueLimits limits)
+    private CachedResult Take(
+        in CommitStep step, ReadOnlySpan<byte> body, in TransactionPlan plan, KeyValueLimits limits, ClientId sender, int version)
     {
         CachedResult result = step.Phase switch
         {
-            CommitPhase.Prepare or CommitPhase.TryPrepare => Prepare(step, plan, limits),
+            CommitPhase.Prepare or CommitPhase.TryPrepare => Prepare(step, plan, limits, version),
             CommitPhase.Decide => Decide(step, plan, limits),
-            CommitPhase.Commit => Commit(step, body, plan, limits),
-            CommitPhase.Abort => Done(Transactions?.Remove(TransactionTable.Prepared, step.Id) == true ? OperationStatus.Ok : OperationStatus.NotFound, 0),
+            CommitPhase.Commit => Commit(step, body, plan, limits, sender, version),
+            CommitPhase.Abort => Done(Release(step.Id) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
             CommitPhase.Resolve => Resolve(step),
             _ => Done(Transactions?.Remove(TransactionTable.Committed, step.Id) == true ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         };
@@ -113,7 +117,7 @@ internal sealed partial class Shard
         return result;
     }
 
-    private CachedResult Prepare(in CommitStep step, in TransactionPlan plan, KeyValueLimits limits)
+    private CachedResult Prepare(in CommitStep step, in TransactionPlan plan, KeyValueLimits limits, int version)
     {
         if (!plan.Holds) return Unmet(step.Body);
         // A client never reuses an id.
@@ -124,6 +128,7 @@ internal sealed partial class Shard
         content.Varint((long)step.Primary);
         content.Raw(step.Body);
         (Transactions ??= new TransactionTable()).Add(TransactionTable.Prepared, step.Id, content.ToArray());
+        if (version >= ClusterFormats.Holds) Hold(Transactions, step.Id, step.Body);
         return Done(OperationStatus.Ok, 0) with { Body = results };
     }
 
@@ -147,12 +152,22 @@ internal sealed partial class Shard
         return result;
     }
 
-    private CachedResult Commit(in CommitStep step, ReadOnlySpan<byte> body, in TransactionPlan plan, KeyValueLimits limits)
+    private CachedResult Commit(
+        in CommitStep step, ReadOnlySpan<byte> body, in TransactionPlan plan, KeyValueLimits limits, ClientId sender, int version)
     {
+        bool isOwner = sender == TransactionId.Read(step.Id).Client;
+        if (isOwner && Transactions?.Find(TransactionTable.Results, step.Id) is { } results)
+        {
+            Transactions.Remove(TransactionTable.Results, step.Id);
+            return Done(OperationStatus.Ok, 0) with { Body = results };
+        }
+
         if (Transactions?.Find(TransactionTable.Prepared, step.Id) is null) return Done(OperationStatus.NotFound, 0);
         // The keys stay locked during the execution, so that none of them expires.
         CachedResult result = Run(body, plan, limits);
-        Transactions.Remove(TransactionTable.Prepared, step.Id);
+        Release(step.Id);
+        // The transaction's client may only be slow. It cannot learn the versions of its writes in another way.
+        if (!isOwner && version >= ClusterFormats.Holds) Transactions.KeepResults(step.Id, result.Body!);
         return result;
     }
 
@@ -161,7 +176,7 @@ internal sealed partial class Shard
         if (Transactions?.Find(TransactionTable.Committed, step.Id) is not null) return Done(OperationStatus.Ok, 0);
         if (IsAborted(step)) return Done(OperationStatus.NotFound, 0);
         Transactions ??= new TransactionTable();
-        Transactions.DropAborted(_timeMs);
+        Transactions.DropLate(TransactionTable.Aborted, _timeMs);
         Transactions.Add(TransactionTable.Aborted, step.Id, []);
         return Done(OperationStatus.NotFound, 0);
     }
@@ -182,8 +197,8 @@ internal sealed partial class Shard
     }
 
     /// <summary>
-    /// Executes a step of a committed transaction. If a lease has ended since the step was prepared, the lease appears to end just after the
-    /// transaction: the key is set and removed.
+    /// Executes a step of a committed transaction. A transaction that was prepared before <see cref="ClusterFormats.Holds"/> does not hold
+    /// its leases. If one has ended since, the key is set and removed, as the programs of that version do.
     /// </summary>
     private OperationReply ExecuteCommitted(in OperationView step, KeyValueLimits limits)
     {

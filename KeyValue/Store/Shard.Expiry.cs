@@ -63,6 +63,7 @@ internal sealed partial class Shard
         _timeMs = logMs;
         if (_expiry is null) return;
         _expiry.Advance(logMs, passed.SinceMs, passed.ElapsedMs);
+        KeepHeldLeases(_expiry);
         RemoveOver(limit);
     }
 
@@ -120,7 +121,7 @@ internal sealed partial class Shard
         while (_expiry?.NextOver(ref limit) is { } key)
         {
             // A transaction that has read the key may still be committed.
-            if (IsLocked(key)) _expiry.Postpone(key, PostponedMs);
+            if (IsLocked(key)) KeepLocked(_expiry, key);
             else Remove(key, _data.Find(key));
         }
 

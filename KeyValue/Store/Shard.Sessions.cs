@@ -21,8 +21,9 @@ internal sealed partial class Shard
     /// <param name="operation">The write.</param>
     /// <param name="nowMs">The entry's log time.</param>
     /// <param name="limits">The cluster's limits.</param>
+    /// <param name="version">The cluster version of the group that logged the write.</param>
     /// <returns>Its status and version, and the results of a completed transaction.</returns>
-    public CachedResult Apply(ClientId client, in WriteOperationView operation, long nowMs, KeyValueLimits limits)
+    public CachedResult Apply(ClientId client, in WriteOperationView operation, long nowMs, KeyValueLimits limits, int version)
     {
         _timeMs = nowMs;
         if (operation.Kind == OperationKind.PassTime)
@@ -79,7 +80,7 @@ internal sealed partial class Shard
 
         CachedResult done = plan.Problem != OperationStatus.None ? Done(plan.Problem, 0)
             : isLocked ? Done(OperationStatus.NotFound, 0)
-            : isStep ? Take(step, body, plan, limits)
+            : isStep ? Take(step, body, plan, limits, client, version)
             : isTransaction ? Run(operation.Value, plan, limits)
             : Execute(operation, limits);
         CachedResult result = done with { Sequence = operation.Sequence, DeadlineMs = deadline };
@@ -99,7 +100,8 @@ internal sealed partial class Shard
     /// <returns>Whether the end of the shard was reached.</returns>
     public bool Sweep(ref ClientId after, long cutoffMs, ref int budget)
     {
-        Transactions?.DropAborted(cutoffMs);
+        Transactions?.DropLate(TransactionTable.Aborted, cutoffMs);
+        Transactions?.DropLate(TransactionTable.Results, cutoffMs);
         if (Transactions is { IsEmpty: true }) Transactions = null;
         while (budget > 0)
         {

@@ -78,8 +78,8 @@ internal sealed partial class Shard
     }
 
     /// <summary>
-    /// Computes the results of prepared operations, except for the versions of written keys. The client needs them if another client commits the
-    /// transaction.
+    /// Computes the results of prepared operations, except for the versions of written keys. The client needs them if it does not wait for
+    /// the execution.
     /// </summary>
     private byte[] Foresee(ReadOnlySpan<byte> body, in TransactionPlan plan, KeyValueLimits limits) => Copy(body, plan).Run(body, plan, limits).Body!;
 

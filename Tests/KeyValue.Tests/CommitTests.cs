@@ -6,11 +6,11 @@ using static Quorleans.KeyValue.Tests.Transactions;
 namespace Quorleans.KeyValue.Tests;
 
 /// <summary>Transactions over several shards, step by step.</summary>
-public sealed class CommitTests
+public sealed partial class CommitTests
 {
     private static readonly ShardFunction _shards = ShardFunction.FirstByteModulo(4);
     private static readonly TransactionId _id = new(5000, Client(9), 1);
-    private readonly TestStore _store = new(shardFunction: _shards);
+    private TestStore _store = new(shardFunction: _shards);
     private long _sequence = 100;
 
     [Fact]
@@ -162,6 +162,8 @@ public sealed class CommitTests
     [Fact]
     public void LockedKeys_DoNotExpire_AndEndedLeasesDoNotStopACommit()
     {
+        // Logs of cluster version 2 must give the state that its programs had. Later transactions hold their leases.
+        _store = new TestStore(shardFunction: _shards, version: 2);
         _store.Apply1(1, Of(OperationKind.PutExpiring, 1, "a", "5", number: 1000));
         _store.Apply1(1, Of(OperationKind.GrantLease, 2, "e", "\u0010\u0001\0\0\0\0\0\0", number: 7));
         Prepare([Exists("a")], [Step(OperationKind.Increment, "a", number: 1), Step(OperationKind.PutLeased, "e", "leased", 7), Step(OperationKind.PutLeased, "i", "leased", 7)]);

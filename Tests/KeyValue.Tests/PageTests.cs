@@ -137,7 +137,7 @@ public sealed class PageTests
         batch.TryAdd(new WriteOperation { Kind = kind, Sequence = sequence, Floor = sequence - 1, Key = Bytes(key), Value = value });
         var reader = new WriteBatchReader(batch.ToArray());
         Assert.True(reader.TryRead(out WriteOperationView view));
-        Assert.Equal(OperationStatus.Ok, shard.Apply(client, view, 0, _limits).Status);
+        Assert.Equal(OperationStatus.Ok, shard.Apply(client, view, 0, _limits, ClusterFormats.Newest).Status);
         return shard.Seal;
     }
 

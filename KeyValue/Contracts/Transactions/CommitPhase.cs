@@ -24,7 +24,10 @@ public enum CommitPhase : byte
     /// <summary>At the primary: compares, executes and commits. <see cref="OperationStatus.NotFound"/> if the transaction was aborted.</summary>
     Decide = 3,
 
-    /// <summary>Executes the prepared operations. <see cref="OperationStatus.NotFound"/> if that was done before.</summary>
+    /// <summary>
+    /// Executes the prepared operations. <see cref="OperationStatus.NotFound"/> if that was done before. But if another client did it, the
+    /// transaction's own client gets the results (<see cref="ClusterFormats.Holds"/>).
+    /// </summary>
     Commit = 4,
 
     /// <summary>Drops the prepared operations.</summary>

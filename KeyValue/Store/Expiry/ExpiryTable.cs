@@ -34,6 +34,9 @@ internal sealed class ExpiryTable
     /// </summary>
     public const int RemovedAtOnce = 1000;
 
+    /// <summary>The end of a key or lease whose time is over, but which a prepared transaction holds. No time reaches it.</summary>
+    public const long Overdue = 1L << 62;
+
     /// <summary>The first byte of a key's record.</summary>
     public const byte KeyRecord = 2;
 
@@ -113,7 +116,8 @@ internal sealed class ExpiryTable
         Span<byte> buffer = key.Length < StackBytes ? stackalloc byte[StackBytes] : new byte[key.Length + 1];
         ref readonly Expiry expiry = ref _records.Find(Record(buffer, key));
         if (Unsafe.IsNullRef(in expiry)) return null;
-        return (expiry.Other == 0 ? expiry.EndMs : EndOfLease(expiry.Other)) - NowMs;
+        long end = expiry.Other == 0 ? expiry.EndMs : EndOfLease(expiry.Other);
+        return end == Overdue ? 1 : end - NowMs;
     }
 
     /// <summary>The lease of a key; 0 if it has none.</summary>
@@ -140,6 +144,36 @@ internal sealed class ExpiryTable
         Drop(key);
         Add(key, NowMs + timeMs, 0);
     }
+
+    /// <summary>Makes an expired key <see cref="Overdue"/>.</summary>
+    public void Keep(ReadOnlySpan<byte> key)
+    {
+        Drop(key);
+        Add(key, Overdue, 0);
+    }
+
+    /// <summary>Makes a lease <see cref="Overdue"/> if it exists and its time is over.</summary>
+    public void KeepIfOver(long lease)
+    {
+        Span<byte> record = stackalloc byte[9];
+        Record(record, lease);
+        ref readonly Expiry before = ref _records.Find(record);
+        if (Unsafe.IsNullRef(in before) || before.EndMs > NowMs) return;
+        Expiry kept = before with { EndMs = Overdue };
+        DropRecord(record);
+        Set(record, kept);
+    }
+
+    /// <summary>Whether a key's own end is <see cref="Overdue"/>.</summary>
+    public bool IsOverdue(ReadOnlySpan<byte> key)
+    {
+        Span<byte> buffer = key.Length < StackBytes ? stackalloc byte[StackBytes] : new byte[key.Length + 1];
+        ref readonly Expiry expiry = ref _records.Find(Record(buffer, key));
+        return !Unsafe.IsNullRef(in expiry) && expiry.EndMs == Overdue;
+    }
+
+    /// <summary>Whether a lease is <see cref="Overdue"/>.</summary>
+    public bool IsOverdue(long lease) => EndOfLease(lease) == Overdue;
 
     /// <summary>Removes a key's record.</summary>
     public void Drop(ReadOnlySpan<byte> key)

@@ -9,6 +9,9 @@ namespace Quorleans.KeyValue.Store;
 /// <param name="budget">The maximum bytes of operations to keep.</param>
 internal sealed class ExportView(Shard image, int attempt, long budget)
 {
+    /// <summary>Precedes the cluster version whose rules apply to an operation. No kind of operation has this number.</summary>
+    public const byte RulesMark = (byte)OperationKind.None;
+
     private const int BlockBytes = 32 << 10;
 
     // Stored in blocks. They wait for seconds, and separate objects would be expensive for the garbage collector.
@@ -42,13 +45,20 @@ internal sealed class ExportView(Shard image, int attempt, long budget)
     /// <summary>Records an operation that was applied to the shard.</summary>
     /// <param name="timeMs">The log time of the operation.</param>
     /// <param name="client">The sender.</param>
+    /// <param name="rules">The cluster version whose rules apply; 0 for those before <see cref="ClusterFormats.Holds"/>.</param>
     /// <param name="operation">Its encoding in the batch.</param>
     /// <returns>False if the limit is exceeded; the view is then useless.</returns>
-    public bool Record(long timeMs, ClientId client, ReadOnlySpan<byte> operation)
+    public bool Record(long timeMs, ClientId client, int rules, ReadOnlySpan<byte> operation)
     {
         _record.Clear();
         _record.Varint(timeMs);
         _record.Client(client);
+        if (rules != 0)
+        {
+            _record.Byte(RulesMark);
+            _record.Varint((long)rules);
+        }
+
         _record.Raw(operation);
         if (_block.Length - _used < _record.Length) (_block, _used) = (GC.AllocateUninitializedArray<byte>(Math.Max(BlockBytes, _record.Length)), 0);
         _record.Written.CopyTo(_block.AsSpan(_used));

@@ -120,15 +120,25 @@ internal sealed partial class ShardHandoff
         {
             long time = reader.Varint();
             ClientId client = reader.Client();
+            int rules = ReadRules(ref reader);
             WriteOperationView operation = default;
             string? problem = WriteBatchReader.ReadOperation(ref reader, ref operation);
             Invariant.Check(problem is null, $"a committed hand-off entry of {command.Move} is malformed: {problem}");
             if (operation.Kind != OperationKind.PassTime && shardFunction.Of(operation.Key) != import.Shard.Id) return false;
-            import.Shard.Apply(client, operation, time, limits);
+            import.Shard.Apply(client, operation, time, limits, rules);
         }
 
         import.Through = command.To;
         return true;
+    }
+
+    /// <summary>Reads the cluster version by whose rules the source has executed the next operation (<see cref="ExportView"/>).</summary>
+    private static int ReadRules(ref PayloadReader reader)
+    {
+        PayloadReader ahead = reader;
+        if (ahead.Byte() != ExportView.RulesMark) return ClusterFormats.First;
+        reader = ahead;
+        return (int)reader.Varint(int.MaxValue);
     }
 
     private static string? CheckOperations(ReadOnlySpan<byte> content, long count, ref int version)
@@ -138,6 +148,7 @@ internal sealed partial class ShardHandoff
         {
             reader.Varint();
             if (reader.Client().IsNone) return $"operation {i + 1} of {count} has no client";
+            version = Math.Max(version, ReadRules(ref reader));
             WriteOperationView operation = default;
             if (WriteBatchReader.ReadOperation(ref reader, ref operation) is { } problem) return $"operation {i + 1} of {count}: {problem}";
             if (operation.Key.IsEmpty) return $"operation {i + 1} of {count} has no key";

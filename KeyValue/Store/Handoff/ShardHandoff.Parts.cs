@@ -11,9 +11,9 @@ internal sealed partial class ShardHandoff
     /// <returns>False if a part does not continue the previous one.</returns>
     private bool TakeParts(ShardImport? import, ReadOnlySpan<byte> content) => TakeParts(import, content, out _);
 
-    private bool TakeParts(ShardImport? import, ReadOnlySpan<byte> content, out bool expires)
+    private bool TakeParts(ShardImport? import, ReadOnlySpan<byte> content, out int version)
     {
-        expires = false;
+        version = ClusterFormats.First;
         var reader = new PayloadReader(content);
         while (!reader.AtEnd)
         {
@@ -26,23 +26,19 @@ internal sealed partial class ShardHandoff
                 ShardChunk.SessionHead => TakeSession(import, ref reader, isHead: true),
                 ShardChunk.SessionMore => TakeSession(import, ref reader, isHead: false),
                 ShardChunk.OwnTime => TakeTime(import, ref reader),
-                ShardChunk.End => TakeEnd(import, ref reader),
-                ShardChunk.Transaction => TakeTransaction(import, ref reader),
+                ShardChunk.End => TakeEnd(import, ref reader, ref version),
+                ShardChunk.Transaction => TakeTransaction(import, ref reader, ref version),
                 _ => false,
             };
             if (!ok || reader.Failed) return false;
-            expires |= kind >= ShardChunk.OwnTime;
+            if (kind >= ShardChunk.OwnTime) version = Math.Max(version, ClusterFormats.Expiry);
         }
 
         return true;
     }
 
-    private string? CheckChunk(ReadOnlySpan<byte> content, ref int version)
-    {
-        if (!TakeParts(null, content, out bool expires)) return "a part of the chunk ends too early, or is of no kind";
-        if (expires) version = ClusterFormats.Expiry;
-        return null;
-    }
+    private string? CheckChunk(ReadOnlySpan<byte> content, out int version) =>
+        TakeParts(null, content, out version) ? null : "a part of the chunk ends too early, or is of no kind";
 
     private static bool TakeTime(ShardImport? import, ref PayloadReader reader)
     {
@@ -51,16 +47,18 @@ internal sealed partial class ShardHandoff
         return !reader.Failed;
     }
 
-    private static bool TakeEnd(ShardImport? import, ref PayloadReader reader)
+    private static bool TakeEnd(ShardImport? import, ref PayloadReader reader, ref int version)
     {
         ReadOnlySpan<byte> record = reader.Bytes();
         var expiry = new Expiry(reader.Varint(), reader.Varint());
+        if (expiry.EndMs == ExpiryTable.Overdue) version = ClusterFormats.Holds;
         return !reader.Failed && (import is null || import.Shard.TryImportExpiry(record, expiry));
     }
 
-    private static bool TakeTransaction(ShardImport? import, ref PayloadReader reader)
+    private static bool TakeTransaction(ShardImport? import, ref PayloadReader reader, ref int version)
     {
         ReadOnlySpan<byte> record = reader.Bytes(), content = reader.Bytes();
+        if (record is [> TransactionTable.Aborted, ..]) version = ClusterFormats.Holds;
         return !reader.Failed && (import is null || import.Shard.TryImportTransaction(record, content));
     }
 

@@ -84,7 +84,7 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
             return $"Shard {command.Move.Shard} is not one of the {shardFunction.ShardCount} that there are.";
         string? problem = command.Kind switch
         {
-            HandoffKind.ImportChunk => CheckChunk(command.Content, ref version),
+            HandoffKind.ImportChunk => CheckChunk(command.Content, out version),
             HandoffKind.ImportDelta or HandoffKind.Activate => CheckOperations(command.Content, command.To - command.From, ref version),
             _ => null,
         };
@@ -92,9 +92,12 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
     }
 
     /// <summary>Records an operation on an exported shard for the destination.</summary>
-    public void Record(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> operation)
+    public void Record(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> operation, int version)
     {
-        if (_views[shard] is { } view && !view.Record(timeMs, client, operation)) _views[shard] = null;
+        // Groups raise their versions at different times. The destination must execute a step of a commit by the source's rules.
+        bool needsRules = version >= ClusterFormats.Holds && operation[0] == (byte)OperationKind.CommitStep;
+        int rules = needsRules ? ClusterFormats.Holds : 0;
+        if (_views[shard] is { } view && !view.Record(timeMs, client, rules, operation)) _views[shard] = null;
     }
 
     /// <summary>Records for the destination that time has passed on an exported shard.</summary>
@@ -111,7 +114,7 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
         var value = new PayloadWriter(24);
         passed.Write(value);
         OperationCodec.Write(operation, OperationTable.Of(OperationKind.PassTime), limit, value.Written);
-        Record(shard, timeMs, TimeKeeper, operation.Written);
+        Record(shard, timeMs, TimeKeeper, operation.Written, ClusterFormats.Expiry);
     }
 
     /// <summary>Answers that this group does not serve the shard, with the owner.</summary>

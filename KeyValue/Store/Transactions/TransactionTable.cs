@@ -11,26 +11,34 @@ namespace Quorleans.KeyValue.Store;
 /// records  01 id(32)               u primary-shard  transaction      prepared here
 ///          02 id(32)               u count  (u shard)*               committed: this shard is the primary; the others may not know it yet
 ///          03 id(32)                                                 aborted: this shard is the primary
+///          04 id(32)               (u lease  grants(1))*             prepared here: it holds these leases, and the ends of its keys
+///          05 id(32)               result batch                      executed here by another client: the results for its own
 /// locks    01 key                  id                                a transaction writes the key
 ///          02 length(2) key id                                       a transaction reads the key
+///          03 lease(8) id                                            a transaction holds the lease
+///          04 lease(8)             id                                a transaction grants the lease
 /// </code>
 /// Ids begin with their deadlines. A transaction cannot be committed after its deadline, so the record that it was aborted is needed only until then. Snapshots and hand-offs contain the
 /// records; the locks follow from them.
 /// </remarks>
-internal sealed class TransactionTable
+internal sealed partial class TransactionTable
 {
     /// <summary>The first byte of a record.</summary>
-    public const byte Prepared = 1, Committed = 2, Aborted = 3;
+    public const byte Prepared = 1, Committed = 2, Aborted = 3, Holds = 4, Results = 5;
 
     /// <summary>The maximum number of prepared transactions in a shard, and their maximum size in bytes. Further ones wait.</summary>
     public const int MostPrepared = 4096, MostBytes = 64 << 20;
 
-    private const byte Written = 1, Read = 2;
+    /// <summary>The maximum number of kept results in a shard, and their maximum size in bytes. The oldest ones make room.</summary>
+    public const int MostResults = 4096, MostResultBytes = 16 << 20;
+
+    private const byte Written = 1, Read = 2, LeaseHeld = 3, LeaseGranted = 4;
     private const int RecordBytes = 1 + TransactionId.Size;
 
     // The arrays never change, because copies of the table share them.
     private readonly CowTree<byte[]> _records;
     private readonly CowTree<byte[]> _locks;
+    private Size _open, _holds, _results;
 
     /// <summary>Creates an empty table.</summary>
     public TransactionTable()
@@ -47,13 +55,14 @@ internal sealed class TransactionTable
     public int Count => _records.Count;
 
     /// <summary>The size of the records' contents in bytes.</summary>
-    public long Bytes { get; private set; }
+    public long Bytes => _open.Bytes + _holds.Bytes + _results.Bytes;
 
     /// <summary>The sum of the records' hashes.</summary>
     public UInt128 Digest { get; private set; }
 
     /// <summary>A copy for reading, in constant time.</summary>
-    public TransactionTable Clone() => new(_records.Clone(), _locks.Clone()) { Digest = Digest, Bytes = Bytes };
+    public TransactionTable Clone() =>
+        new(_records.Clone(), _locks.Clone()) { Digest = Digest, _open = _open, _holds = _holds, _results = _results };
 
     /// <summary>
     /// Whether a step may add a record. The limit is higher for decisions than for preparations, because prepared transactions of other shards wait
@@ -62,8 +71,8 @@ internal sealed class TransactionTable
     /// <param name="phase">The step.</param>
     public bool HasRoomFor(CommitPhase phase) => phase switch
     {
-        CommitPhase.Prepare or CommitPhase.TryPrepare => Count < MostPrepared && Bytes < MostBytes,
-        CommitPhase.Decide or CommitPhase.Resolve => Count < 4 * MostPrepared,
+        CommitPhase.Prepare or CommitPhase.TryPrepare => _open.Count < MostPrepared && _open.Bytes < MostBytes,
+        CommitPhase.Decide or CommitPhase.Resolve => _open.Count < 4 * MostPrepared,
         _ => true,
     };
 
@@ -90,21 +99,36 @@ internal sealed class TransactionTable
         if (Find(kind, id) is not { } content) return false;
         ReadOnlySpan<byte> record = Record(stackalloc byte[RecordBytes], kind, id);
         Digest -= StrongHash.OfItem(record, content, 0);
-        Bytes -= content.Length;
+        Measure(kind, content, -1);
         _records.Remove(record);
-        if (kind == Prepared) SetLocks(content, id, isLocked: false);
+        if (kind == Holds) SetHolds(content, id, isLocked: false);
+        if (kind != Prepared) return true;
+        SetLocks(content, id, isLocked: false);
+        Remove(Holds, id);
         return true;
     }
 
-    /// <summary>Removes records of aborted transactions whose deadlines have passed.</summary>
+    /// <summary>Keeps the results of a transaction until its client asks for them.</summary>
+    /// <param name="id">The encoded id.</param>
+    /// <param name="results">The batch of results.</param>
+    public void KeepResults(ReadOnlySpan<byte> id, byte[] results)
+    {
+        Remove(Results, id);
+        while (_results.Count > 0 && (_results.Count >= MostResults || _results.Bytes + results.Length > MostResultBytes))
+            Remove(Results, _records.Seek([Results], inclusive: true).Key.Span[1..].ToArray());
+        Add(Results, id, results);
+    }
+
+    /// <summary>Removes the records of transactions whose deadlines have passed.</summary>
+    /// <param name="kind"><see cref="Aborted"/> or <see cref="Results"/>.</param>
     /// <param name="nowMs">The log time.</param>
-    public void DropAborted(long nowMs)
+    public void DropLate(byte kind, long nowMs)
     {
         while (true)
         {
-            CowTree<byte[]>.Cursor first = _records.Seek([Aborted], inclusive: true);
-            if (first.IsEnd || TransactionId.Read(first.Key.Span[1..]).DeadlineMs >= nowMs) return;
-            Remove(Aborted, first.Key.Span[1..].ToArray());
+            CowTree<byte[]>.Cursor first = _records.Seek([kind], inclusive: true);
+            if (first.IsEnd || first.Key.Span[0] != kind || TransactionId.Read(first.Key.Span[1..]).DeadlineMs >= nowMs) return;
+            Remove(kind, first.Key.Span[1..].ToArray());
         }
     }
 
@@ -112,8 +136,9 @@ internal sealed class TransactionTable
     /// <returns>False if it is malformed or exists already.</returns>
     public bool TryImport(ReadOnlySpan<byte> record, ReadOnlySpan<byte> content)
     {
-        if (record.Length != RecordBytes || record[0] is < Prepared or > Aborted || Find(record[0], record[1..]) is not null) return false;
+        if (record.Length != RecordBytes || record[0] is < Prepared or > Results || Find(record[0], record[1..]) is not null) return false;
         if (record[0] == Prepared && TransactionCodec.Check(BodyOf(content), out _) is not null) return false;
+        if (record[0] == Holds && (Find(Prepared, record[1..]) is null || !AreHolds(content))) return false;
         Add(record, content.ToArray());
         return true;
     }
@@ -185,8 +210,15 @@ internal sealed class TransactionTable
     {
         _records.GetOrAdd(record, out _) = content;
         Digest += StrongHash.OfItem(record, content, 0);
-        Bytes += content.Length;
+        Measure(record[0], content, +1);
         if (record[0] == Prepared) SetLocks(content, record[1..], isLocked: true);
+        if (record[0] == Holds) SetHolds(content, record[1..], isLocked: true);
+    }
+
+    private void Measure(byte kind, byte[] content, int sign)
+    {
+        ref Size size = ref kind == Holds ? ref _holds : ref kind == Results ? ref _results : ref _open;
+        size = new Size(size.Count + sign, size.Bytes + (sign * content.Length));
     }
 
     private void SetLocks(ReadOnlySpan<byte> content, ReadOnlySpan<byte> id, bool isLocked)
@@ -231,4 +263,6 @@ internal sealed class TransactionTable
         id.CopyTo(buffer[1..]);
         return buffer;
     }
+
+    private readonly record struct Size(int Count, long Bytes);
 }
