@@ -30,7 +30,10 @@ public sealed partial class ClerkCore
 
     private void TakeResolution(TransactionPart part, in HeldKey held, long nowMs)
     {
-        if (part.Phase == CommitPhase.Resolve && part.Error is null) Resolve(held, part.ResultFlag ? CommitPhase.Commit : CommitPhase.Abort, held.Shard, nowMs);
+        // This Clerk is committing its own transaction anyway. A shard returns the results only to the first commit of their client.
+        bool isOwn = part.ResultFlag && _deciding.Contains(held.Transaction);
+        if (part.Phase == CommitPhase.Resolve && part.Error is null && !isOwn)
+            Resolve(held, part.ResultFlag ? CommitPhase.Commit : CommitPhase.Abort, held.Shard, nowMs);
         else _locks.Remove(held.Transaction);
     }
 

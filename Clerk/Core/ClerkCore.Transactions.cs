@@ -8,10 +8,6 @@ namespace Quorleans.Clerk;
 /// <remarks>
 /// <para><b>Deadlocks</b> are impossible. A transaction that waits for a lock holds only locks in shards with lower numbers, so one of the transactions can
 /// always continue. With three or more shards, the first attempt locks all of them concurrently, and gives up instead of waiting.</para>
-/// <para><b>The second list</b> of operations runs if a comparison was false. It needs another round, which also checks that the compared key has not
-/// changed.</para>
-/// <para><b>An impossible operation</b> of the first list, such as an increment of a text, may be found before all comparisons were checked. Another round then
-/// checks only them.</para>
 /// </remarks>
 public sealed partial class ClerkCore
 {
@@ -20,6 +16,9 @@ public sealed partial class ClerkCore
     private readonly Queue<TransactionPart> _answered = new();
     private readonly Queue<TransactionRun> _left = new();
     private readonly List<TransactionRun> _executed = [];
+
+    /// <summary>This Clerk's transactions that may be committed, and whose callers wait for the results.</summary>
+    private readonly HashSet<TransactionId> _deciding = [];
     private long _forgetAtMs = long.MaxValue;
     private long _lastTransaction;
 
@@ -50,10 +49,9 @@ public sealed partial class ClerkCore
     {
         run.Whole.State = OperationState.Split;
         run.Works.Clear();
-        run.Read.Clear();
         (run.Asked, run.IsBlocked, run.Stopper, run.Stage) = (0, false, null, RunStage.Waiting);
         Txn transaction = run.Transaction;
-        if (transaction.IsReadOnly)
+        if (transaction.IsReadOnly && !run.Locks)
         {
             ReadAll(run, nowMs);
             return;
@@ -61,15 +59,7 @@ public sealed partial class ClerkCore
 
         if (run.Unmet is { } unmet) WorkOf(run, unmet.Key).Compares.Add(unmet);
         else foreach (ref readonly TransactionCompare compare in transaction.Compares) WorkOf(run, compare.Key).Compares.Add(compare);
-        ReadOnlySpan<TransactionStep> steps = run.Impossible is not null ? [] : run.Unmet is null ? transaction.ThenSteps : transaction.ElseSteps;
-        run.Results = new TxnStepResult[steps.Length];
-        for (int i = 0; i < steps.Length; i++)
-        {
-            ShardWork work = WorkOf(run, steps[i].Key);
-            work.Steps.Add(steps[i]);
-            work.Positions.Add(i);
-        }
-
+        AddSteps(run, run.Unmet is null ? transaction.ThenSteps : transaction.ElseSteps);
         if (run.Works.Count == 0)
         {
             Succeed(run);
@@ -77,12 +67,13 @@ public sealed partial class ClerkCore
         }
 
         run.Works.Sort(static (left, right) => left.Shard.Id.Value.CompareTo(right.Shard.Id.Value));
+        if (run.Suspect is not null) PutSuspectLast(run);
         ShardWork primary = run.Works[^1];
         GroupState group = primary.Shard.Group;
         if (run.Works.Count > 1 && !group.KnowsLogTime)
         {
             // The transaction's deadline is in the log time of the primary's group. The answer to any request contains this time.
-            Send(run, primary, new TransactionPart(Txn.Of(Do.Get(KeyOf(primary.Shard)))) { Whole = run, Work = primary }, nowMs);
+            SendRead(run, primary, Txn.If(When.Version(KeyOf(primary.Shard), CompareOperator.Equal, 0)), nowMs);
             return;
         }
 
@@ -97,6 +88,18 @@ public sealed partial class ClerkCore
         PrepareNext(run, nowMs);
     }
 
+    private void AddSteps(TransactionRun run, ReadOnlySpan<TransactionStep> steps)
+    {
+        run.Results = new TxnStepResult[steps.Length];
+        for (int i = 0; i < steps.Length; i++)
+        {
+            if (run.Suspect is { } suspect && ShardOf(steps[i].Key) != suspect) continue;
+            ShardWork work = WorkOf(run, steps[i].Key);
+            work.Steps.Add(steps[i]);
+            work.Positions.Add(i);
+        }
+    }
+
     private void PrepareNext(TransactionRun run, long nowMs)
     {
         if (run.Asked < run.Works.Count - 1)
@@ -105,7 +108,14 @@ public sealed partial class ClerkCore
             return;
         }
 
+        if (run.Suspect is not null)
+        {
+            TrySuspect(run, nowMs);
+            return;
+        }
+
         run.Stage = RunStage.Deciding;
+        _deciding.Add(run.Id);
         ShardId[] others = new ShardId[run.Works.Count - 1];
         for (int i = 0; i < others.Length; i++) others[i] = run.Works[i].Shard.Id;
         ShardWork primary = run.Works[^1];
@@ -133,11 +143,14 @@ public sealed partial class ClerkCore
             case RunStage.Waiting:
                 Stop(run, part, nowMs);
                 break;
-            case RunStage.Reading or RunStage.Checking:
+            case RunStage.Reading or RunStage.Pivoting or RunStage.Checking:
                 TakeRead(run, part, nowMs);
                 break;
             case RunStage.Preparing:
                 TakePrepared(run, part, nowMs);
+                break;
+            case RunStage.Releasing:
+                TakeReleased(run, part, nowMs);
                 break;
             case RunStage.Deciding:
                 TakeDecision(run, part, nowMs);
@@ -148,7 +161,8 @@ public sealed partial class ClerkCore
                 break;
             case RunStage.Committing:
                 if (part.Error is not null) run.IsUnfinished = true;
-                // If another client has already committed it, the results of the preparation are valid. A caller that was answered early may be reading them.
+                // If the shard has not kept the results of another client's commit, those of the preparation remain, without versions.
+                // A caller that was answered early may be reading them.
                 else if (part.ResultFlag && !whole.IsDone) TakeResults(run, part, areFinal: true);
                 if (run.Parts.Count == 0) Conclude(run, nowMs);
                 break;
@@ -179,7 +193,7 @@ public sealed partial class ClerkCore
 
     private void TakeDecision(TransactionRun run, TransactionPart part, long nowMs)
     {
-        if (part.Error is not null && part.Outcome == OperationOutcome.Unknown)
+        if (part.Error is not null && part.Outcome == OperationOutcome.Unknown && !run.Locks)
         {
             End(run.Whole, part.Error.Value, OperationOutcome.Unknown, part.ErrorMessage!);
             AskPrimary(run, nowMs);
@@ -191,10 +205,9 @@ public sealed partial class ClerkCore
         else if (part.ResultFlag)
         {
             TakeResults(run, part, areFinal: true);
-            if (run.Impossible is { } impossible) End(run.Whole, impossible.Error!.Value, OperationOutcome.DidNotHappen, impossible.ErrorMessage!);
             CommitOthers(run, nowMs);
             // The decision is final, and the keys of the other shards answer nobody until it is executed there.
-            if (!run.Transaction.HasVersions && !run.Whole.IsDone) Succeed(run.Whole, run.Unmet is null, run.Results);
+            if ((!run.Transaction.HasVersions || run.Locks) && !run.Whole.IsDone) Succeed(run.Whole, run.Unmet is null, run.Results);
         }
         else
         {
@@ -202,45 +215,6 @@ public sealed partial class ClerkCore
             PauseTransaction(run, "it took so long that another client aborted it", nowMs);
         }
     }
-
-    /// <summary>Ends a round because of an error, or because a comparison was false.</summary>
-    private void Stop(TransactionRun run, TransactionPart part, long nowMs)
-    {
-        AbortOthers(run, nowMs);
-        if (part.Error is { } error)
-        {
-            if (run.Impossible is null && run.Unmet is null && !run.Transaction.Compares.IsEmpty && IsImpossible(error))
-            {
-                run.Impossible = part;
-                BeginRound(run, nowMs);
-                return;
-            }
-
-            run.Stage = RunStage.Ended;
-            End(run.Whole, error, OperationOutcome.DidNotHappen, part.ErrorMessage!);
-            return;
-        }
-
-        run.Impossible = null;
-        if (run.Unmet is not null)
-        {
-            run.Unmet = null;
-            PauseTransaction(run, "a key that it compares has changed", nowMs);
-        }
-        else if (run.Transaction.ElseSteps.IsEmpty)
-        {
-            run.Results = [];
-            Succeed(run, succeeded: false);
-        }
-        else
-        {
-            run.Unmet = new TransactionCompare(part.ResultValue, CompareTarget.Version, CompareOperator.Equal, part.ResultVersion, default);
-            BeginRound(run, nowMs);
-        }
-    }
-
-    private static bool IsImpossible(ClerkError error) =>
-        error is ClerkError.NotANumber or ClerkError.Overflow or ClerkError.LeaseNotFound or ClerkError.ValueTooLarge or ClerkError.ResultTooLarge;
 
     private void CommitOthers(TransactionRun run, long nowMs)
     {
@@ -252,6 +226,7 @@ public sealed partial class ClerkCore
     private void AbortOthers(TransactionRun run, long nowMs)
     {
         run.Stage = RunStage.Ended;
+        _deciding.Remove(run.Id);
         foreach (ShardWork work in run.Works)
             if (work.IsAsked) SendToOther(run, work, CommitPhase.Abort, waits: false, nowMs);
     }
@@ -266,6 +241,7 @@ public sealed partial class ClerkCore
         }
 
         run.Stage = RunStage.Ended;
+        _deciding.Remove(run.Id);
         if (run.Whole.IsDone) return;
         if (run.IsUnfinished) End(run.Whole, ClerkError.DeadlineExceeded, OperationOutcome.Unknown, "The transaction was committed, but not all of its shards have answered with their results.");
         else Succeed(run, run.Unmet is null);
@@ -299,6 +275,7 @@ public sealed partial class ClerkCore
 
     private void AskPrimary(TransactionRun run, long nowMs)
     {
+        _deciding.Remove(run.Id);
         if (run.Works.Count == 1)
         {
             run.Stage = RunStage.Ended;
@@ -356,9 +333,11 @@ public sealed partial class ClerkCore
 
     private byte[] KeyOf(ShardState shard) => shard.Key ??= _options.Shards.KeyOf(shard.Id);
 
+    private ShardState ShardOf(ReadOnlyMemory<byte> key) => _shards[_options.Shards.Of(key.Span).Value];
+
     private ShardWork WorkOf(TransactionRun run, ReadOnlyMemory<byte> key)
     {
-        ShardState shard = _shards[_options.Shards.Of(key.Span).Value];
+        ShardState shard = ShardOf(key);
         foreach (ShardWork work in run.Works)
             if (work.Shard == shard) return work;
         ShardWork added = new(shard);

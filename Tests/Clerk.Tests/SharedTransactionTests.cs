@@ -6,7 +6,7 @@ using Xunit;
 namespace Quorleans.Clerk.Tests;
 
 /// <summary>Transactions over several shards, from the Clerk's core to a real store.</summary>
-public sealed class SharedTransactionTests
+public sealed partial class SharedTransactionTests
 {
     private readonly KeyValueStateMachine _store = new();
     private long _index;

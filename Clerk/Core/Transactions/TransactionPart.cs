@@ -15,6 +15,13 @@ internal sealed class TransactionPart : ClerkOperation
     {
     }
 
+    /// <summary>Creates a read of a compared key.</summary>
+    public TransactionPart(TransactionCompare compare)
+        : base(OperationKind.Get, compare.Key) => Compare = compare;
+
+    /// <summary>For a read of a compared key: the comparison.</summary>
+    public TransactionCompare? Compare { get; }
+
     /// <summary>The step; <see cref="CommitPhase.None"/> for a read.</summary>
     public CommitPhase Phase { get; }
 
@@ -43,8 +50,14 @@ internal sealed class ShardWork(ShardState shard)
     /// <summary>The position of each operation in the transaction.</summary>
     public List<int> Positions { get; } = [];
 
-    /// <summary>Whether a key was missing when it was read.</summary>
-    public bool HasMissing { get; set; }
+    /// <summary>Only reads: the comparisons that show that nothing has changed since the first read.</summary>
+    public List<TransactionCompare> Checks { get; } = [];
+
+    /// <summary>Whether a key may have been set and removed, or removed and set, although <see cref="Checks"/> are true.</summary>
+    public bool NeedsNoRemoval => !Checks.TrueForAll(static check => check is { Operator: CompareOperator.Equal, Version: > 0 });
+
+    /// <summary>Whether a key may have changed since the first read.</summary>
+    public bool HasChanged { get; set; }
 
     /// <summary>The shard's last removal of a key, as reported by the first read.</summary>
     public long RemovedAt { get; set; }
@@ -59,14 +72,20 @@ internal enum RunStage
     /// <summary>Waits for the next round, or for the log time of the primary's group.</summary>
     Waiting,
 
-    /// <summary>Only reads: reads all keys.</summary>
+    /// <summary>Only reads: reads all shards but the pivot.</summary>
     Reading,
+
+    /// <summary>Only reads: reads the pivot.</summary>
+    Pivoting,
 
     /// <summary>Only reads: checks that no version has changed.</summary>
     Checking,
 
     /// <summary>The other shards check and lock their keys.</summary>
     Preparing,
+
+    /// <summary>An operation is impossible. The other shards unlock their keys, and confirm that they were locked until then.</summary>
+    Releasing,
 
     /// <summary>The primary decides.</summary>
     Deciding,
@@ -95,7 +114,7 @@ internal sealed class TransactionRun(ClerkOperation whole)
     /// <summary>The id of this round.</summary>
     public TransactionId Id { get; set; }
 
-    /// <summary>The shards of this round by number. The last one is the primary.</summary>
+    /// <summary>The shards of this round by number, except that the suspect is last. The last one is the primary.</summary>
     public List<ShardWork> Works { get; } = [];
 
     /// <summary>The unanswered requests.</summary>
@@ -105,15 +124,13 @@ internal sealed class TransactionRun(ClerkOperation whole)
     public int Asked { get; set; }
 
     /// <summary>
-    /// A comparison that was false in an earlier round. The second list runs if the key still has this version. Null: the transaction's own
+    /// The opposite of a comparison that was false in an earlier round. The second list runs if it is true. Null: the transaction's own
     /// comparisons decide, and the first list runs.
     /// </summary>
     public TransactionCompare? Unmet { get; set; }
 
-    /// <summary>
-    /// An operation of the first list that is impossible in its shard. It matters only if all comparisons hold, and this round checks only them.
-    /// </summary>
-    public TransactionPart? Impossible { get; set; }
+    /// <summary>The shard in which an operation was impossible. This round executes nothing, and only checks whether it still is.</summary>
+    public ShardState? Suspect { get; set; }
 
     /// <summary>The number of rounds that failed because of other transactions.</summary>
     public int Conflicts { get; set; }
@@ -130,6 +147,15 @@ internal sealed class TransactionRun(ClerkOperation whole)
     /// <summary>The results of the operations that run.</summary>
     public TxnStepResult[] Results { get; set; } = [];
 
-    /// <summary>The keys that were read, with their versions and values.</summary>
-    public Dictionary<ReadOnlyMemory<byte>, TxnStepResult> Read { get; } = new(KeyComparer.Instance);
+    /// <summary>Only reads: the shard that is read once, between the two reads of the others; null if there is none.</summary>
+    public ShardState? Pivot { get; set; }
+
+    /// <summary>Only reads: whether a comparison of the pivot was false, so that this round reads the second list.</summary>
+    public bool ReadsElse { get; set; }
+
+    /// <summary>Only reads: whether it locks its keys, like a transaction that writes.</summary>
+    public bool Locks { get; set; }
+
+    /// <summary>Only reads: whether the cluster has refused to lock its keys.</summary>
+    public bool CannotLock { get; set; }
 }

@@ -26,7 +26,7 @@ public sealed class Txn
         IsReadOnly = OnlyReads(then) && OnlyReads(otherwise);
     }
 
-    /// <summary>Whether both lists only read. Such a transaction is not logged.</summary>
+    /// <summary>Whether both lists only read. Such a transaction is logged only if keys of several shards keep changing.</summary>
     public bool IsReadOnly { get; }
 
     /// <summary>The comparisons. If all are true, <see cref="ThenSteps"/> run.</summary>

@@ -10,6 +10,7 @@ public sealed class ClerkTransaction
     private readonly CancellationToken _cancellationToken;
     private readonly Dictionary<ReadOnlyMemory<byte>, GetResult> _read = new(KeyComparer.Instance);
     private readonly Dictionary<ReadOnlyMemory<byte>, TransactionStep> _written = new(KeyComparer.Instance);
+    private readonly Dictionary<ReadOnlyMemory<byte>, GetResult> _snapshot = new(KeyComparer.Instance);
 
     internal ClerkTransaction(IClerk clerk, CancellationToken cancellationToken) => (_clerk, _cancellationToken) = (clerk, cancellationToken);
 
@@ -21,7 +22,8 @@ public sealed class ClerkTransaction
     {
         if (_written.TryGetValue(key, out TransactionStep write)) return new GetResult(write.Kind != OperationKind.Delete, write.Value, 0);
         if (_read.TryGetValue(key, out GetResult known)) return known;
-        GetResult result = await _clerk.GetAsync(key, _cancellationToken).ConfigureAwait(false);
+        if (!_snapshot.TryGetValue(key, out GetResult result))
+            result = await _clerk.GetAsync(key, _cancellationToken).ConfigureAwait(false);
         // Another read of the key may have ended first.
         return _read.TryAdd(key.ToArray(), result) ? result : _read[key];
     }
@@ -68,6 +70,25 @@ public sealed class ClerkTransaction
     /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
     public void Delete(string key) => Delete(ClerkText.Encode(key, nameof(key)));
 
+    /// <summary>
+    /// Reads the keys of an earlier run that only read, as one snapshot. Read one by one, keys that change often would never be consistent.
+    /// </summary>
+    /// <param name="earlier">The run whose values were not consistent.</param>
+    internal async Task ReadAheadAsync(ClerkTransaction earlier)
+    {
+        if (earlier._written.Count > 0) return;
+        try
+        {
+            Txn reads = Txn.Of([.. earlier._read.Keys.Select(Do.Get)]);
+            TxnResult result = await _clerk.TransactAsync(reads, _cancellationToken).ConfigureAwait(false);
+            foreach (TxnStepResult read in result.Steps) _snapshot[read.Key] = new GetResult(read.Found, read.Value, read.Version);
+        }
+        catch (ClerkException e) when (e.Error == ClerkError.ResultTooLarge)
+        {
+            // The code reads such values one by one.
+        }
+    }
+
     /// <summary>Writes everything, unless a key that was read has changed.</summary>
     /// <returns>False if one has. Then nothing is written.</returns>
     internal async Task<bool> CommitAsync()
@@ -79,7 +100,8 @@ public sealed class ClerkTransaction
 
     /// <summary>Whether the values that were read are a consistent snapshot. A single value always is.</summary>
     internal async Task<bool> IsCurrentAsync() =>
-        _read.Count < 2 || (await _clerk.TransactAsync(Unchanged(), _cancellationToken).ConfigureAwait(false)).Succeeded;
+        _read.Count < 2 || _read.Keys.All(_snapshot.ContainsKey)
+        || (await _clerk.TransactAsync(Unchanged(), _cancellationToken).ConfigureAwait(false)).Succeeded;
 
     private Txn Unchanged() => Txn.If([.. _read.Select(static read => When.Version(read.Key, CompareOperator.Equal, read.Value.Version))]);
 }

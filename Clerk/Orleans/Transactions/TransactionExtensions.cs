@@ -42,10 +42,13 @@ public static class TransactionExtensions
     {
         ArgumentNullException.ThrowIfNull(clerk);
         ArgumentNullException.ThrowIfNull(body);
+        ClerkTransaction? earlier = null;
         for (int attempt = 1; ; attempt++)
         {
             cancellationToken.ThrowIfCancellationRequested();
             ClerkTransaction transaction = new(clerk, cancellationToken);
+            if (earlier is not null) await transaction.ReadAheadAsync(earlier).ConfigureAwait(false);
+            earlier = transaction;
             try
             {
                 T result = await body(transaction).ConfigureAwait(false);
