@@ -63,6 +63,12 @@ public sealed class NormalRunTests
         if (campaign.Failed is { } failed)
             Assert.Fail($"{failed.Violation}\nTo see it again: dotnet run -c Release --project Tests/Simulation -- {failed.Options.CommandLine()} --trace");
         RequireMarks(campaign.Totals, ["client: Transaction, done", "client: Transaction, done, but not found or not matched", "client: Transaction, outcome unknown", "client: ReadTransaction, done", "hand-off: Release, done"]);
+        RequireMarks(campaign.Totals, [
+            "serial: Transaction waits for a transaction", "serial: PutLeased waits for a transaction",
+            "serial: a transaction keeps a lease", "serial: a read has a pivot", "serial: an impossible operation is checked under locks",
+            "client: Transaction, did not happen (NotANumber)", "client: Transaction, did not happen (Overflow)",
+            "client: Transaction, did not happen (LeaseNotFound)",
+        ]);
     }
 
     [Fact]

@@ -23,12 +23,16 @@ internal sealed class WatchedMachine(IStateMachine machine, Func<UInt128> digest
     /// <summary>Stands in the record where a whole state was installed.</summary>
     internal static LogIndex Installed => new(-1);
 
+    /// <summary>Called before each entry, or null.</summary>
+    internal Action<LogEntry>? Applying { get; init; }
+
     internal LogIndex LastApplied { get; set; }
 
     internal UInt128 Digest => digest();
 
     public override ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult)
     {
+        Applying?.Invoke(entry);
         ReadOnlyMemory<byte> result = base.Apply(entry, wantResult);
         Applied.Add((entry.Index, entry.Term, PayloadHash.Of(entry.Payload.Span), digest()));
         changed?.Invoke(entry);

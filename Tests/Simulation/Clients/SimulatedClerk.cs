@@ -38,6 +38,9 @@ public sealed class SimulatedClerk : SimulatedProcess
     /// <summary>The node that it takes for the leader, or null.</summary>
     public string? LeaderNode => _core.LeaderNode;
 
+    /// <summary>Its id, which changes when it starts again.</summary>
+    internal ClientId Client => _core.Client;
+
     private long NowMs => World.NowUs / 1000;
 
     /// <summary>Begins an operation.</summary>

@@ -144,7 +144,7 @@ public sealed class SimulatedNode : SimulatedProcess
     public IStateMachine? Machine(string group) => _machines.GetValueOrDefault(group);
 
     /// <summary>Its replica of a group, to look at between events; null when there is none.</summary>
-    internal Replica? ReplicaOf(string group) => LoopOf(Raft)?.Find(group);
+    internal Raft.Node.Replica? ReplicaOf(string group) => LoopOf(Raft)?.Find(group);
 
     /// <summary>The core of its replica of a group, to look at between events; null when there is none.</summary>
     public RaftCore? Core(string group) => LoopOf(Raft)?.Find(group)?.Core;

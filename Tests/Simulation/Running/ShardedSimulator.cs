@@ -69,6 +69,13 @@ internal sealed class ShardedSimulator
         if (_watches is not null) _watches.Cluster = _cluster;
         _mover = new ShardMover(_cluster, _sharded, new SimulatedRequester(_world, _cluster.Network, $"c{clerks.Length + 1}", GroupNames.Controller, names), _marks);
         _workload = new Workload(_world, _swarm, clerks, _marks);
+        if (options.Profile == TransactionProfile)
+        {
+            SerialState empty = new(_sharded.Shards, _workload.FastestClock);
+            _checker.Serial = new SerialOrder(empty, MixedOperations.KeysOf(_sharded.Shards), _world, _marks, _checker.Fail);
+            _workload.AddMixed(_checker.Serial);
+        }
+
         _faults = new FaultInjector(_swarm, _cluster.Base, network, clerks, _workload, _checker.Find(_cluster.Base.Group)!, _marks) { Groups = () => _checker.Living };
         _checker.Facts.Froze = move =>
         {
@@ -130,6 +137,7 @@ internal sealed class ShardedSimulator
         while (_workload.LeastSucceeded() < 2) Wait(limitUs, "every caller succeeds again");
         _workload.Stop();
         while (!_workload.IsIdle || !_mover.IsIdle) Wait(limitUs, "every operation ends");
+        while (_checker.Serial is { HasEnds: true }) Wait(limitUs, "the last keys and leases expire");
         string? open = null;
         while ((open = ShardedEnd.Missing(_cluster, _checker) ?? _watches?.Missing()) is not null) Wait(limitUs, open);
         if (_watches is not null) CheckLastChanges(_watches, limitUs);

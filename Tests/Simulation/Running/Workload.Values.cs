@@ -76,8 +76,7 @@ internal sealed partial class Workload
     /// </summary>
     private IEnumerable<History.Operation> Ends()
     {
-        // A clock that runs three times too fast measures three seconds in one.
-        long fastest = _swarm.Faults.Any(static fault => fault.Name == "clock drift") ? 3 : 1;
+        long fastest = FastestClock;
         foreach ((string key, string token, long callUs, long timeToLiveUs) in _expiring)
         {
             yield return EndOf(key, token, callUs + (timeToLiveUs / fastest));

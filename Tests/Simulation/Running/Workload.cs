@@ -91,7 +91,7 @@ internal sealed partial class Workload
         foreach (Caller caller in _callers) Abandon(caller);
         List<History.Operation> history = [];
         foreach ((Call call, long end) in _done)
-            if (Recorded(call, end) is { } operation) history.Add(operation);
+            if (call.Serial is null && Recorded(call, end) is { } operation) history.Add(operation);
         history.AddRange(Ends());
         return history;
     }
@@ -129,7 +129,7 @@ internal sealed partial class Workload
     private void Think(Caller caller)
     {
         int turn = ++caller.Turn;
-        long pause = _random.OneIn(4) ? _random.Between(0, 2_000) : _random.Between(0, 2 * _swarm.ThinkUs);
+        long pause = _random.OneIn(4) ? _random.Between(0, 2_000) : _random.Between(0, 2 * (caller.MixedThinkUs ?? _swarm.ThinkUs));
         if (caller.Keeps is { } lease) pause = caller.StepsKept == 0 ? 0 : lease.TimeToLiveUs * 2 / 3;
         _clerks[caller.Clerk].After(pause, () =>
         {
@@ -139,6 +139,12 @@ internal sealed partial class Workload
 
     private void Begin(Caller caller)
     {
+        if (caller.MixedThinkUs is not null)
+        {
+            Mix(caller);
+            return;
+        }
+
         if (caller.Keeps is { } lease)
         {
             KeepLease(caller, lease);
@@ -201,6 +207,7 @@ internal sealed partial class Workload
         _world.Trace?.Line($"{_clerks[caller.Clerk].Name} ends {operation.Kind} {call.Key} with {operation.Error?.ToString() ?? "success"} {operation.Outcome} {operation.ErrorMessage}");
         _marks.Reached($"client: {operation.Kind}, {OutcomeOf(operation)}");
         if (operation.Attempts > 1) _marks.Reached(operation.Error is null ? "client: success after several attempts" : "client: failure after several attempts");
+        if (call.Serial is { } serial) _mixed.Order.Answered(serial);
         Ended++;
         if (operation.Error is null)
         {
@@ -258,6 +265,9 @@ internal sealed partial class Workload
 
         internal Call? Current { get; set; }
 
+        /// <summary>Its mean pause if it runs operations of every kind; otherwise null.</summary>
+        internal long? MixedThinkUs { get; init; }
+
         /// <summary>The lease that it began and still keeps.</summary>
         internal LeasedKey? Keeps { get; set; }
 
@@ -271,5 +281,8 @@ internal sealed partial class Workload
     {
         /// <summary>As the history will have it, without results; null unless the history has it as a transaction.</summary>
         internal History.Transaction? Transaction { get; init; }
+
+        /// <summary>Its place in the serial order; null if it is in the history.</summary>
+        internal SerialCall? Serial { get; init; }
     }
 }

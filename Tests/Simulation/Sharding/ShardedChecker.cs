@@ -23,6 +23,9 @@ internal sealed class ShardedChecker : INodeObserver, IShardingWatch
 
     internal ShardFacts Facts { get; }
 
+    /// <summary>Follows the logs for the operations of every kind; null in a run without them.</summary>
+    internal SerialOrder? Serial { get; set; }
+
     /// <summary>The first violation, or null.</summary>
     internal Violation? Violation { get; private set; }
 
@@ -65,8 +68,13 @@ internal sealed class ShardedChecker : INodeObserver, IShardingWatch
         {
             return new WatchedMachine(machine, () => store.Digest, entry =>
             {
-                if (entry is { } applied) Facts.Applied(store, applied);
-            });
+                if (entry is not { } applied) return;
+                Facts.Applied(store, applied);
+                Serial?.Applied(store, applied);
+            })
+            {
+                Applying = entry => Serial?.Applying(store, entry),
+            };
         }
 
         var controller = (ControllerStateMachine)machine;

@@ -1,0 +1,105 @@
+using System.Globalization;
+using System.Text;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Simulation;
+
+/// <summary>
+/// Chooses operations of every kind on a few keys: alone, and in transactions within a shard and over several. Leases and times to live are
+/// about as short as a transaction under faults, so that they end in the middle of some.
+/// </summary>
+/// <param name="keys">The keys, as <see cref="KeysOf"/> names them.</param>
+/// <param name="random">The source of all choices.</param>
+internal sealed class MixedOperations(IReadOnlyList<string> keys, SimulationRandom random)
+{
+    private const string Prefix = "mixed";
+    private const int KeysPerShard = 2, MostShards = 3, LongestLifeMs = 400;
+
+    // Leases need several operations to matter, and increments reveal what came before them.
+    private static readonly OperationKind[] Steps =
+    [
+        .. OperationTable.All.Where(static info => info.IsStep).Select(static info => info.Kind),
+        OperationKind.PutLeased, OperationKind.PutLeased, OperationKind.Increment, OperationKind.Get,
+    ];
+
+    private static readonly OperationKind[] Alone =
+    [
+        .. Steps, OperationKind.CompareAndSet, OperationKind.GrantLease, OperationKind.GrantLease, OperationKind.RenewLease,
+        OperationKind.RevokeLease,
+    ];
+
+    private int _lastValue;
+
+    /// <summary>Names the keys. Those of one shard are neighbours.</summary>
+    internal static string[] KeysOf(ShardFunction shards) =>
+    [
+        .. Enumerable.Range(0, 100).Select(static tag => $"{Prefix}{{{tag}}}").DistinctBy(name => shards.Of(Encoding.ASCII.GetBytes(name)))
+            .Take(MostShards).SelectMany(static name => Enumerable.Range(0, KeysPerShard).Select(i => $"{name}{i}")),
+    ];
+
+    /// <summary>Chooses an operation.</summary>
+    /// <param name="known">What its caller has read last.</param>
+    internal ClerkOperation Next(Dictionary<string, (long Version, string? Value)> known)
+    {
+        int dice = random.Below(20);
+        if (dice == 0) return new ClerkOperation(new ScanRequest { Prefix = Encoding.ASCII.GetBytes(Prefix) });
+        if (dice < 7)
+        {
+            string key = random.Of(keys);
+            TransactionStep step = Step(random.Of(Alone), key);
+            if (step.Kind == OperationKind.CompareAndSet) step = step with { Number = known.GetValueOrDefault(key).Version };
+            return new ClerkOperation(step);
+        }
+
+        int first = random.Below(keys.Count / KeysPerShard) * KeysPerShard;
+        IReadOnlyList<string> among = dice < 11 ? [.. keys.Skip(first).Take(KeysPerShard)] : keys;
+        bool onlyReads = random.OneIn(4);
+        Txn transaction = Txn.If(Some(random.Below(3), () => Compare(random.Of(among), known)))
+            .Then(List(2 + random.Below(3)))
+            .Else(List(random.Below(3)));
+        return new ClerkOperation(random.OneIn(4) ? transaction.WithoutVersions() : transaction);
+
+        TransactionStep[] List(int count) => Some(count, () => Step(onlyReads ? OperationKind.Get : random.Of(Steps), random.Of(among)));
+    }
+
+    private static T[] Some<T>(int count, Func<T> next) => [.. Enumerable.Range(0, count).Select(_ => next())];
+
+    private TransactionCompare Compare(string key, Dictionary<string, (long Version, string? Value)> known)
+    {
+        (long version, string? value) = known.GetValueOrDefault(key);
+        CompareOperator order = (CompareOperator)random.Between((long)CompareOperator.Equal, (long)CompareOperator.Greater + 1);
+        return random.Below(5) switch
+        {
+            0 => When.Missing(key),
+            1 or 2 => When.Exists(key),
+            3 => When.Version(key, order, version),
+            _ => When.Value(key, order, value ?? "5"),
+        };
+    }
+
+    private TransactionStep Step(OperationKind kind, string key)
+    {
+        byte[] name = Encoding.ASCII.GetBytes(key);
+        long lease = random.OneIn(6) ? 2 : 1, lifeMs = random.Between(1, LongestLifeMs);
+        if (kind == OperationKind.GrantLease) return Do.Grant(name, lease, TimeSpan.FromMilliseconds(lifeMs));
+        OperationInfo info = OperationTable.Of(kind);
+        return new TransactionStep(kind, name, info.Value is null ? default : Encoding.ASCII.GetBytes(Value()))
+        {
+            Number = kind switch
+            {
+                OperationKind.PutLeased or OperationKind.RenewLease or OperationKind.RevokeLease => lease,
+                OperationKind.PutExpiring => lifeMs,
+                _ => info.Number is null ? 0 : random.Between(1, 10),
+            },
+        };
+    }
+
+    // Mostly a number. The others make an increment impossible.
+    private string Value() => random.Below(10) switch
+    {
+        0 => long.MaxValue.ToString(CultureInfo.InvariantCulture),
+        1 or 2 => string.Create(CultureInfo.InvariantCulture, $"x{++_lastValue}"),
+        _ => (++_lastValue).ToString(CultureInfo.InvariantCulture),
+    };
+}
