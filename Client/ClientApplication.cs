@@ -24,7 +24,7 @@ internal sealed class ClientApplication
             + "terminal, or line by line from a pipe.\n\n"
             + "Exit status: 0 done, 1 an error, 2 wrong usage, 3 not found or compare failed.")
         {
-            options.Gateway, options.ClusterId, options.Http, options.Config, options.Json, options.Timeout,
+            options.Gateway, options.ClusterId, options.Http, options.Config, options.SecretFile, options.Json, options.Timeout,
             new PutCommand(context), new AppendCommand(context), new GetCommand(context), new DelCommand(context),
             new CasCommand(context), new TxnCommand(context), new LeaseCommand(context), new ScanCommand(context), new WatchCommand(context), new StatusCommand(context), new TransferLeaderCommand(context),
             new MembersCommand(context), new AddReplicaCommand(context), new RemoveReplicaCommand(context), new ReplaceReplicaCommand(context),
@@ -32,7 +32,7 @@ internal sealed class ClientApplication
             new QueryCommand(context), new RebalanceShardsCommand(context),
             new BackupCommand(context), new RestoreCommand(context), new RecoverCommand(context), new ExportCommand(context), new ImportCommand(context),
             new NodesCommand(context), new NodeCommand(context), new UserCommand(context), new DoctorCommand(context), new DemoCommand(context), new WorkloadCommand(context), new CheckHistoryCommand(context),
-            new BenchCommand(context), new MapReduceCommand(context),
+            new BenchCommand(context), new SecretCommand(context), new MapReduceCommand(context),
         };
 
         foreach (OperationCommand command in OperationCommand.All(context)) _root.Add(command);

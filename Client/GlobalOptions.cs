@@ -104,6 +104,32 @@ internal sealed class GlobalOptions
         Timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Timeout)),
     };
 
+    /// <summary>The file with the cluster's secret.</summary>
+    public Option<string?> SecretFile { get; } = new("--secret-file")
+    {
+        Description = $"A file with the cluster's secret. Default: the secret of --config, or the variable {ClusterSecret.Variable}.",
+        HelpName = "FILE",
+        Recursive = true,
+    };
+
+    /// <summary>The secret that a command line, its configuration file or the environment names; null if there is none.</summary>
+    /// <exception cref="ClientException">It is missing or too short.</exception>
+    public ClusterSecret? SecretOf(ParseResult parsed)
+    {
+        try
+        {
+            return parsed.GetValue(SecretFile) is { } file ? ClusterSecret.ReadFile(file)
+                : ConfigOf(parsed) is { } config ? ClusterConfigurationFile.Read(config).Secret
+                : Environment.GetEnvironmentVariable(ClusterSecret.Variable) is { Length: > 0 } text
+                    ? ClusterSecret.Parse(text, $"The variable {ClusterSecret.Variable}")
+                : null;
+        }
+        catch (ClusterException e)
+        {
+            throw ClientException.Usage(e.Message);
+        }
+    }
+
     /// <summary>The largest value that the cluster takes.</summary>
     public int MaxValueBytes(ParseResult parsed) => ConfigOf(parsed) is { } config ? ReadConfiguration(config).MaxValueBytes : KeyValue.KeyValueLimits.Default.MaxValueBytes;
 
@@ -115,7 +141,7 @@ internal sealed class GlobalOptions
         {
             ClusterConfiguration configuration = ClusterConfigurationFile.Read(path);
             // Report a missing file now. Later it would look like a cluster that does not answer.
-            if (configuration.Tls is { } tls) _ = new ClusterCertificates(tls, TimeProvider.System);
+            if (configuration.Tls is not null) _ = configuration.OpenCertificates(TimeProvider.System);
             return configuration;
         }
         catch (ClusterException e)

@@ -100,7 +100,7 @@ internal static class NodeServer
 
     private static string Greeting(ServerOptions options, NodeProcess node, TimeSpan took)
     {
-        string trust = node.Certificates is not null || System.Net.IPAddress.IsLoopback(node.Node.Address) ? "" : FormattableString.Invariant($"\n  caution    its ports at {node.Node.Address} have no TLS and no passwords: use them in a trusted network only");
+        string trust = node.Certificates is { AcceptsPlain: false } || System.Net.IPAddress.IsLoopback(node.Node.Address) ? "" : FormattableString.Invariant($"\n  caution    its ports at {node.Node.Address} have no TLS and no passwords: use them in a trusted network only");
         string dashboard = options.Dashboard ? $"{node.Node.HttpUri}dashboard" : "off";
         return FormattableString.Invariant($"""
             Quorleans node {node.Node.Name} is up in {took.TotalSeconds:F1} s.

@@ -47,10 +47,13 @@ internal static class NodeWeb
     // Probes of Kubernetes and load balancers have no certificate. The handshake has already checked each certificate that was sent.
     private static Task RequireCertificate(HttpContext http, RequestDelegate next)
     {
+        // A connection without TLS gets here only if the TlsMode admits it.
+        if (!PeerServer.IsTls(http)) return next(http);
         if (http.Connection.ClientCertificate is not null || http.Request.Path.Value is "/healthz" or "/readyz") return next(http);
         http.Response.StatusCode = StatusCodes.Status403Forbidden;
         http.Response.ContentType = "text/plain; charset=utf-8";
-        return http.Response.WriteAsync("This page needs a client certificate of the cluster. Samples/cluster/make-certs.sh makes one, also for browsers.\n");
+        return http.Response.WriteAsync("This page needs a client certificate of the cluster. "
+            + "`quorleans secret issue` or Samples/cluster/make-certs.sh makes one, also for browsers.\n");
     }
 
     private static NodeOverview Describe(ConfiguredNode one, NodeProcess self) => one.Name == self.Node.Name

@@ -20,8 +20,7 @@ internal abstract class NodeAdminCommand(ClientContext context, string name, str
     {
         if (context.Options.ConfigOf(parsed) is not { } config) return context.NodeAdmin(Reach(context.Options.HttpOf(parsed)));
         ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout)), cancellationToken);
-        if (cluster.Tls is not { } tls) return new ProcessNodeAdmin(cluster, context.NodeAdmin);
-        ClusterCertificates certificates = new(tls, context.Time);
+        if (cluster.OpenClientCertificates(context.Time) is not { } certificates) return new ProcessNodeAdmin(cluster, context.NodeAdmin);
         return new ProcessNodeAdmin(cluster, endpoint => new HttpNodeAdmin(endpoint, certificates, cluster.Credentials));
     }
 

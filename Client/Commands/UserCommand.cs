@@ -27,7 +27,7 @@ internal abstract class UserAdminCommand(ClientContext context, string name, str
         string config = NodeRegistryCommands.RequireConfig(Context, parsed, $"user {Name}");
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
         ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, timeout, cancellationToken);
-        ClusterCertificates certificates = new(RequireUsers(cluster, config), Context.Time);
+        ClusterCertificates? certificates = RequireUsers(cluster, config).OpenCertificates(Context.Time);
         Exception? last = null;
         foreach (ConfiguredNode node in cluster.Nodes)
         {
@@ -49,10 +49,10 @@ internal abstract class UserAdminCommand(ClientContext context, string name, str
         throw new ClientException($"no node of {config} answers at its http port: {last!.Message}", last);
     }
 
-    /// <summary>Returns the certificates of a cluster with users.</summary>
-    protected static TlsConfiguration RequireUsers(ClusterConfiguration cluster, string config) => cluster is { HasUsers: true, Tls: { } tls }
-        ? tls
-        : throw ClientException.Usage($"the configuration '{config}' has no \"users\": true; see docs/operations.md");
+    /// <summary>Returns the configuration if it has users.</summary>
+    protected static ClusterConfiguration RequireUsers(ClusterConfiguration cluster, string config) => cluster.HasUsers
+        ? cluster
+        : throw ClientException.Usage($"the configuration '{config}' has no \"users\": true; see docs/security.md");
 
     /// <summary>Prints a user.</summary>
     protected void Write(ParseResult parsed, UserReport user, string text)
@@ -80,7 +80,7 @@ internal sealed class UserAddCommand : UserAdminCommand
     private readonly Option<string?> _password = new("--password-file") { Description = "A file with the password, or - for standard input. Without this option the command prints a random one.", HelpName = "FILE" };
     private readonly Option<string?> _node = new("--as-node")
     {
-        Description = "For a lost password: use this node's certificate and key instead of a user. Only with --role operate.",
+        Description = "For a lost password: use this node's key, or the secret, instead of a user. Only with --role operate.",
         HelpName = "NODE",
     };
 
@@ -126,7 +126,7 @@ internal sealed class UserAddCommand : UserAdminCommand
             (ClusterUser user, UserReport report) = UserApi.Make(wanted);
             if (user.Role != (int)UserRole.Operate) throw ClientException.Usage("--as-node needs --role operate");
             ClusterConfiguration cluster = ClusterConfigurationFile.Read(config);
-            using NodeRegistry registry = new(cluster with { Tls = RequireUsers(cluster, config).For(node) }, timeout);
+            using NodeRegistry registry = new(RequireUsers(cluster, config).ForNode(node), timeout);
             _ = await registry.ReadAsync(cancellationToken);
             await registry.PutUserAsync(user, cancellationToken);
             return report;

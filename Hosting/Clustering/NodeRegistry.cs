@@ -95,7 +95,7 @@ public sealed class NodeRegistry : IDisposable
     public static async Task<ClusterConfiguration> FindAsync(ClusterConfiguration configuration, string node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        configuration = configuration with { Tls = configuration.Tls?.For(node) };
+        configuration = configuration.ForNode(node);
         return await OwnAddress.FindAsync(await FindNodeAsync(configuration, node, cancellationToken).ConfigureAwait(false), node, TimeProvider.System, cancellationToken).ConfigureAwait(false);
     }
 

@@ -35,8 +35,8 @@ public sealed class PeerClient : IDisposable
     {
         _file = _now = configuration;
         _time = time;
-        if (configuration.Tls is { } tls) Certificates = new ClusterCertificates(tls, time);
-        _http = new Lazy<HttpClient>(() => Connect(configuration.Cluster, protocol, Certificates, configuration.Credentials));
+        Certificates = configuration.OpenCertificates(time);
+        _http = new Lazy<HttpClient>(() => Connect(configuration.Cluster, protocol, SendingCertificates, configuration.Credentials));
     }
 
     /// <summary>
@@ -46,6 +46,11 @@ public sealed class PeerClient : IDisposable
 
     /// <summary>The certificates; null if the ports have no TLS.</summary>
     internal ClusterCertificates? Certificates { get; }
+
+    /// <summary>Whether reads, writes and Raft's messages may use links, which are not encrypted.</summary>
+    internal bool AllowsLinks => Certificates is null && !_file.HasApplicationTls;
+
+    private ClusterCertificates? SendingCertificates => Certificates is { SendsTls: true } ? Certificates : null;
 
     /// <summary>The node in this process, if there is one. Requests to it need no network.</summary>
     internal (string Node, PeerService Service)? Local { get; set; }
@@ -194,7 +199,7 @@ public sealed class PeerClient : IDisposable
         if (cause is SocketException or AuthenticationException) return cause.Message;
         // A node that refuses a certificate, or a connection without TLS, only closes the connection.
         return $"{cause.Message.TrimEnd('.')} (if this repeats, "
-            + (Certificates?.DescribeRefusal() ?? "the node may use TLS, which this process does not") + ")";
+            + (SendingCertificates?.DescribeRefusal() ?? "the node may use TLS, which this process does not") + ")";
     }
 
     private static HttpClient Connect(string cluster, ProtocolRange protocol, ClusterCertificates? certificates, ClusterCredentials? credentials)

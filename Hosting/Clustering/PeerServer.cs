@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -67,7 +68,7 @@ internal sealed class PeerServer : IAsyncDisposable
             if (second is not null && !second.Equals(first) && !isEverywhere) Listen(kestrel, second);
         });
         // Links are not encrypted, so a cluster with certificates does not use them.
-        if (_peers.Certificates is null) builder.Services.AddSingleton<IConnectionListenerFactory>(_ => new PeerListener(KindForRaft(), KindForCalls()));
+        if (_peers.AllowsLinks) builder.Services.AddSingleton<IConnectionListenerFactory>(_ => new PeerListener(KindForRaft(), KindForCalls()));
         builder.Services.AddSingleton<IHostLifetime, ManualHostLifetime>();
         _app = builder.Build();
         _app.Run(AnswerAsync);
@@ -128,7 +129,7 @@ internal sealed class PeerServer : IAsyncDisposable
             Check(http.Request);
             string pathAndQuery = http.Request.Path.Value + http.Request.QueryString.Value;
             byte[] body = HttpMethods.IsPost(http.Request.Method) && http.Request.Path != PeerProtocol.FoundingPath ? await ReadAsync(http).ConfigureAwait(false) : [];
-            if (_peers.Certificates is not null && !ClusterCertificates.IsOpenToNode(http.Connection.ClientCertificate)
+            if (IsTls(http) && !ClusterCertificates.IsOpenToNode(http.Connection.ClientCertificate)
                 && await _service.RefuseClientAsync(http.Request.Method, pathAndQuery, body, ClusterCredentials.ReadHeader(http.Request.Headers.Authorization)).ConfigureAwait(false) is { } refusal)
                 throw new PeerException("Forbidden", refusal, null, null);
             PeerAnswer answer = await _service.AnswerAsync(new HttpMethod(http.Request.Method), pathAndQuery, body).ConfigureAwait(false);
@@ -143,6 +144,9 @@ internal sealed class PeerServer : IAsyncDisposable
             await response.WriteAsJsonAsync(new PeerFailure(failure.Code, failure.Message), PeerProtocol.Json, http.RequestAborted).ConfigureAwait(false);
         }
     }
+
+    // The request's scheme is the peer's own word, so it decides nothing.
+    internal static bool IsTls(HttpContext http) => http.Features.Get<ITlsConnectionFeature>() is not null;
 
     private static int StatusOf(string code) => code switch
     {

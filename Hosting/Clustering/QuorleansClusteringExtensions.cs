@@ -26,7 +26,7 @@ public static class QuorleansClusteringExtensions
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentNullException.ThrowIfNull(configuration);
         silo.UseTransport(configuration);
-        AddTable(silo.Services, configuration, timeout: null);
+        AddTable(silo.Services, configuration with { IsSilo = true }, timeout: null);
         silo.Services.AddSingleton<IMembershipTable>(static services =>
             new RaftMembershipTable(services.GetRequiredService<MembersClient>(), services.GetMembershipClock()) { Silo = services.GetRequiredService<ILocalSiloDetails>() });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinTurn.Create);
@@ -48,7 +48,7 @@ public static class QuorleansClusteringExtensions
         AddTable(client.Services, configuration, ClientTimeout);
         client.Services.PostConfigure<ClientMessagingOptions>(options => options.MaxMessageBodySize = Math.Max(options.MaxMessageBodySize, configuration.MaxMessageBytes));
         client.Services.PostConfigure<ClerkOptions>(clerk => (clerk.Limits, clerk.Nodes) = (configuration.Limits, configuration.NodesToAsk(clerk.Nodes)));
-        if (configuration.Tls is { } tls) client.UseCertificates(new ClusterCertificates(tls, TimeProvider.System), configuration.Credentials);
+        if (configuration is { SendsTls: true, Credentials: { } user }) client.AddOutgoingGrainCallFilter(new ClientLogin(user));
         client.Services.AddSingleton<IGatewayListProvider>(static services => new RaftGatewayList(services.GetRequiredService<MembersClient>(), services.GetRequiredService<PeerClient>(), TimeProvider.System));
         client.Services.AddSingleton(static services => new NodeGateways(
             services.GetRequiredService<PeerClient>(), TimeProvider.System, services.GetRequiredService<ILogger<NodeGateways>>())
@@ -61,12 +61,11 @@ public static class QuorleansClusteringExtensions
         return client;
     }
 
-    /// <summary>Sets the ids, the size of messages and the certificates of a silo in this cluster.</summary>
+    /// <summary>Sets the ids and the size of messages of a silo in this cluster.</summary>
     internal static void UseTransport(this ISiloBuilder silo, ClusterConfiguration configuration)
     {
         silo.Configure<ClusterOptions>(SetIds);
         silo.Services.PostConfigure<SiloMessagingOptions>(options => options.MaxMessageBodySize = Math.Max(options.MaxMessageBodySize, configuration.MaxMessageBytes));
-        if (configuration.Tls is { } tls) silo.UseCertificates(new ClusterCertificates(tls, TimeProvider.System));
     }
 
     /// <summary>The clock of Orleans' membership, whose times the table keeps.</summary>
@@ -78,6 +77,7 @@ public static class QuorleansClusteringExtensions
     {
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton(configuration);
+        services.AddOrleansTls();
         services.TryAddSingleton(static provider => new PeerClient(provider.GetRequiredService<ClusterConfiguration>(), TimeProvider.System));
         services.TryAddSingleton(provider =>
         {

@@ -45,8 +45,43 @@ public sealed record ClusterConfiguration
     /// <summary>The largest message between silos and clients: two of the largest batches.</summary>
     internal int MaxMessageBytes => 2 * Limits.MaxBatchBytes;
 
-    /// <summary>The certificates; null if no port has TLS.</summary>
+    /// <summary>The files with the certificates; null if the cluster has a secret instead, or no TLS.</summary>
     public TlsConfiguration? Tls { get; init; }
+
+    /// <summary>The cluster's secret; null if it has files with certificates instead, or no TLS.</summary>
+    internal ClusterSecret? Secret { get; init; }
+
+    /// <summary>How strictly this process uses TLS, if it has a secret or certificates.</summary>
+    internal TlsMode TlsMode { get; init; }
+
+    /// <summary>Whether this process is a silo, which needs a node's certificate.</summary>
+    internal bool IsSilo { get; init; }
+
+    /// <summary>Whether the application secures Orleans' connections by itself, with <c>UseTls</c>.</summary>
+    internal bool HasApplicationTls { get; init; }
+
+    /// <summary>Whether this process opens its connections to the ports of nodes with TLS.</summary>
+    internal bool SendsTls => (Tls is not null || Secret is not null) && TlsMode != TlsMode.Allow;
+
+    /// <summary>Returns the certificates of this process; null if it has none.</summary>
+    /// <exception cref="ClusterException">A file is missing or wrong.</exception>
+    internal ClusterCertificates? OpenCertificates(TimeProvider time) =>
+        Secret is not null ? new ClusterCertificates(Secret, IsSilo, time) { Mode = TlsMode }
+        : Tls is not null ? new ClusterCertificates(Tls, time) { Mode = TlsMode }
+        : null;
+
+    /// <summary>Returns the certificates with which this process opens connections; null if those have no TLS.</summary>
+    /// <exception cref="ClusterException">A file is missing or wrong.</exception>
+    internal ClusterCertificates? OpenClientCertificates(TimeProvider time) => SendsTls ? OpenCertificates(time) : null;
+
+    /// <summary>The configuration for the process of a node.</summary>
+    internal ClusterConfiguration ForNode(string node) => this with { Tls = Tls?.For(node), IsSilo = true };
+
+    /// <summary>The configuration with a secret in place of files.</summary>
+    internal ClusterConfiguration WithSecret(ClusterSecret secret, TlsMode mode) => this with
+    {
+        Secret = secret, Tls = null, TlsMode = mode, Nodes = [.. Nodes.Select(node => node with { HasTls = mode != TlsMode.Allow })],
+    };
 
     /// <summary>Whether the cluster may have users. After the first user was added, each call of a client is checked.</summary>
     public bool HasUsers { get; init; }
@@ -88,7 +123,7 @@ public sealed record ClusterConfiguration
         [
             .. Nodes.Where(node => !nodes.Removed.Contains(node.Name)).Select(node => nodes.Nodes.FirstOrDefault(known => known.Name == node.Name) is { } place ? node.MoveTo(place) : node),
             .. nodes.Nodes.Where(added => Nodes.All(node => node.Name != added.Name))
-                .Select(added => new ConfiguredNode { Name = added.Name, Silo = 0, Gateway = 0, Http = 0, Peer = 0, HasTls = Tls is not null, Data = Path.Combine(DataFolder, added.Name) }.MoveTo(added)),
+                .Select(added => new ConfiguredNode { Name = added.Name, Silo = 0, Gateway = 0, Http = 0, Peer = 0, HasTls = SendsTls, Data = Path.Combine(DataFolder, added.Name) }.MoveTo(added)),
         ],
         Removed = nodes.Removed,
     };
@@ -110,7 +145,7 @@ public sealed record ConfiguredNode
     /// <summary>Its DNS name, which other processes look up at each connection; null: they use <see cref="Address"/>.</summary>
     public string? Host { get; init; }
 
-    /// <summary>Whether its ports have TLS.</summary>
+    /// <summary>Whether this process connects to its ports with TLS.</summary>
     internal bool HasTls { get; init; }
 
     /// <summary>The peer port according to the configuration file, if the node announced another one. One of the two is out of date.</summary>

@@ -15,7 +15,9 @@ namespace Quorleans.Hosting;
 ///   "replicas": ["n1", "n2", "n3"],      // where the first groups begin. Default: the first three, or all
 ///   "maxValueBytes": 1048576,            // the largest value, up to 16 MiB; fixed when the cluster is created
 ///   "tls": { "authority": "certs/ca.crt", "certificate": "certs/{name}.crt", "key": "certs/{name}.key" },   // these are the defaults of {}. Without "tls" no port has TLS
-///   "users": true,                       // clients need a name and a password, too; with "tls" only. Default: false
+///   "secretFile": "cluster.secret",      // instead of "tls": TLS from one secret. Or "secretVariable": "QUORLEANS_SECRET"
+///   "tlsMode": "require",                // "allow" and "prefer" turn TLS on in a running cluster. Default: require
+///   "users": true,                       // clients need a name and a password, too; with TLS only. Default: false
 ///   "nodes": [
 ///     { "name": "n1", "address": "127.0.0.1", "silo": 11111, "gateway": 30001, "http": 8081, "peer": 8091 },   // and "data", if it differs
 ///     …
@@ -94,7 +96,9 @@ public static class ClusterConfigurationFile
         if (!IsName(cluster)) throw Wrong(source, $"calls the cluster '{cluster}'; {NameRule}");
         string folder = Path.GetDirectoryName(Path.GetFullPath(source.Length == 0 ? "x" : source)) ?? Environment.CurrentDirectory;
         string data = HomeFolder.Expand(text.Data ?? "data", folder);
-        ConfiguredNode[] configured = [.. nodes.Select((node, i) => Check(node, i, data, folder, source) with { HasTls = text.Tls is not null, NamesData = (node.Data ?? text.Data) is not null })];
+        (ClusterSecret? secret, TlsMode mode) = ReadSecurity(text, folder, source);
+        bool hasTls = secret is not null || text.Tls is not null;
+        ConfiguredNode[] configured = [.. nodes.Select((node, i) => Check(node, i, data, folder, source) with { HasTls = hasTls && mode != TlsMode.Allow, NamesData = (node.Data ?? text.Data) is not null })];
         Check(configured, source);
         int count = Math.Min(configured.Length, DefaultCount);
         string[] names = [.. configured.Select(static node => node.Name)];
@@ -105,14 +109,36 @@ public static class ClusterConfigurationFile
         if (replicas.Length > MostReplicas) throw Wrong(source, $"has {replicas.Length} nodes as \"replicas\"; at most {MostReplicas} are possible");
         int maxValue = text.MaxValueBytes ?? KeyValue.KeyValueLimits.Default.MaxValueBytes;
         if (maxValue is < 1024 or > MostValueBytes) throw Wrong(source, Say($"has {maxValue} as \"maxValueBytes\"; it must be 1024 to {MostValueBytes}"));
-        if (text.Users == true && text.Tls is null) throw Wrong(source, "has \"users\" without \"tls\"; passwords would be sent unencrypted");
         TlsConfiguration? tls = text.Tls is not { } files ? null : new TlsConfiguration
         {
             Authority = HomeFolder.Expand(files.Authority ?? "certs/ca.crt", folder),
             Certificate = HomeFolder.Expand(files.Certificate ?? "certs/{name}.crt", folder),
             Key = HomeFolder.Expand(files.Key ?? "certs/{name}.key", folder),
         };
-        return new ClusterConfiguration { Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue, Tls = tls, HasUsers = text.Users ?? false, Source = source };
+        return new ClusterConfiguration { Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue, Tls = tls, HasUsers = text.Users ?? false, Source = source, Secret = secret, TlsMode = mode };
+    }
+
+    private static (ClusterSecret? Secret, TlsMode Mode) ReadSecurity(ConfigurationText text, string folder, string source)
+    {
+        int ways = ((object?[])[text.Tls, text.SecretFile, text.SecretVariable]).Count(static way => way is not null);
+        if (ways > 1) throw Wrong(source, "has more than one of \"secretFile\", \"secretVariable\" and \"tls\"; choose one");
+        TlsMode mode = text.TlsMode?.ToUpperInvariant() switch
+        {
+            null or "REQUIRE" => TlsMode.Require,
+            "PREFER" => TlsMode.Prefer,
+            "ALLOW" => TlsMode.Allow,
+            _ => throw Wrong(source, $"has '{text.TlsMode}' as \"tlsMode\"; it must be require, prefer or allow"),
+        };
+        if (ways == 0 && text.TlsMode is not null) throw Wrong(source, "has \"tlsMode\" without a secret or \"tls\"");
+        if (text.Users == true && ways == 0)
+            throw Wrong(source, "has \"users\" without \"tls\" or a secret; passwords would be sent unencrypted");
+        if (text.Users == true && mode != TlsMode.Require)
+            throw Wrong(source, "has \"users\", but its \"tlsMode\" admits connections without TLS; add the users after the last step");
+        if (text.SecretFile is { } file) return (ClusterSecret.ReadFile(HomeFolder.Expand(file, folder)), mode);
+        if (text.SecretVariable is not { } variable) return (null, mode);
+        // The message leaves out the name, in case somebody has written the secret itself there.
+        string setting = $"The environment variable that \"secretVariable\" of '{source}' names";
+        return (ClusterSecret.Parse(Environment.GetEnvironmentVariable(variable) ?? "", setting), mode);
     }
 
     private static ConfiguredNode Check(NodeText node, int index, string data, string folder, string source)
@@ -201,7 +227,14 @@ public static class ClusterConfigurationFile
 
     private static ClusterException Wrong(string source, string what) => new(ClusterError.Configuration, source.Length == 0 ? $"The configuration {what}." : $"The configuration '{source}' {what}.");
 
-    private sealed record ConfigurationText(string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes, TlsText? Tls, bool? Users, int? MaxValueBytes);
+    private sealed record ConfigurationText(string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes, TlsText? Tls, bool? Users, int? MaxValueBytes)
+    {
+        public string? SecretFile { get; init; }
+
+        public string? SecretVariable { get; init; }
+
+        public string? TlsMode { get; init; }
+    }
 
     private sealed record TlsText(string? Authority, string? Certificate, string? Key);
 

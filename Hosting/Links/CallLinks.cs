@@ -7,7 +7,7 @@ namespace Quorleans.Hosting;
 internal sealed class CallLinks(PeerClient peers) : LinkRoutes<CallLink>(peers), INodeLinks
 {
     /// <inheritdoc/>
-    public INodeLink? Find(string node, int bytes) => Peers.Certificates is null && bytes < PeerLink.MaximumBytes / 2 ? Find(node) : null;
+    public INodeLink? Find(string node, int bytes) => Peers.AllowsLinks && bytes < PeerLink.MaximumBytes / 2 ? Find(node) : null;
 
     /// <inheritdoc/>
     /// <remarks>Up to 3.2 s: a firewall may refuse every attempt, and meanwhile Orleans carries the calls.</remarks>

@@ -37,7 +37,8 @@ internal static class JobServices
         });
         services.TryAddSingleton<IMapOutputEndpoint>(static provider => new MapOutputEndpoint(
             provider.GetRequiredService<NodeOptions>().Address, provider.GetRequiredService<IOptions<EndpointOptions>>().Value.AdvertisedIPAddress,
-            provider.GetService<ClusterConfiguration>()?.Tls is not null, provider.GetRequiredService<ILoggerFactory>()));
+            provider.GetService<ClusterConfiguration>() is { SendsTls: true } or { HasApplicationTls: true },
+            provider.GetRequiredService<ILoggerFactory>()));
         services.TryAddSingleton<IStoreScanner, ClerkStoreScanner>();
         services.TryAddSingleton(static _ => new JobOutput());
         services.TryAddSingleton(static _ => new TaskRunner());

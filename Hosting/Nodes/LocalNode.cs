@@ -43,7 +43,7 @@ internal sealed class LocalNode : IAsyncDisposable
         _follower = new NodeFollower(Self, peers, members, () => Service?.Nodes, options.Host?.Users, TimeProvider.System, loggers.CreateLogger<NodeFollower>()) { KeepsAll = plan.HasSeeds };
         peers.Local = (Self.Name, _answers);
         if (peers.Certificates is not { } certificates) return;
-        certificates.Logger = loggers.CreateLogger<ClusterCertificates>();
+        certificates.Refusals.Logger = loggers.CreateLogger<ClusterCertificates>();
         _certificateMetrics = new CertificateMetrics(Self.Name, certificates);
     }
 
@@ -140,7 +140,7 @@ internal sealed class LocalNode : IAsyncDisposable
         if (IsEmbedded) return grains;
         HttpRaftTransport others = new(Peers, KeyValue.GroupNames.Members, grains);
         // Links are not encrypted, so a cluster with certificates does not use them.
-        return Peers.Certificates is null ? _links = new LinkedTransport(Peers, others, IsUp) : others;
+        return Peers.AllowsLinks ? _links = new LinkedTransport(Peers, others, IsUp) : others;
     }
 
     private bool IsUp(string node) => Hosted.Silos is { } silos && silos.TryFind(node, out _) && silos.TryFind(Self.Name, out _);

@@ -44,7 +44,7 @@ public sealed class NodeProcess : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         Node = options.Configuration.Find(options.Node);
         _status = new NodeStatus(Node.Name, NodeState.Stopped, Node.GatewayEndPoint, Node.Silo, Node.Data, null);
-        _peers = new PeerClient(options.Configuration, TimeProvider.System);
+        _peers = new PeerClient(options.Configuration with { IsSilo = true }, TimeProvider.System);
         Members = new MembersClient(_peers, TimeProvider.System);
         Users = options.Configuration.HasUsers ? new Authenticator(TimeProvider.System) : null;
         NodeHost host = new()

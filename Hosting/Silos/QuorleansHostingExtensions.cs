@@ -140,13 +140,15 @@ public static class QuorleansHostingExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(provider => SiloPlan.Make(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetRequiredService<IOptions<ClusterOptions>>().Value,
-            isSilo ? provider.GetRequiredService<IOptions<EndpointOptions>>().Value : null, provider.GetService<IHostEnvironment>()));
+            isSilo ? provider.GetRequiredService<IOptions<EndpointOptions>>().Value : null, provider.GetService<IHostEnvironment>(),
+            OrleansTls.IsApplications(provider)));
         services.TryAddSingleton(static provider => provider.GetRequiredService<SiloPlan>().Configuration);
         services.TryAddSingleton(static provider =>
         {
             SiloPlan plan = provider.GetRequiredService<SiloPlan>();
             return new PeerClient(plan.Configuration, TimeProvider.System) { HasSeeds = plan.Node is null };
         });
+        services.AddOrleansTls();
         services.TryAddSingleton<INodeLinks, CallLinks>();
         services.TryAddSingleton(static provider => new MembersClient(provider.GetRequiredService<PeerClient>(), TimeProvider.System));
         services.AddSingleton(static provider => new RaftMembershipTable(

@@ -37,6 +37,16 @@ public sealed class QuorleansOptions
     /// <summary>A cluster's configuration file, <c>cluster.json</c>, instead of <see cref="Nodes"/>. A relative path begins at the application's content root.</summary>
     public string? ClusterFile { get; set; }
 
+    /// <summary>
+    /// The secret that all silos and clients of the application share; <c>quorleans secret new</c> makes one. It gives mutual TLS to the
+    /// store's ports, and to Orleans' silo and gateway ports unless the application calls <c>UseTls</c>. It has 43 characters or more.
+    /// During a rotation, list several with commas: the first one signs, and all are accepted. Default: null, no TLS.
+    /// </summary>
+    public string? Secret { get; set; }
+
+    /// <summary>How strictly a process with a <see cref="Secret"/> uses TLS. Default: <see cref="TlsMode.Require"/>.</summary>
+    public TlsMode TlsMode { get; set; }
+
     /// <summary>Which of the nodes this process is, such as <c>n1</c>. Default: the one at an address of this machine.</summary>
     public string? Node { get; set; }
 

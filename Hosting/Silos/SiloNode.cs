@@ -116,6 +116,7 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
     private async Task OpenOnceAsync(CancellationToken cancellationToken)
     {
         foreach (string ignored in _plan.Ignored) LogProblem(_logger, ignored);
+        if (_plan.DescribeOpenPorts() is { } ports) LogOpenPorts(_logger, ports);
         if (_options.Connection is not null)
         {
             // Orleans reads the membership table only once, and ends the silo if that fails.
@@ -249,6 +250,9 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
 
     [LoggerMessage(53, LogLevel.Critical, "{Node} stopped, and its silo continues without it: {Reason} Check the disk, then start the process again.")]
     private static partial void LogDiskFailed(ILogger logger, string node, string reason);
+
+    [LoggerMessage(101, LogLevel.Warning, "{Problem}")]
+    private static partial void LogOpenPorts(ILogger logger, string problem);
 
     [LoggerMessage(54, LogLevel.Warning, "{Problem}")]
     private static partial void LogProblem(ILogger logger, string problem);

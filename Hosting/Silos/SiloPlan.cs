@@ -41,10 +41,35 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <param name="cluster">The application's service id.</param>
     /// <param name="endpoints">The silo's endpoints; null for a client.</param>
     /// <param name="environment">The base of relative paths; null for the current directory.</param>
+    /// <param name="hasOwnTls">Whether the application has called Orleans' <c>UseTls</c>.</param>
     /// <exception cref="ClusterException">They are inconsistent.</exception>
-    public static SiloPlan Make(QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, IHostEnvironment? environment)
+    public static SiloPlan Make(
+        QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, IHostEnvironment? environment, bool hasOwnTls = false)
     {
         if (options.Host is { } host) return Of(host);
+        SiloPlan plan = Place(options, cluster, endpoints, environment);
+        ClusterConfiguration secured = plan.Configuration with { IsSilo = endpoints is not null, HasApplicationTls = hasOwnTls };
+        if (!Enum.IsDefined(options.TlsMode)) throw Wrong($"{nameof(options.TlsMode)} must be Require, Prefer or Allow");
+        if (options.Secret is { } secret)
+            secured = secured.WithSecret(ClusterSecret.Parse(secret, $"The option {QuorleansOptions.Section}:Secret"), options.TlsMode);
+        else if (options.TlsMode != TlsMode.Require)
+            throw Wrong($"{nameof(options.TlsMode)} is set without {nameof(options.Secret)}");
+        return plan with { Configuration = secured };
+    }
+
+    /// <summary>The warning about ports that admit peers without a certificate, although others ask for one; null if there are none.</summary>
+    public string? DescribeOpenPorts() => Configuration switch
+    {
+        { IsSilo: true, TlsMode: not TlsMode.Require } =>
+            $"TlsMode is {Configuration.TlsMode}, so this process accepts connections without TLS. Go on to Require.",
+        { HasApplicationTls: true, Secret: null } when HostsNode && HasPeers =>
+            "The application uses Orleans' TLS, so keys and values travel only in grain calls. But the store's peer port has no TLS: anyone "
+            + $"who reaches it can read and change the list of silos and nodes. Set {QuorleansOptions.Section}:Secret to secure it.",
+        _ => null,
+    };
+
+    private static SiloPlan Place(QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, IHostEnvironment? environment)
+    {
         if (options.Connection is not null)
         {
             if (options.ClusterFile is not null || options.Nodes.Count > 0)
@@ -57,9 +82,13 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
         ClusterConfiguration configuration = options.ClusterFile is { } file
             ? ClusterConfigurationFile.Read(Path.GetFullPath(file, root))
             : List(options, cluster, endpoints, Path.GetFullPath(options.DataDirectory, root));
-        // Users need TLS. Silently, the silos would talk without it.
-        if (configuration.Tls is not null)
-            throw Wrong($"'{configuration.Source}' has \"tls\", which the silos and clients of an application do not support; use a file without \"tls\" and \"users\", and a trusted network");
+        // The check of users would also refuse the calls of the application's own grains.
+        if (configuration.Tls is not null || configuration.HasUsers)
+        {
+            throw Wrong($"'{configuration.Source}' has \"tls\" or \"users\", which the silos and clients of an application do not support; "
+                + $"set {nameof(options.Secret)} instead");
+        }
+
         if (endpoints is null || !options.StoresData) return new SiloPlan(configuration, null);
         bool looksUp = endpoints.SiloListeningEndpoint is null;
         if (options.Nodes.Count > 0 && !HasOwnNode(configuration, options.Node))

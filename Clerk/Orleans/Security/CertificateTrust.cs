@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Quorleans.Hosting;
+namespace Quorleans;
 
 /// <summary>Decides whether a certificate belongs to a cluster, and says why not.</summary>
 /// <remarks>
@@ -43,6 +43,9 @@ internal sealed class CertificateTrust(X509Certificate2Collection authorities)
         certificate.NotAfter < DateTime.Now ? $"expired on {Format(certificate.NotAfter)}"
         : certificate.NotBefore > DateTime.Now ? $"is not valid before {Format(certificate.NotBefore)}; compare the machines' clocks"
         : null;
+
+    /// <summary>Whether one of the authorities has this name.</summary>
+    public bool HasAuthority(string name) => authorities.Any(authority => authority.Subject == name);
 
     /// <summary>Checks a certificate.</summary>
     /// <param name="certificate">The certificate.</param>

@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 
-namespace Quorleans.Hosting;
+namespace Quorleans;
 
 /// <summary>Finds out whether TLS is the reason why a port does not answer. Orleans and HTTP clients only report a closed connection.</summary>
 internal static class TlsProbe
@@ -59,7 +59,7 @@ internal static class TlsProbe
         }
 
         return hasTls
-            ? "it uses TLS, and this process has no certificate. Name the cluster's configuration file with --config; it needs \"tls\""
+            ? "it uses TLS, and this process has neither the cluster's secret nor a certificate"
             : null;
     }
 
