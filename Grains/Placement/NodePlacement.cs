@@ -1,9 +1,12 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.GrainDirectory;
+using Orleans.Metadata;
 using Orleans.Placement;
 
 namespace Quorleans.Grains.Placement;
 
 /// <summary>Places a grain only on the silo that hosts the node in its key. See <see cref="NodePlacementAttribute"/>.</summary>
+/// <remarks>The name of this class is part of the wire format: silos publish it in their manifests.</remarks>
 [Serializable, GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.HomePlacement")]
 public sealed class NodePlacement : PlacementStrategy
 {
@@ -23,6 +26,8 @@ public sealed class NodePlacement : PlacementStrategy
         IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
         base.PopulateGrainProperties(services, grainClass, grainType, properties);
+        if (services.GetService<PlacementName>() is { IsOfFirstRelease: true })
+            properties[WellKnownGrainTypeProperties.PlacementStrategy] = PlacementName.OfFirstRelease;
         new GrainDirectoryAttribute(NodeGrainDirectory.Name).Populate(services, grainClass, grainType, properties);
         new ImmovableAttribute(ImmovableKind.Any).Populate(services, grainClass, grainType, properties);
         new KeepAliveAttribute().Populate(services, grainClass, grainType, properties);

@@ -18,6 +18,8 @@ public static class NodePlacementExtensions
         silo.Services.AddSingleton(static services => new SiloLocator(services.GetService<SiloNodes>()));
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LocatorStart>();
         silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
+        silo.Services.AddSingleton<PlacementName>();
+        silo.Services.AddKeyedSingleton<PlacementStrategy>(PlacementName.OfFirstRelease, NodePlacement.Instance);
         return silo.AddGrainDirectory(NodeGrainDirectory.Name, static (_, _) => new NodeGrainDirectory());
     }
 

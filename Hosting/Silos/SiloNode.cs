@@ -138,6 +138,13 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
             // Without other nodes, the membership table would never answer.
             if (_options.Host is null && _peers.Configuration.Nodes.Count == 1 && _node.Service?.Problem is { } problem) throw new ClusterException(ClusterError.DataDirectory, problem);
             await _node.PrepareToJoinAsync(OnWaiting, cancellationToken).ConfigureAwait(false);
+            // The first release runs only in clusters of processes, and only until the cluster version rises.
+            if (_options.Host is not null && _plan.HasPeers && _node.Service is { ClusterVersion: KeyValue.ClusterFormats.First })
+            {
+                _services.GetRequiredService<PlacementName>().IsOfFirstRelease =
+                    await FirstRelease.RunsElsewhereAsync(_node.Self.Name, _peers, cancellationToken).ConfigureAwait(false);
+            }
+
             // The project's own programs show this problem as an alarm on the status page.
             if (_options.Host is null && _node.Service is { } open && await SingleCopies.DescribeAsync(open, _peers.Configuration).ConfigureAwait(false) is { } copies) LogProblem(_logger, copies);
         }
