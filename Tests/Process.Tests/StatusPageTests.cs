@@ -46,6 +46,42 @@ public sealed class StatusPageTests(ITestOutputHelper output) : IDisposable
         await page.SavePictureAsync(Picture("dark"), width: 1200, isDark: true);
     }
 
+    [SlowFact]
+    public async Task Columns_KeepTheirWords_WhenAJobsErrorsAreOpened()
+    {
+        await using HostedCluster cluster = new(_data.Path, nodes: 1);
+        await cluster.StartAsync("n1");
+        // The job fails on the cluster, with a path that is wider than the page and has no place to break.
+        string folder = Directory.CreateDirectory(Path.Combine(_data.Path, new string('x', 200))).FullName;
+        string input = Path.Combine(folder, "in.json");
+        await File.WriteAllTextAsync(input, "{\"a\":\n", TestContext.Current.CancellationToken);
+        await SucceedsAsync(
+            cluster, "mr", "submit", "--app", "wordcount", "--format", "json", "--input", input, "--output", folder + "-out");
+        await using Browser page = await Browser.OpenAsync(cluster.Http("n1"), Path.Combine(_data.Path, "browser"));
+        await page.EvaluateAsync(Until("document.querySelector('#jobs details') && document.querySelector('#jobs .state.bad')"));
+        await page.EvaluateAsync("document.querySelector('#jobs summary').click()");
+        Assert.Contains(
+            folder, await page.EvaluateAsync("document.querySelector('#jobs details[open] pre').innerText"), StringComparison.Ordinal);
+
+        // Lists the words outside of the errors that are drawn in more than one line.
+        const string brokenWords = """
+            [...document.querySelectorAll('#jobs-table th, #jobs td, #jobs span, #jobs summary')]
+              .flatMap(element => [...element.childNodes].filter(node => node.nodeType === Node.TEXT_NODE))
+              .flatMap(text => [...text.data.matchAll(/\w+/g)].filter(word => {
+                const range = new Range();
+                range.setStart(text, word.index);
+                range.setEnd(text, word.index + word[0].length);
+                return range.getClientRects().length > 1;
+              }).map(word => word[0])).join(' ')
+            """;
+        foreach (int width in (int[])[1200, 800, 390])
+        {
+            await page.SavePictureAsync(Picture(string.Create(CultureInfo.InvariantCulture, $"errors-{width}")), width, isDark: false);
+            Assert.Equal("", await page.EvaluateAsync(brokenWords));
+            Assert.Equal("true", await page.EvaluateAsync("document.documentElement.scrollWidth <= document.documentElement.clientWidth"));
+        }
+    }
+
     private string Picture(string name) => Path.Combine(Environment.GetEnvironmentVariable("QUORLEANS_PICTURES") ?? _data.Path, name + ".png");
 
     // Resolves with the milliseconds that the condition took to become true.
