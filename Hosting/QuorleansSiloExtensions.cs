@@ -70,6 +70,7 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<GroupCaller>();
         silo.Services.AddSingleton<ShardingService>();
         silo.Services.AddSingleton<VersionService>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ReadinessMonitor>();
         silo.Services.AddJobs();
         silo.AddNodePlacement();
     }

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Dashboard;
 using Quorleans.Hosting;
-using Quorleans.Raft;
 
 namespace Quorleans.Silo;
 
@@ -64,17 +63,9 @@ internal static class NodeWeb
         return status.State == NodeState.Running ? HealthCheckResult.Healthy(text) : HealthCheckResult.Unhealthy(text);
     }
 
-    // A node is ready if its replicas work and the cluster serves: every group that owns shards has a leader.
-    private static async Task<HealthCheckResult> CheckGroupsAsync(NodeProcess node)
-    {
-        if (node.Service is not { } service) return HealthCheckResult.Unhealthy("the node is not open yet");
-        if (service.Problem is not null || service.Raft is not { } raft) return HealthCheckResult.Unhealthy(service.Problem);
-        List<string> failures = [];
-        foreach (GroupId group in raft.Groups.Order())
-            if (await raft.GetStateAsync(group.Name) is { Failure: { } failure }) failures.Add(failure);
-        if (failures.Count > 0) return HealthCheckResult.Unhealthy(string.Join("; ", failures));
-        return node.Status.State == NodeState.Running ? await ServerWeb.CheckGroupsAsync(node.Services) : HealthCheckResult.Unhealthy("the silo is not up yet");
-    }
+    private static async Task<HealthCheckResult> CheckGroupsAsync(NodeProcess node) => node.Status.State == NodeState.Running
+        ? await ServerWeb.CheckGroupsAsync(node.Services)
+        : HealthCheckResult.Unhealthy(string.Join("; ", (await ReadinessSurvey.CheckStartingAsync(node.Service)).Bad));
 
     /// <summary>The routes of one application, with the services of another.</summary>
     private sealed class ServicesOf(IEndpointRouteBuilder routes, IServiceProvider services) : IEndpointRouteBuilder

@@ -1,5 +1,6 @@
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
 
 namespace Quorleans.Client;
 
@@ -34,6 +35,9 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>Asks every replica of every group for its state. A replica that does not answer in time is reported as such.</summary>
     /// <returns>The reports, by group and node.</returns>
     Task<IReadOnlyList<ReplicaReport>> GetReplicasAsync(CancellationToken cancellationToken);
+
+    /// <summary>Collects the reports of all nodes, for <see cref="ClusterAssessment"/>.</summary>
+    Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken);
 
     /// <summary>Transfers a group's leadership to a node.</summary>
     /// <returns>Null if the node leads now; otherwise the error message.</returns>

@@ -1,3 +1,4 @@
+using System.Security.Authentication;
 using Quorleans.Hosting;
 
 namespace Quorleans.Client;
@@ -7,7 +8,7 @@ namespace Quorleans.Client;
 /// <param name="reach">Creates the client for an address.</param>
 internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<Endpoint, INodeAdmin> reach) : INodeAdmin
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3), OverviewTimeout = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<NodeReport>> ListAsync(CancellationToken cancellationToken) =>
@@ -31,24 +32,27 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
     /// <inheritdoc/>
     public async Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken)
     {
-        ClusterOverview? waiting = null;
-        foreach (ConfiguredNode node in configuration.Nodes)
+        ClientException? refusal = null;
+        (string, ClusterOverview?)[] answers = await Task.WhenAll(configuration.Nodes.Select(AskAsync));
+        return OverviewChoice.Of(answers) ?? throw refusal ?? new ClientException(
+            $"no node of {configuration.Source} answers at its http port; "
+            + $"start them with: Silo --config {configuration.Source} --node NAME");
+
+        async Task<(string, ClusterOverview?)> AskAsync(ConfiguredNode node)
         {
             INodeAdmin process = reach(At(node));
             using IDisposable? owned = process as IDisposable;
             try
             {
-                ClusterOverview overview = await process.GetOverviewAsync(cancellationToken).WaitAsync(Timeout, cancellationToken);
-                if (overview.Groups.Count > 0) return overview;
-                waiting ??= overview;
+                return (node.Name, await process.GetOverviewAsync(cancellationToken).WaitAsync(OverviewTimeout, cancellationToken));
             }
             catch (Exception e) when (e is ClientException or TimeoutException)
             {
-                // The next node may answer.
+                // A node that refuses the certificate or the user is up.
+                if (e is ClientException { InnerException: ClusterException or AuthenticationException } refused) refusal = refused;
+                return (node.Name, null);
             }
         }
-
-        return waiting ?? throw new ClientException($"no node of {configuration.Source} answers at its http port; start them with: Silo --config {configuration.Source} --node NAME");
     }
 
     // The list must contain nodes that do not run.

@@ -45,6 +45,8 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
         public Task<IReadOnlyList<ReplicaReport>> GetReplicasAsync(CancellationToken cancellationToken) =>
             cluster.GetReplicasAsync(cancellationToken);
 
+        public Task<Hosting.ClusterReports> SurveyAsync(CancellationToken cancellationToken) => cluster.SurveyAsync(cancellationToken);
+
         public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
             cluster.TransferLeadershipAsync(group, node, cancellationToken);
 

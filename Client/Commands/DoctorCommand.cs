@@ -7,27 +7,55 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>doctor</c>: finds problems of a cluster, or of a machine before a node is started on it.</summary>
 internal sealed class DoctorCommand : ClientCommand
 {
+    // Without a majority the query for added nodes never succeeds. Each node's overview lists them anyway.
+    private static readonly TimeSpan NodeListTimeout = TimeSpan.FromSeconds(2);
+
     private readonly Option<string?> _node = new("--node")
     {
         Description = "Check this machine before this node is started on it: ports, data directory, disk. Needs --config.",
         HelpName = "NAME",
     };
 
+    private readonly Option<string?> _mayStop = new("--may-stop")
+    {
+        Description = "Check only whether every group keeps a majority if this node stops now. Stops nothing.",
+        HelpName = "NAME",
+    };
+
     public DoctorCommand(ClientContext context)
         : base(context, "doctor", "Check a cluster, or a machine, and print problems with their remedies.",
-            "Checks nodes, leaders, copies, disk space, sync times, clocks, file limits and lagging replicas. The status page shows the same alarms. The exit status is 1 if there is a problem.",
-            "doctor", "doctor --config cluster.json", "doctor --config cluster.json --node n1", "doctor --json") => Add(_node);
+            "Checks nodes, leaders, votes, copies, disk space, sync times, clocks, file limits and lagging replicas. "
+            + "The status page and status show the same alarms. The exit status is 1 if there is a problem.",
+            "doctor", "doctor --config cluster.json", "doctor --config cluster.json --may-stop n1",
+            "doctor --config cluster.json --node n1", "doctor --json")
+    {
+        Add(_node);
+        Add(_mayStop);
+    }
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        (IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad) = parsed.GetValue(_node) is { } node
-            ? MachineCheck.Run(Find(parsed, node))
-            : await LookAsync(parsed, cancellationToken);
-        bad = [.. bad, .. CheckOwnCertificate(parsed)];
-        bool json = Json(parsed);
-        foreach (string text in good) Write(json, "ok", null, text, null);
-        foreach (ClusterAlarm alarm in bad) Write(json, alarm.IsSerious ? "serious" : "warning", alarm.Kind, alarm.Text, alarm.Action);
+        (IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad) = (parsed.GetValue(_node), parsed.GetValue(_mayStop)) switch
+        {
+            (not null, not null) =>
+                throw ClientException.Usage("--node checks a machine and --may-stop a running cluster; give one of them"),
+            ({ } node, _) => MachineCheck.Run(Find(parsed, node)),
+            (_, { } node) => CheckStop(await LookAsync(parsed, cancellationToken), node),
+            _ => CheckCluster(await LookAsync(parsed, cancellationToken)),
+        };
+        if (parsed.GetValue(_mayStop) is null) bad = [.. bad, .. CheckOwnCertificate(parsed)];
+        if (Json(parsed))
+        {
+            foreach (string text in good) WriteJson("ok", null, text, null);
+            foreach (ClusterAlarm alarm in bad) WriteJson(AlarmOutput.LevelOf(alarm), alarm.Kind, alarm.Text, alarm.Action);
+        }
+        else
+        {
+            foreach (string text in good) Output.WriteFinding("ok", text);
+            foreach (ClusterAlarm alarm in bad) Output.WriteAlarm(alarm);
+        }
+
         return bad.Count == 0 ? ExitCode.Ok : ExitCode.Error;
     }
 
@@ -51,15 +79,32 @@ internal sealed class DoctorCommand : ClientCommand
         }
     }
 
-    private async Task<(IReadOnlyList<string> Good, IReadOnlyList<ClusterAlarm> Bad)> LookAsync(ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<ClusterOverview> LookAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        INodeAdmin nodes = await NodeAdminCommand.ReachAsync(Context, parsed, cancellationToken);
+        INodeAdmin nodes = await NodeAdminCommand.ReachAsync(Context, parsed, NodeListTimeout, cancellationToken);
         using IDisposable? owned = nodes as IDisposable;
-        ClusterOverview overview = await nodes.GetOverviewAsync(cancellationToken);
+        return EarlierOverview.Amend(await nodes.GetOverviewAsync(cancellationToken));
+    }
+
+    private static (IReadOnlyList<string> Good, IReadOnlyList<ClusterAlarm> Bad) CheckStop(ClusterOverview overview, string node)
+    {
+        if (overview.Nodes.All(known => known.Name != node))
+            throw ClientException.Usage(
+                $"there is no node {node}; there is {string.Join(", ", overview.Nodes.Select(static one => one.Name))}");
+        IReadOnlyList<ClusterAlarm> obstacles = StopCheck.FindObstacles(overview, node);
+        // The cluster's alarms name the causes and their remedies.
+        return obstacles.Count == 0 ? ([$"{node} may stop: every group keeps a majority"], []) : ([], [.. obstacles, .. overview.Alarms]);
+    }
+
+    private static (IReadOnlyList<string> Good, IReadOnlyList<ClusterAlarm> Bad) CheckCluster(ClusterOverview overview)
+    {
         List<string> good = [];
-        int up = overview.Nodes.Count(static node => node.Details is not null), led = overview.Groups.Count(static group => group.Leader is not null);
+        int up = overview.Nodes.Count(static node => node.State == nameof(NodeState.Running));
+        int led = overview.Groups.Count(static group => group.Leader is not null);
         if (up == overview.Nodes.Count) good.Add(Say($"all {up} nodes answer"));
         if (led == overview.Groups.Count && led > 0) good.Add(Say($"all {led} groups have a leader"));
+        if (led == overview.Groups.Count && led > 0 && overview.Groups.All(static group => group.WorkingVoters.SequenceEqual(group.Voters)))
+            good.Add("every group has all of its votes");
         if (overview.Nodes.Where(static node => node.Details is { DiskBytes: > 0 }).MinBy(static node => node.Details!.DiskFreeBytes) is { } fullest)
             good.Add(Say($"every node has {fullest.Details!.DiskFreeBytes >> 20} MiB or more left on its disk"));
         if (overview.Nodes.Where(static node => node.Details is not null).MaxBy(static node => node.Details!.SyncUs) is { } slowest)
@@ -67,14 +112,8 @@ internal sealed class DoctorCommand : ClientCommand
         return (good, overview.Alarms);
     }
 
-    private void Write(bool json, string level, string? kind, string text, string? action)
+    private void WriteJson(string level, string? kind, string text, string? action)
     {
-        if (!json)
-        {
-            Output.Out.WriteLine(action is null ? $"{level,-8} {text}" : $"{level,-8} {text}\n         → {action}");
-            return;
-        }
-
         Output.WriteJson(line =>
         {
             line.WriteString("level", level);

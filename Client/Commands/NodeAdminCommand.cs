@@ -16,10 +16,16 @@ internal abstract class NodeAdminCommand(ClientContext context, string name, str
     }
 
     /// <summary>Creates the client for the nodes that a command line names.</summary>
-    internal static async Task<INodeAdmin> ReachAsync(ClientContext context, ParseResult parsed, CancellationToken cancellationToken)
+    internal static Task<INodeAdmin> ReachAsync(ClientContext context, ParseResult parsed, CancellationToken cancellationToken) =>
+        ReachAsync(context, parsed, timeout: null, cancellationToken);
+
+    /// <summary>The same. <paramref name="timeout"/> limits the query for added and removed nodes; null: <c>--timeout</c> does.</summary>
+    internal static async Task<INodeAdmin> ReachAsync(
+        ClientContext context, ParseResult parsed, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         if (context.Options.ConfigOf(parsed) is not { } config) return context.NodeAdmin(Reach(context.Options.HttpOf(parsed)));
-        ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout)), cancellationToken);
+        timeout ??= TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout));
+        ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, timeout.Value, cancellationToken);
         if (cluster.Tls is not { } tls) return new ProcessNodeAdmin(cluster, context.NodeAdmin);
         ClusterCertificates certificates = new(tls, context.Time);
         return new ProcessNodeAdmin(cluster, endpoint => new HttpNodeAdmin(endpoint, certificates, cluster.Credentials));

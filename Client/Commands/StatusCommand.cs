@@ -1,20 +1,26 @@
 using System.CommandLine;
+using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 
-/// <summary><c>status</c>: every replica of every group.</summary>
+/// <summary><c>status</c>: every replica of every group, and the alarms.</summary>
 internal sealed class StatusCommand(ClientContext context) : ClusterCommand(context, "status",
     "Show the groups and their replicas: role, term, commit and applied index, state.",
-    "The shard controller's group is ctl. When the controller does not answer, ctl and the cluster's first group g1 are shown, without the other groups. Exit status 1 when no replica answers.",
+    "The shard controller's group is ctl. The alarms of doctor follow the table. A narrow terminal gets fewer columns. "
+    + "Exit status 1 when no replica answers.",
     "status", "status --json")
 {
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
-        IReadOnlyList<ReplicaReport> replicas = await cluster.GetReplicasAsync(cancellationToken);
-        if (Json(parsed)) Output.WriteReplicaLines(replicas);
-        else Output.WriteReplicaTable(replicas);
-        if (replicas.Any(replica => replica.Status is not null)) return ExitCode.Ok;
+        ClusterReports reports = await cluster.SurveyAsync(cancellationToken);
+        ClusterOverview overview = ClusterAssessment.Of(reports);
+        if (Json(parsed)) Output.WriteReplicaLines(reports, overview);
+        else Output.WriteReplicaTable(reports, overview);
+        if (reports.Replicas.Count > 0) return ExitCode.Ok;
+        // Such as a user that the cluster refuses.
+        if (reports.Failures.FirstOrDefault(static failure => failure.Error != FailedCall.NotInCluster) is { } first)
+            throw new ClientException($"no replica answers ({first.Node}: {first.Error}); see the silo's log, or `node list`");
         throw new ClientException("no replica answers; see the silo's log, or `node list` for nodes that are stopped");
     }
 }

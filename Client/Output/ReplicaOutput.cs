@@ -1,5 +1,6 @@
 using System.Globalization;
 using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
 using Spectre.Console;
 
 namespace Quorleans.Client;
@@ -7,10 +8,16 @@ namespace Quorleans.Client;
 /// <summary>Prints replicas.</summary>
 internal static class ReplicaOutput
 {
+    private const int FirstNumber = 4;
+    private static readonly string[] Columns = ["Group", "Node", "State", "Role", "Term", "Commit", "Applied", "Snapshot", "Log", "Keys"];
+
+    // A table that is too wide would break its words and numbers. It omits columns instead, in this order.
+    private static readonly string[] Optional = ["Snapshot", "Log", "Commit", "Term", "Keys", "Applied"];
+
     /// <summary>One JSON object for each replica.</summary>
-    public static void WriteReplicaLines(this ClientOutput output, IReadOnlyList<ReplicaReport> replicas)
+    public static void WriteReplicaLines(this ClientOutput output, ClusterReports reports, ClusterOverview overview)
     {
-        foreach (ReplicaReport replica in replicas)
+        foreach ((ReplicaReport replica, ReplicaFault fault) in Replicas(reports, overview))
         {
             output.WriteJson(line =>
             {
@@ -19,6 +26,7 @@ internal static class ReplicaOutput
                 line.WriteString("node", replica.Node);
                 line.WriteString("state", status?.State ?? "Unreachable");
                 line.WriteString("detail", status is null ? replica.Problem : status.Detail);
+                line.WriteString("fault", fault == ReplicaFault.None ? null : fault.ToString());
                 if (status is null) return;
                 line.WriteString("role", status.Role);
                 line.WriteString("leader", status.Leader);
@@ -42,49 +50,79 @@ internal static class ReplicaOutput
         }
     }
 
-    /// <summary>A table with one row for each replica, leaders marked.</summary>
-    public static void WriteReplicaTable(this ClientOutput output, IReadOnlyList<ReplicaReport> replicas)
+    /// <summary>A table with one row for each replica, leaders marked, and the alarms below it.</summary>
+    public static void WriteReplicaTable(this ClientOutput output, ClusterReports reports, ClusterOverview overview)
     {
+        (ReplicaReport Report, ReplicaFault Fault)[] replicas = Replicas(reports, overview);
+        string[][] rows = [.. replicas.Select(static replica => Row(replica.Report, replica.Fault))];
+        int[] shown = Fit(rows, output.Ansi.Profile.Width);
         Table table = new Table { Border = output.IsTerminal ? TableBorder.Rounded : TableBorder.Ascii2 }.BorderColor(Color.Grey);
-        foreach (string name in (string[])["Group", "Node", "State", "Role"]) table.AddColumn(name);
-        foreach (string name in (string[])["Term", "Commit", "Applied", "Snapshot", "Log", "Keys"])
-            table.AddColumn(new TableColumn(name).RightAligned());
-
-        string? group = null;
-        foreach (ReplicaReport replica in replicas)
+        foreach (int column in shown)
+            table.AddColumn(new TableColumn(Columns[column]) { Alignment = column < FirstNumber ? Justify.Left : Justify.Right });
+        for (int i = 0; i < rows.Length; i++)
         {
-            string name = replica.Group == group ? "" : replica.Group;
-            if (group is not null && name.Length > 0) table.AddEmptyRow();
-            group = replica.Group;
-            table.AddRow(Row(name, replica));
+            if (i > 0 && replicas[i].Report.Group == replicas[i - 1].Report.Group) rows[i][0] = "";
+            else if (i > 0) table.AddEmptyRow();
+            table.AddRow([.. shown.Select(column => rows[i][column])]);
         }
 
         output.Ansi.Write(table);
-        WriteVersions(output, replicas);
+        WriteVersions(output, reports.Replicas);
+        // The alarm about a lost vote has the remedy for all groups of the node.
+        WriteDetails(output, replicas.Where(static one => one.Fault != ReplicaFault.LostVote).Select(static one => one.Report),
+            overview.Alarms);
+        foreach (ClusterAlarm alarm in overview.Alarms) output.WriteAlarm(alarm);
+    }
+
+    private static (ReplicaReport Report, ReplicaFault Fault)[] Replicas(ClusterReports reports, ClusterOverview overview) =>
+    [
+        .. from one in overview.Groups
+           from replica in one.Replicas
+           let status = reports.Replicas.FirstOrDefault(status => status.Group == one.Name && status.Node == replica.Node)
+           let failure = reports.Failures.FirstOrDefault(failure => failure.Node == replica.Node && (failure.Group ?? one.Name) == one.Name)
+           select (new ReplicaReport(one.Name, replica.Node, status, failure?.Error), replica.Fault),
+    ];
+
+    // Each column has two spaces and a line, and one more line ends the row.
+    private static int[] Fit(string[][] rows, int width)
+    {
+        int[] widths = [.. Columns.Select((name, i) => rows.Select(row => Markup.Remove(row[i]).Length).Append(name.Length).Max() + 3)];
+        List<int> shown = [.. Enumerable.Range(0, Columns.Length)];
+        foreach (string name in Optional)
+            if (shown.Sum(column => widths[column]) + 1 > width) shown.Remove(Array.IndexOf(Columns, name));
+        return [.. shown];
+    }
+
+    private static void WriteDetails(ClientOutput output, IEnumerable<ReplicaReport> replicas, IReadOnlyList<ClusterAlarm> alarms)
+    {
         foreach (ReplicaReport replica in replicas)
         {
-            if ((replica.Status is null ? replica.Problem : replica.Status.Detail) is { } detail)
-                output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[yellow]{replica.Group}/{replica.Node}[/]: {detail}");
+            if ((replica.Status is null ? replica.Problem : replica.Status.Detail) is not { } detail) continue;
+            if (alarms.Any(alarm => Mentions(alarm, replica.Node) && Mentions(alarm, detail))) continue;
+            output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[yellow]{replica.Group}/{replica.Node}[/]: {detail}");
         }
+
+        static bool Mentions(ClusterAlarm alarm, string text) => alarm.Text.Contains(text, StringComparison.Ordinal);
     }
 
     // Only during an upgrade: then some node supports a newer version than the cluster has.
-    private static void WriteVersions(ClientOutput output, IReadOnlyList<ReplicaReport> replicas)
+    private static void WriteVersions(ClientOutput output, IReadOnlyList<ReplicaStatus> known)
     {
-        ReplicaStatus[] known = [.. replicas.Select(static replica => replica.Status).OfType<ReplicaStatus>()];
         int version = known.Max(static status => (int?)status.ClusterVersion) ?? 0;
         if (version == 0 || known.All(status => status.SpokenVersion <= version)) return;
-        string[] older = [.. known.Where(status => status.SpokenVersion <= version).Select(static status => status.Node).Distinct(StringComparer.Ordinal)];
+        string[] older =
+            [.. known.Where(one => one.SpokenVersion <= version).Select(static one => one.Node).Distinct().Order(StringComparer.Ordinal)];
         string reason = older.Length == 0 ? "It rises soon." : $"It rises when {string.Join(", ", older)} runs the new program, too.";
         output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"The cluster is at version {version}. {reason}");
     }
 
-    private static string[] Row(string group, ReplicaReport replica)
+    private static string[] Row(ReplicaReport replica, ReplicaFault fault)
     {
+        string group = replica.Group;
         if (replica.Status is not { } status)
             return [Markup.Escape(group), Markup.Escape(replica.Node), "[red]Unreachable[/]", "", "", "", "", "", "", ""];
         string state = status.IsRunning ? "[green]Running[/]" : $"[red]{Markup.Escape(status.State)}[/]";
-        string role = status.IsLeader ? "[bold]Leader[/]" : Markup.Escape(status.Role);
+        string role = fault == ReplicaFault.LostVote ? "[red]No vote[/]" : status.IsLeader ? "[bold]Leader[/]" : Markup.Escape(status.Role);
         return
         [
             Markup.Escape(group), Markup.Escape(replica.Node), state, role, Number(status.Term), Number(status.CommitIndex),

@@ -49,6 +49,9 @@ public sealed partial class NodeService : IAsyncDisposable
     /// <summary>The initial nodes of the shard controller's group.</summary>
     public IReadOnlyList<string> ControllerNodes => [.. _cluster.Nodes.Select(static node => node.Name)];
 
+    /// <summary>Whether the cluster has the group <c>members</c>. An embedded cluster has none.</summary>
+    internal bool HasMembersGroup => _cluster.Members.Count > 0;
+
     /// <summary>Returns the delay for a client's write to a group in milliseconds. Null if writes are never delayed.</summary>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
 

@@ -14,9 +14,15 @@ public sealed class ControllerLink(GroupCaller caller, Func<IReadOnlyList<string
     /// <param name="known">The known map, or null.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The newest map, which may be <paramref name="known"/>, with the controller's log time; null if the controller did not answer.</returns>
-    public async Task<(ShardMap Map, long TimeMs)?> GetMapAsync(ShardMap? known, CancellationToken cancellationToken)
+    public Task<(ShardMap Map, long TimeMs)?> GetMapAsync(ShardMap? known, CancellationToken cancellationToken) =>
+        GetMapAsync(known, asked: null, cancellationToken);
+
+    /// <summary>The same. <paramref name="asked"/> receives each node with its last error so far, or with null after a success.</summary>
+    internal async Task<(ShardMap Map, long TimeMs)?> GetMapAsync(
+        ShardMap? known, Action<string, string?>? asked, CancellationToken cancellationToken)
     {
-        SubmitReply reply = await SendAsync(isQuery: true, NodeReconciler.Question(known), cancellationToken).ConfigureAwait(false);
+        SubmitRequest query = new(0, isQuery: true, NodeReconciler.Question(known));
+        SubmitReply reply = await caller.CallAsync(GroupNames.Controller, nodes(), query, asked, cancellationToken).ConfigureAwait(false);
         return reply.Status == OutcomeStatus.Ok && NodeReconciler.Read(reply.Result.Span, known) is { } newest ? (newest, reply.LogTimeMs) : null;
     }
 

@@ -20,14 +20,24 @@ public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
     /// <param name="request">The request. A command must be idempotent.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The leader's answer, or the refusal of the last replica asked.</returns>
-    public async Task<SubmitReply> CallAsync(string group, IReadOnlyList<string> nodes, SubmitRequest request, CancellationToken cancellationToken)
+    public Task<SubmitReply> CallAsync(
+        string group, IReadOnlyList<string> nodes, SubmitRequest request, CancellationToken cancellationToken) =>
+        CallAsync(group, nodes, request, asked: null, cancellationToken);
+
+    /// <summary>The same. <paramref name="asked"/> receives each node with its last error so far, or with null after a success.</summary>
+    internal async Task<SubmitReply> CallAsync(
+        string group, IReadOnlyList<string> nodes, SubmitRequest request, Action<string, string?>? asked,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(nodes);
         SubmitReply last = new(OutcomeStatus.Unavailable, default) { Error = $"No node is known to have a replica of {group}." };
         LeaderSearch search = new(_leaders.GetValueOrDefault(group), nodes);
         while (search.Next() is { } node)
         {
+            // The caller may give up before this node answers.
+            asked?.Invoke(node, "no answer in time");
             last = await AskAsync(group, node, request, cancellationToken).ConfigureAwait(false);
+            asked?.Invoke(node, ErrorOf(last));
             if (last.Status is not (OutcomeStatus.NotLeader or OutcomeStatus.Unavailable))
             {
                 _leaders[group] = node;
@@ -64,6 +74,13 @@ public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
             }
         }
     }
+
+    private static string? ErrorOf(SubmitReply reply) => reply.Status switch
+    {
+        OutcomeStatus.Ok => null,
+        OutcomeStatus.NotLeader => reply.LeaderHint is { Length: > 0 } leader ? $"it names {leader} as the leader" : "it knows no leader",
+        _ => reply.Error ?? reply.Status.ToString(),
+    };
 
     private async Task<SubmitReply> AskAsync(string group, string node, SubmitRequest request, CancellationToken cancellationToken)
     {

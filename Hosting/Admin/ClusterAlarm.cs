@@ -1,5 +1,4 @@
 using System.Globalization;
-using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
@@ -11,7 +10,7 @@ namespace Quorleans.Hosting;
 /// <param name="Action">The recommended action.</param>
 public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, string Action)
 {
-    private const long LeastFreeBytes = 1L << 30, LargestLag = 10_000, LeastFiles = 4096;
+    private const long LeastFreeBytes = 1L << 30, LeastFiles = 4096;
     private const double LeastFreeShare = 0.1, SlowSyncUs = 50_000;
     private static readonly TimeSpan LargestClockDifference = TimeSpan.FromSeconds(1);
 
@@ -30,7 +29,9 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         }
 
         foreach (NodeOverview node in overview.Nodes) Look(node, overview, alarms);
-        foreach (GroupOverview group in overview.Groups) Look(group, overview.Nodes.Count, alarms);
+        alarms.AddRange(GroupAlarms.Find(overview));
+        if (overview.Groups.Count == 0 && overview.Nodes.All(static node => node.State != nameof(NodeState.Running)))
+            alarms.Add(new ClusterAlarm("no-leader", true, "No node is up, so no group has a leader.", "Bring a majority up."));
         if (overview.Shards == 0)
             alarms.Add(new ClusterAlarm("no-controller", true, "The shard controller does not answer, so no shard can move, and clients without the shard map cannot find groups.", $"Bring a majority of the nodes of {GroupNames.Controller} up."));
         return [.. alarms.OrderByDescending(static alarm => alarm.IsSerious)];
@@ -53,26 +54,6 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
             alarms.Add(new ClusterAlarm("file-limit", false, Say($"Node {node.Name} may open {details.FileLimit} files and connections."), Say($"Raise the limit to {LeastFiles} or more (ulimit -n, LimitNOFILE).")));
         if (Math.Abs(details.ClockMs - overview.ClockMs) > LargestClockDifference.TotalMilliseconds)
             alarms.Add(new ClusterAlarm("clock", false, Say($"The clock of node {node.Name} differs from that of {overview.Node} by {Math.Abs(details.ClockMs - overview.ClockMs) / 1000.0:F1} s."), "Let chrony or another NTP service set the clocks."));
-    }
-
-    private static void Look(GroupOverview group, int nodes, List<ClusterAlarm> alarms)
-    {
-        bool isNeeded = group.Shards > 0 || !GroupNames.TryParse(group.Name, out _);
-        if (group.Leader is null && isNeeded)
-            alarms.Add(new ClusterAlarm("no-leader", true, $"Group {group.Name} has no leader{(group.Shards > 0 ? Say($", so its {group.Shards} shards are not served") : "")}.", "Bring a majority of its nodes up."));
-        foreach (ReplicaOverview replica in group.Replicas)
-        {
-            if (replica.Condition == ReplicaCondition.DiskFull)
-                alarms.Add(new ClusterAlarm("disk-full", true, $"The disk of node {replica.Node} is full; group {group.Name} refuses large writes there.", "Delete keys or other files, or give the node a larger disk."));
-            else if (replica.Condition is ReplicaCondition.Failed or ReplicaCondition.Corrupt)
-                alarms.Add(new ClusterAlarm("replica-failed", true, $"The replica of {group.Name} on node {replica.Node} does not work: {replica.Detail ?? replica.State}", $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"));
-            else if (replica.Lag > LargestLag)
-                alarms.Add(new ClusterAlarm("lag", false, Say($"The replica of {group.Name} on node {replica.Node} is {replica.Lag} entries behind."), "Look at the node's disk and network."));
-        }
-
-        int voters = group.Replicas.Count(static replica => replica.HasVote);
-        if (nodes > 1 && voters == 1 && isNeeded)
-            alarms.Add(new ClusterAlarm("single-copy", false, $"Group {group.Name} has only one replica, on node {group.Replicas.First(static replica => replica.HasVote).Node}.", $"add-replica {group.Name} NODE"));
     }
 
     private static string Say(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);

@@ -1,9 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
-using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
-using Quorleans.Grains.Sharding;
-using Quorleans.KeyValue;
+using Quorleans.Grains.Raft;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.Hosting;
@@ -17,7 +15,7 @@ namespace Quorleans.Hosting;
 public sealed class ClusterObserver(Func<IServiceProvider?> silo, Func<IReadOnlyList<NodeOverview>> known, Func<string> name, string? cluster, TimeProvider time)
 {
     private const int MostJobs = 20;
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1), Freshness = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(300);
     private readonly Lock _lock = new();
     private Task<ClusterOverview>? _look;
     private long _lookedAt;
@@ -36,94 +34,43 @@ public sealed class ClusterObserver(Func<IServiceProvider?> silo, Func<IReadOnly
     private async Task<ClusterOverview> MakeAsync()
     {
         IReadOnlyList<NodeOverview> expected = known();
-        ClusterOverview overview = new() { Node = name(), Cluster = cluster, Nodes = [.. expected.Select(static node => node.State.Length > 0 ? node : node with { State = "Unknown" })] };
-        if (silo() is { } services) overview = await AskAsync(services, expected, overview).ConfigureAwait(false);
-        else overview = overview with { ClockMs = NowMs };
-        return overview with { Alarms = ClusterAlarm.Find(overview) };
-    }
-
-    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
-
-    private async Task<ClusterOverview> AskAsync(IServiceProvider services, IReadOnlyList<NodeOverview> expected, ClusterOverview overview)
-    {
-        IGrainFactory grains = services.GetRequiredService<IGrainFactory>();
-        ShardingService sharding = services.GetRequiredService<ShardingService>();
-        string[] up = [.. services.GetRequiredService<SiloLocator>().Nodes];
-        Task<ShardMap?> finding = TryAsync(async cancel => (await sharding.Link.GetMapAsync(sharding.Map, cancel).ConfigureAwait(false))?.Map);
-        Task<IReadOnlyList<JobView>?> listing = TryAsync(async cancel => (IReadOnlyList<JobView>?)await services.GetRequiredService<IJobs>().ListAsync(MostJobs, cancel).ConfigureAwait(false));
-        (NodeDetails Details, long AheadMs)[] details = [.. (await Task.WhenAll(up.Select(node => DescribeAsync(grains.GetGrain<INodeGrain>(node)))).ConfigureAwait(false)).OfType<(NodeDetails, long)>()];
-        ShardMap? map = await finding.ConfigureAwait(false);
-        IReadOnlyList<JobView>? jobs = await listing.ConfigureAwait(false);
-        long now = NowMs;
-        Dictionary<string, NodeDetails> answers = details.ToDictionary(static node => node.Details.Node, node => node.Details with { ClockMs = now + node.AheadMs }, StringComparer.Ordinal);
-        return overview with
+        if (silo() is not { } services)
         {
-            ClockMs = now,
-            Nodes = [.. expected.Select(static node => node.Name).Union(up, StringComparer.Ordinal).Order(StringComparer.Ordinal).Select(node => Describe(node, expected, up, answers.GetValueOrDefault(node)))],
-            Groups = GroupsOf(answers, map),
-            Shards = map?.Shards.Length ?? 0,
-            Moves = map is null ? [] : MoveOverview.Of(map),
-            Jobs = jobs,
-        };
-    }
-
-    // A node's clock is compared when its answer arrives, because the whole look waits for silent nodes.
-    private async Task<(NodeDetails Details, long AheadMs)?> DescribeAsync(INodeGrain node)
-    {
-        long asked = NowMs;
-        return await TryAsync(async _ => await node.GetDetails().ConfigureAwait(false)).ConfigureAwait(false) is { } details ? (details, AheadMs(details.ClockMs, asked, NowMs)) : null;
-    }
-
-    /// <summary>How far another clock is ahead of this one, at least. It was read at some time between the question and the answer.</summary>
-    internal static long AheadMs(long clock, long asked, long answered) => clock - Math.Clamp(clock, asked, Math.Max(asked, answered));
-
-    private static NodeOverview Describe(string node, IReadOnlyList<NodeOverview> expected, string[] up, NodeDetails? details)
-    {
-        NodeOverview? known = expected.FirstOrDefault(one => one.Name == node);
-        if (details is not null) return new NodeOverview(node, nameof(NodeState.Running), known?.Address, null, details with { Replicas = [] });
-        return known is { State: not ("" or nameof(NodeState.Running)) } ? known
-            : new NodeOverview(node, "Unreachable", known?.Address, up.Contains(node) ? "it does not answer" : "its silo is not in the cluster", null);
-    }
-
-    private static IReadOnlyList<GroupOverview> GroupsOf(Dictionary<string, NodeDetails> nodes, ShardMap? map)
-    {
-        Dictionary<string, List<ReplicaStatus>> found = new(StringComparer.Ordinal);
-        foreach (ReplicaStatus replica in nodes.Values.SelectMany(static node => node.Replicas))
-        {
-            if (!found.TryGetValue(replica.Group, out List<ReplicaStatus>? replicas)) found[replica.Group] = replicas = [];
-            replicas.Add(replica);
+            NodeOverview[] nodes = [.. expected.Select(static node => node.State.Length > 0 ? node : node with { State = "Unknown" })];
+            ClusterReports none = new() { Node = name(), ClockMs = time.GetUtcNow().ToUnixTimeMilliseconds(), Nodes = nodes };
+            return ClusterAssessment.Of(none) with { Cluster = cluster };
         }
 
-        if (map is not null)
-            foreach (GroupPlace place in map.Groups) found.TryAdd(GroupNames.Of(place.Gid), []);
-        return [.. found.OrderBy(static group => GroupNames.TryParse(group.Key, out int gid) ? gid : 0).ThenBy(static group => group.Key, StringComparer.Ordinal).Select(group => Describe(group.Key, group.Value, map))];
+        Task<IReadOnlyList<JobView>?> jobs = ListJobsAsync(services);
+        IEnumerable<NodeOverview> unlisted = services.GetRequiredService<SiloLocator>().Nodes
+            .Except(expected.Select(static node => node.Name)).Select(static node => new NodeOverview(node, "", null, null, null));
+        ClusterSurvey survey = new(
+            node => NodeCalls.AskNodeAsync(services, node),
+            (group, node) => NodeCalls.AskReplicaAsync(services, group, node, CancellationToken.None), time);
+        ClusterReports reports = await survey
+            .CollectAsync(name(), [.. expected, .. unlisted], [], AskControllerAsync(services)).ConfigureAwait(false);
+        return ClusterAssessment.Of(reports) with { Cluster = cluster, Jobs = await jobs.ConfigureAwait(false) };
     }
 
-    private static GroupOverview Describe(string group, List<ReplicaStatus> replicas, ShardMap? map)
+    private static async Task<ControllerReport> AskControllerAsync(IServiceProvider silo)
     {
-        ReplicaStatus? leader = ReplicaStatus.FindLeader(replicas);
-        int gid = GroupNames.TryParse(group, out int number) ? number : -1;
-        // The leader knows all members, also those that do not answer.
-        IEnumerable<string> members = leader?.Members.Select(static member => member.Node) ?? replicas.SelectMany(static replica => replica.Voters);
-        if (map?.Find(gid) is { } place) members = members.Union(place.Nodes.Select(static node => node.Name));
-        string[] silent = [.. members.Distinct(StringComparer.Ordinal).Where(node => replicas.TrueForAll(replica => replica.Node != node))];
-        return new GroupOverview(
-            group, leader?.Node, replicas.Count == 0 ? 0 : replicas.Max(static replica => replica.Term), map?.Shards.Count(shard => shard.Owner == gid) ?? 0,
-            [
-                .. replicas.Select(replica => new ReplicaOverview(
-                        replica.Node, replica.State, replica.Role, Math.Max(0, (leader?.CommitIndex ?? 0) - replica.AppliedIndex), replica.Keys, replica.LogBytes, replica.Detail))
-                    .Concat(silent.Select(node => new ReplicaOverview(node, "Unreachable", leader?.Voters.Contains(node) == true ? "Voter" : "", 0, 0, 0, null)))
-                    .OrderBy(static replica => replica.Node, StringComparer.Ordinal),
-            ]);
-    }
-
-    private static async Task<T?> TryAsync<T>(Func<CancellationToken, Task<T?>> ask)
-        where T : class
-    {
-        using CancellationTokenSource limit = new(CallTimeout);
         try
         {
-            return await ask(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
+            return await NodeCalls.AskControllerAsync(silo, silo.GetRequiredService<NodeService>(), null, default).ConfigureAwait(false);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The silo has stopped meanwhile.
+            return default;
+        }
+    }
+
+    private static async Task<IReadOnlyList<JobView>?> ListJobsAsync(IServiceProvider silo)
+    {
+        using CancellationTokenSource limit = new(NodeCalls.Timeout);
+        try
+        {
+            return await silo.GetRequiredService<IJobs>().ListAsync(MostJobs, limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

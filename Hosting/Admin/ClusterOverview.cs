@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.MapReduce.Jobs;
@@ -19,7 +20,7 @@ public sealed record ClusterOverview
     /// <summary>The nodes, by name.</summary>
     public IReadOnlyList<NodeOverview> Nodes { get; init; } = [];
 
-    /// <summary>The groups, by name.</summary>
+    /// <summary>The groups: <c>members</c>, <c>ctl</c>, then the others by number.</summary>
     public IReadOnlyList<GroupOverview> Groups { get; init; } = [];
 
     /// <summary>The number of shards; 0 if the shard controller does not answer.</summary>
@@ -33,6 +34,13 @@ public sealed record ClusterOverview
 
     /// <summary>The current alarms.</summary>
     public IReadOnlyList<ClusterAlarm> Alarms { get; init; } = [];
+
+    /// <summary>The <see cref="ClusterAssessment.Version"/> of the program that made it; 0 for programs that have none.</summary>
+    [JsonInclude]
+    internal int AssessmentVersion { get; init; }
+
+    /// <summary>Whether the cluster needs a group. While the controller does not answer, any group may own shards.</summary>
+    internal bool Needs(GroupOverview group) => group.Shards > 0 || Shards == 0 || !GroupNames.TryParse(group.Name, out _);
 }
 
 /// <summary>A node.</summary>
@@ -49,23 +57,76 @@ public sealed record NodeOverview(string Name, string State, string? Address, st
 /// <param name="Term">The highest term that a replica knows.</param>
 /// <param name="Shards">The number of its shards.</param>
 /// <param name="Replicas">Its replicas, by node.</param>
-public sealed record GroupOverview(string Name, string? Leader, long Term, int Shards, IReadOnlyList<ReplicaOverview> Replicas);
+public sealed record GroupOverview(string Name, string? Leader, long Term, int Shards, IReadOnlyList<ReplicaOverview> Replicas)
+{
+    /// <summary>Whether its leader is changing its members.</summary>
+    [JsonInclude]
+    internal bool IsChanging { get; init; }
+
+    /// <summary>The voters of its configuration, whether they work or not.</summary>
+    internal IEnumerable<ReplicaOverview> Voters => Replicas.Where(static replica => replica.HasVote);
+
+    /// <summary>The voters that count for a majority now.</summary>
+    internal IEnumerable<ReplicaOverview> WorkingVoters => Voters.Where(static voter => voter.Fault == ReplicaFault.None);
+
+    /// <summary>The number of votes that it needs.</summary>
+    internal int Majority => (Voters.Count() / 2) + 1;
+
+    /// <summary>Its replica on a node, or null.</summary>
+    internal ReplicaOverview? Find(string node) => Replicas.FirstOrDefault(replica => replica.Node == node);
+}
 
 /// <summary>A replica.</summary>
 /// <param name="Node">Its node.</param>
 /// <param name="State">As in <see cref="ReplicaStatus.State"/>, or <c>Unreachable</c>.</param>
-/// <param name="Role">As in <see cref="ReplicaStatus.Role"/>.</param>
+/// <param name="Role">As in <see cref="ReplicaStatus.Role"/>; <c>Voter</c> if a voter reports none; empty if it is no member.</param>
 /// <param name="Lag">The number of committed entries that it has not applied; 0 if unknown.</param>
 /// <param name="Keys">The number of its keys.</param>
 /// <param name="LogBytes">The size of its log.</param>
 /// <param name="Detail">More about its state, or null.</param>
 public sealed record ReplicaOverview(string Node, string State, string Role, long Lag, long Keys, long LogBytes, string? Detail)
 {
+    /// <summary>The <see cref="State"/> of a replica or a node that does not answer.</summary>
+    internal const string Unreachable = "Unreachable";
+
+    /// <summary>The <see cref="Role"/> of a voter that reports none.</summary>
+    internal const string Voter = "Voter";
+
+    private const long LargestLag = 10_000;
+
+    /// <summary>Whether the vote of its node belongs to an earlier disk.</summary>
+    [JsonInclude]
+    internal bool HasLostVote { get; init; }
+
+    /// <summary>Whether it knows no leader, although its group has one.</summary>
+    [JsonInclude]
+    internal bool IsCutOff { get; init; }
+
+    /// <summary>Whether its leader sends it a snapshot.</summary>
+    [JsonInclude]
+    internal bool LoadsSnapshot { get; init; }
+
+    /// <summary>Whether its leader would not promote it at this moment. Load causes this for moments, so it is no fault.</summary>
+    [JsonInclude]
+    internal bool IsTrailing { get; init; }
+
     /// <summary><see cref="State"/> as a value.</summary>
     internal ReplicaCondition Condition => ReplicaStatus.ConditionOf(State);
 
-    /// <summary>Whether it is a voter of its group.</summary>
-    internal bool HasVote => Role is not ("" or ReplicaStatus.Learner);
+    /// <summary>Whether its group's configuration has a voter on its node.</summary>
+    internal bool HasVote => HasLostVote || Role is not ("" or ReplicaStatus.Learner);
+
+    /// <summary>The reason why it does not count for a majority.</summary>
+    internal ReplicaFault Fault => Condition switch
+    {
+        _ when State == Unreachable => ReplicaFault.Unreachable,
+        ReplicaCondition.Stopped => ReplicaFault.Unreachable,
+        ReplicaCondition.Failed or ReplicaCondition.Corrupt => ReplicaFault.Failed,
+        _ when HasLostVote => ReplicaFault.LostVote,
+        ReplicaCondition.NotMember => ReplicaFault.Missing,
+        _ when LoadsSnapshot || Lag > LargestLag => ReplicaFault.Behind,
+        _ => IsCutOff ? ReplicaFault.CutOff : ReplicaFault.None,
+    };
 }
 
 /// <summary>A shard that moves to another group.</summary>

@@ -100,6 +100,7 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
         lock (_lock)
             if (_description is { } own) return own;
         long saidAt = 0;
+        RepeatedProblem waiting = new(leastGap: TimeSpan.Zero, time);
         while (true)
         {
             Dictionary<string, string> problems = [];
@@ -123,7 +124,7 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
             if (saidAt == 0 || time.GetElapsedTime(saidAt) > SayAgain)
             {
                 // Not in the first round, because nodes that start together usually find each other soon.
-                if (saidAt != 0) LogWaiting(logger, self.Name, Waiting);
+                if (saidAt != 0 && waiting.IsDue(Waiting)) LogWaiting(logger, self.Name, Waiting);
                 saidAt = time.GetTimestamp();
             }
 

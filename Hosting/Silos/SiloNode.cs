@@ -17,6 +17,7 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
     private static readonly TimeSpan MinReadPause = TimeSpan.FromMilliseconds(50), MaxReadPause = TimeSpan.FromSeconds(5);
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly RepeatedProblem _waiting = new(leastGap: TimeSpan.Zero, TimeProvider.System);
     private readonly QuorleansOptions _options;
     private readonly SiloPlan _plan;
     private readonly PeerClient _peers;
@@ -211,7 +212,7 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
     private void OnWaiting(string reason)
     {
         _options.Host?.Wait?.Invoke(reason);
-        LogWaiting(_logger, Name, reason);
+        if (_waiting.IsDue(reason)) LogWaiting(_logger, Name, reason);
     }
 
     // Silos tell each other about a new one by gossip, which does not say what node it hosts. The table does.

@@ -96,6 +96,16 @@ start() {
   done
 }
 
+# Waits until every group keeps a majority without the node. A node that has just started may need a moment to catch up.
+may_stop() {
+  alive "$1" || return 0
+  local verdict end=$((SECONDS + patience))
+  until verdict=$(dotnet "$client" --config "$config" doctor --may-stop "$1" 2>&1); do
+    ((SECONDS < end)) || { echo "$verdict" >&2; fail "$1 must not stop now, so it continues to run"; }
+    sleep 1
+  done
+}
+
 stop() {
   local signal=$1 node i; shift
   for node in "$@"; do
@@ -139,7 +149,7 @@ case $command in
   kill) [ $# -gt 0 ] || fail "kill which node?"; stop KILL "$@" ;;
   add) [ $# -eq 1 ] || fail "add which node?"; add "$1" ;;
   remove) [ $# -eq 1 ] || fail "remove which node?"; remove "$1" ;;
-  restart) build; for node in $all; do stop TERM "$node"; start "$node"; is_ready "$answer" || fail "$node is not ready, so the other nodes continue to run"; done; delete_old_builds ;;
+  restart) build; for node in $all; do may_stop "$node"; stop TERM "$node"; start "$node"; is_ready "$answer" || fail "$node is not ready, so the other nodes continue to run"; done; delete_old_builds ;;
   status)
     for node in $all; do if alive "$node"; then echo "$node  process $(pid_of "$node")"; else echo "$node  down"; fi; done
     dotnet "$client" --config "$config" status ;;

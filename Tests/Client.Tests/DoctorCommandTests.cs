@@ -28,6 +28,73 @@ public sealed class DoctorCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task MayStop_IsRefused_WhileAnotherNodeHasNoVote()
+    {
+        _client.Nodes.Overview = Overview("n1", lostVote: null);
+        Assert.Equal(0, await _client.RunAsync("doctor", "--may-stop", "n1"));
+        Assert.Equal("ok       n1 may stop: every group keeps a majority\n", _client.Out);
+
+        _client.Nodes.Overview = Overview("n1", lostVote: "n2");
+        Assert.Equal(1, await _client.RunAsync("doctor", "--may-stop", "n1"));
+        Assert.Contains("Without n1, group g1 has 1 of the 2 votes that it needs.", _client.Out, StringComparison.Ordinal);
+        Assert.Contains("node replace n2", _client.Out, StringComparison.Ordinal);
+        Assert.Equal(0, await _client.RunAsync("doctor", "--may-stop", "n2"));
+        Assert.Equal(2, await _client.RunAsync("doctor", "--may-stop", "n7"));
+        Assert.Equal(2, await _client.RunAsync("doctor", "--may-stop", "n1", "--node", "n1"));
+    }
+
+    [Fact]
+    public void Doctor_UsesTheOverviewOfTheMajority_NotOfANodeThatIsCutOff()
+    {
+        ClusterOverview majority = Overview("n2", lostVote: null), alone = Overview(leader: null, lostVote: null);
+        Assert.Same(majority, OverviewChoice.Of([("n1", alone), ("n2", majority), ("n3", null)]));
+        Assert.Null(OverviewChoice.Of([("n1", null)]));
+    }
+
+    [Fact]
+    public void Doctor_NamesEachNodesReason_IfNoneHasJoined()
+    {
+        ClusterOverview waiting = new() { Node = "n1", Nodes = [new NodeOverview("n1", "Starting", null, "no majority", null)] };
+        string[] texts = [.. OverviewChoice.Of([("n1", waiting), ("n2", null)])!.Alarms.Select(static alarm => alarm.Text)];
+        Assert.Contains("No node is up, so no group has a leader.", texts);
+        Assert.Contains("Node n1 is not up (Starting: no majority).", texts);
+        Assert.Contains("Node n2 is not up (Unreachable: nothing answers at its http port).", texts);
+    }
+
+    [Theory]
+    [InlineData("doctor", "ok       all 3 nodes answer")]
+    [InlineData("status", "123456789")]
+    public async Task Output_BreaksNoWord_In80Columns(string command, string part)
+    {
+        using ClientHarness terminal = new(isTerminal: true);
+        terminal.Context.Output.Ansi.Profile.Width = 80;
+        terminal.Context.Output.Ansi.Profile.Capabilities.Ansi = false;
+        terminal.Nodes.Overview = Overview(leader: null, lostVote: "n2");
+        ReplicaStatus large = FakeCluster.Replica("n1", "PreCandidate", commit: 123456789, applied: 123456789).Status!
+            with { Leader = null };
+        terminal.Cluster.Replicas.AddRange([new ReplicaReport("g1", "n1", large, null), new ReplicaReport("g1", "n2", null, "gone")]);
+        await terminal.RunAsync(command);
+        Assert.All(terminal.Out.Split('\n'), static line => Assert.True(line.Length <= 80, line));
+        Assert.Contains(part, terminal.Out, StringComparison.Ordinal);
+        Assert.Contains("serious  Group g1 has no leader", terminal.Out, StringComparison.Ordinal);
+        if (command == "status") Assert.Matches("Running +│ PreCandidate", terminal.Out);
+    }
+
+    // In the form of an earlier program, so that the console assesses it.
+    private static ClusterOverview Overview(string? leader, string? lostVote)
+    {
+        string[] nodes = ["n1", "n2", "n3"];
+        IEnumerable<ReplicaOverview> replicas = nodes.Select(node => node == lostVote
+            ? new ReplicaOverview(node, "Unreachable", "Voter", 0, 0, 0, null)
+            : new ReplicaOverview(node, "Running", node == leader ? "Leader" : "Follower", 0, 0, 0, null));
+        return new ClusterOverview
+        {
+            Node = "n1", Shards = 64, Groups = [new GroupOverview("g1", leader, 2, 64, [.. replicas])],
+            Nodes = [.. nodes.Select(static node => new NodeOverview(node, "Running", null, null, new NodeDetails { Node = node }))],
+        };
+    }
+
+    [Fact]
     public async Task Doctor_LooksAtAMachine_BeforeANodeIsStarted()
     {
         string config = Path.Combine(_folder, "cluster.json");

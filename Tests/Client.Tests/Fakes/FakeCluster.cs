@@ -1,5 +1,6 @@
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
 
 namespace Quorleans.Client.Tests.Fakes;
 
@@ -60,6 +61,23 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public Task<IReadOnlyList<ReplicaReport>> GetReplicasAsync(CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<ReplicaReport>>([.. Replicas]);
+
+    // A replica that names no members has the nodes of its group's reports.
+    public Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken) => Task.FromResult(new ClusterReports
+    {
+        Node = "n1",
+        Nodes = [.. Replicas.Select(static one => one.Node).Distinct()
+            .Select(static node => new NodeOverview(node, "Running", null, null, null))],
+        Replicas = [.. Replicas.Select(static one => one.Status).OfType<ReplicaStatus>().Select(WithMembers)],
+        Failures = [.. Replicas.Where(static one => one.Problem is not null)
+            .Select(static one => new FailedCall(one.Node, one.Group, one.Problem!))],
+    });
+
+    private ReplicaStatus WithMembers(ReplicaStatus status) => status.Members.Count > 0 ? status : status with
+    {
+        Members = [.. Replicas.Where(one => one.Group == status.Group)
+            .Select(static one => new MemberStatus { Id = 1, Node = one.Node, NodeId = Guid.Empty, Kind = "Voter" })],
+    };
 
     public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
         Task.FromResult(TransferProblem);

@@ -72,7 +72,8 @@ public sealed class ClusterObserverTests
     [InlineData(4_000, 900, 1_500, 2_500)]
     [InlineData(100, 900, 1_500, -800)]
     [InlineData(1_000, 900, 800, 100)]
-    public void ClockOfAnotherNode_IsComparedWithTheTimeOfItsAnswer(long clock, long asked, long answered, long ahead) => Assert.Equal(ahead, ClusterObserver.AheadMs(clock, asked, answered));
+    public void ClockOfAnotherNode_IsComparedWithTheTimeOfItsAnswer(long clock, long asked, long answered, long ahead) =>
+        Assert.Equal(ahead, ClusterSurvey.AheadMs(clock, asked, answered));
 
     private static async Task<ClusterOverview> LookAsync(ClusterObserver observer, Func<ClusterOverview, bool> isExpected)
     {

@@ -1,0 +1,91 @@
+using System.Globalization;
+using Quorleans.GrainInterfaces;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The alarms about groups: leaders, votes and replicas. <see cref="ClusterAlarm.Find"/> adds those about nodes.</summary>
+internal static class GroupAlarms
+{
+    /// <summary>Finds the problems of all groups.</summary>
+    public static IEnumerable<ClusterAlarm> Find(ClusterOverview overview) =>
+    [
+        .. overview.Groups.Where(group => group.Leader is null && overview.Needs(group)).Select(NoLeader),
+        .. LostVotes(overview),
+        .. overview.Groups.SelectMany(static group => group.Replicas.Select(replica => OfReplica(group, replica))).OfType<ClusterAlarm>(),
+        .. NoSpareVotes(overview),
+        .. SingleCopies(overview),
+    ];
+
+    /// <summary>The sentence for a node whose votes belong to an earlier disk, without a full stop; null if it has lost none.</summary>
+    public static string? DescribeLostVotes(ClusterOverview overview, string node)
+    {
+        string[] groups = [.. overview.Groups.Where(group => group.Find(node) is { HasLostVote: true }).Select(static group => group.Name)];
+        return groups.Length == 0 ? null : $"{node} has an empty disk, and so no vote in {string.Join(", ", groups)}";
+    }
+
+    private static ClusterAlarm NoLeader(GroupOverview group)
+    {
+        string shards = group.Shards > 0 ? Say($", so its {group.Shards} shards are not served") : "";
+        string text = $"Group {group.Name} has no leader{shards}.";
+        int working = group.WorkingVoters.Count();
+        if (working >= group.Majority)
+        {
+            return new ClusterAlarm("no-leader", true, text,
+                "A majority of its nodes is up. If no election follows within seconds, look at the network between them.");
+        }
+
+        string[] down = NamesOf(group.Voters.Where(static voter => voter.Fault == ReplicaFault.Unreachable));
+        string some = working + down.Length == group.Majority ? "" : Say($"{group.Majority - working} of ");
+        string action = working + down.Length < group.Majority
+            ? "Too few of its replicas are left. See \"Lost majority\" in docs/operations.md."
+            : $"Bring {some}{string.Join(", ", down)} up.";
+        string votes = Say($"It needs {group.Majority} of its {group.Voters.Count()} votes, and has {working}.");
+        return new ClusterAlarm("no-leader", true, $"{text} {votes}", action);
+    }
+
+    private static IEnumerable<ClusterAlarm> LostVotes(ClusterOverview overview) =>
+        from node in overview.Groups.SelectMany(static one => NamesOf(one.Replicas)).Distinct().Order(StringComparer.Ordinal)
+        let lost = DescribeLostVotes(overview, node)
+        where lost is not null
+        select new ClusterAlarm("no-vote", false, $"Node {lost}.", $"Run node replace {node}. Stop no other node before that.");
+
+    private static ClusterAlarm? OfReplica(GroupOverview group, ReplicaOverview replica)
+    {
+        string name = $"The replica of {group.Name} on node {replica.Node}";
+        const string look = "Look at the node's disk and network.";
+        return replica.Fault switch
+        {
+            _ when replica.Condition == ReplicaCondition.DiskFull => new ClusterAlarm("disk-full", true,
+                $"The disk of node {replica.Node} is full; group {group.Name} refuses large writes there.",
+                "Delete keys or other files, or give the node a larger disk."),
+            ReplicaFault.Failed => new ClusterAlarm("replica-failed", true, $"{name} does not work: {replica.Detail ?? replica.State}",
+                $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"),
+            ReplicaFault.Behind when replica.LoadsSnapshot => new ClusterAlarm("lag", false, $"{name} loads a snapshot.", "Wait for it."),
+            ReplicaFault.Behind => new ClusterAlarm("lag", false, Say($"{name} is {replica.Lag} entries behind."), look),
+            ReplicaFault.CutOff => new ClusterAlarm("replica-idle", false, $"{name} does not follow its leader {group.Leader}.", look),
+            ReplicaFault.Missing when replica.HasVote => new ClusterAlarm("replica-idle", false, $"{name} has a vote, but does not exist.",
+                "A new group creates it within seconds. Otherwise look at the node's log."),
+            _ => null,
+        };
+    }
+
+    // Groups on the same nodes share one alarm.
+    private static IEnumerable<ClusterAlarm> NoSpareVotes(ClusterOverview overview) =>
+        from one in overview.Groups
+        let working = NamesOf(one.WorkingVoters)
+        where one.Leader is not null && overview.Needs(one) && working.Length == one.Majority && working.Length < one.Voters.Count()
+        group one.Name by string.Join(" or ", working) into same
+        select new ClusterAlarm("no-spare-vote", false, $"If {same.Key} stops, {string.Join(", ", same)} will have no majority.",
+            "Stop no node until the other replicas work again.");
+
+    // Without a leader, the members may be unknown, and no-leader is the alarm.
+    private static IEnumerable<ClusterAlarm> SingleCopies(ClusterOverview overview) =>
+        from one in overview.Groups
+        where overview.Nodes.Count > 1 && one.Leader is not null && overview.Needs(one) && one.Voters.Count() == 1
+        select new ClusterAlarm("single-copy", false, $"Group {one.Name} has only one replica, on node {one.Voters.First().Node}.",
+            $"add-replica {one.Name} NODE");
+
+    private static string[] NamesOf(IEnumerable<ReplicaOverview> replicas) => [.. replicas.Select(static replica => replica.Node)];
+
+    private static string Say(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+}

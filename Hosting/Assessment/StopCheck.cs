@@ -1,0 +1,43 @@
+using System.Globalization;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Decides whether a node may stop now: every group that the cluster needs must keep a majority without it.</summary>
+internal static class StopCheck
+{
+    private const string Kind = "needed";
+
+    /// <summary>Finds the reasons why a node must not stop.</summary>
+    /// <param name="overview">The assessment.</param>
+    /// <param name="node">The node.</param>
+    /// <returns>Empty if it may stop.</returns>
+    public static IReadOnlyList<ClusterAlarm> FindObstacles(ClusterOverview overview, string node)
+    {
+        if (overview.Shards == 0)
+        {
+            string text = $"The shard controller does not answer, so it is unknown which groups need {node}.";
+            return [new ClusterAlarm(Kind, true, text, "Stop no node until it answers.")];
+        }
+
+        return [.. overview.Groups.Where(overview.Needs).Select(group => FindObstacle(group, node)).OfType<ClusterAlarm>()];
+    }
+
+    private static ClusterAlarm? FindObstacle(GroupOverview group, string node)
+    {
+        if (group.Find(node) is not { HasVote: true }) return null;
+        // A joint configuration needs two majorities.
+        if (group.IsChanging)
+            return new ClusterAlarm(Kind, true, $"The members of group {group.Name} are changing.", "Wait for the change.");
+        // A voter that trails its leader holds up every write as soon as the majority depends on it.
+        ReplicaOverview[] others = [.. group.Voters.Where(voter => voter.Node != node)];
+        string[] unfit =
+            [.. others.Where(static voter => voter.Fault != ReplicaFault.None || voter.IsTrailing).Select(static voter => voter.Node)];
+        int left = others.Length - unfit.Length;
+        if (left >= group.Majority) return null;
+        string text = string.Create(
+            CultureInfo.InvariantCulture, $"Without {node}, group {group.Name} has {left} of the {group.Majority} votes that it needs.");
+        return new ClusterAlarm(Kind, true, text, others.Length < group.Majority
+            ? $"Give it three replicas with add-replica {group.Name} NODE, or accept that it does not serve meanwhile."
+            : $"It needs a working, current replica on {string.Join(" or ", unfit)} first.");
+    }
+}
