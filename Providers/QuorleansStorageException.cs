@@ -1,14 +1,23 @@
+using Quorleans.Clerk;
+
 namespace Quorleans.Providers;
 
 /// <summary>
-/// The store could not read or write a grain's state or a reminder. The message names the record, the cause and whether a write may have taken effect. Orleans passes
-/// the exception to the grain, and to callers on other silos and clients.
+/// The store could not read or write a grain's state or a reminder. <see cref="Error"/> is the cause, and <see cref="Outcome"/> tells
+/// whether a write may have taken effect. Orleans passes the exception to the grain, and to callers on other silos and clients.
 /// </summary>
 /// <remarks>Conflicting writes throw <see cref="Orleans.Storage.InconsistentStateException"/>, not this exception.</remarks>
 [GenerateSerializer]
 [Alias("quorleans.StorageException")]
 public sealed class QuorleansStorageException : OrleansException
 {
+    // An exception from a silo of an earlier version lacks both fields. Their defaults then mean an unknown outcome.
+    [Id(0)]
+    private readonly int _error;
+
+    [Id(1)]
+    private readonly bool _didNotHappen;
+
     /// <summary>Creates the exception.</summary>
     public QuorleansStorageException() { }
 
@@ -20,4 +29,20 @@ public sealed class QuorleansStorageException : OrleansException
     /// <param name="message">The failure and its reason.</param>
     /// <param name="innerException">The cause.</param>
     public QuorleansStorageException(string message, Exception innerException) : base(message, innerException) { }
+
+    /// <summary>Creates the exception with its <see cref="Error"/> and <see cref="Outcome"/>.</summary>
+    /// <param name="error">The cause.</param>
+    /// <param name="outcome">Whether a write may have taken effect.</param>
+    /// <param name="message">The failure and its reason.</param>
+    public QuorleansStorageException(ClerkError error, OperationOutcome outcome, string message) : base(message) =>
+        (_error, _didNotHappen) = ((int)error, outcome == OperationOutcome.DidNotHappen);
+
+    /// <summary>
+    /// The cause: the store's own error, <see cref="ClerkError.ValueTooLarge"/> for a state above the limit, or
+    /// <see cref="ClerkError.Invalid"/> for a state that would not be read back and for a record that cannot be read.
+    /// </summary>
+    public ClerkError Error => (ClerkError)_error;
+
+    /// <summary>Whether a write may have taken effect. <see cref="OperationOutcome.DidNotHappen"/> for reads.</summary>
+    public OperationOutcome Outcome => _didNotHappen ? OperationOutcome.DidNotHappen : OperationOutcome.Unknown;
 }

@@ -50,7 +50,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException($"Cannot read the reminders of {grainId}: {e.Message}");
+            throw Failed(e, isOpen: false, $"Cannot read the reminders of {grainId}: {e.Message}");
         }
 
         return new ReminderTableData(rows);
@@ -85,7 +85,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException($"Cannot read reminder '{reminderName}' of {grainId}: {e.Message}");
+            throw Failed(e, isOpen: false, $"Cannot read reminder '{reminderName}' of {grainId}: {e.Message}");
         }
     }
 
@@ -96,6 +96,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         if (entry.Period <= TimeSpan.Zero)
             throw new ArgumentOutOfRangeException(nameof(entry), entry.Period, $"The period of reminder '{entry.ReminderName}' of {entry.GrainId} must be longer than zero.");
         byte[] key = keys.Of(entry.GrainId, entry.ReminderName), row = ReminderRow.Encode(entry);
+        bool isOpen = false;
         try
         {
             for (int attempts = 1; ; attempts++)
@@ -104,8 +105,10 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
                 {
                     return ToETag(await clerk.PutAsync(key, row, cancellationToken).ConfigureAwait(false));
                 }
-                catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown && attempts < MaxAttempts)
+                catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
                 {
+                    isOpen = true;
+                    if (attempts == MaxAttempts) throw;
                     // If an equal row exists, it does not matter which writer stored it.
                     GetResult now = await clerk.GetAsync(key, cancellationToken).ConfigureAwait(false);
                     if (now.Found && now.Value.Span.SequenceEqual(row)) return ToETag(now.Version);
@@ -114,7 +117,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException($"Cannot write reminder '{entry.ReminderName}' of {entry.GrainId}: {e.Message} Register it again.");
+            throw Failed(e, isOpen, $"Cannot write reminder '{entry.ReminderName}' of {entry.GrainId}: {e.Message} Register it again.");
         }
     }
 
@@ -124,6 +127,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         if (!long.TryParse(eTag, NumberStyles.None, CultureInfo.InvariantCulture, out long version) || version == 0) return false;
         byte[] key = keys.Of(grainId, reminderName);
         Txn remove = Txn.If(When.Version(key, CompareOperator.Equal, version)).Then(Do.Delete(key));
+        bool isOpen = false;
         try
         {
             for (int attempts = 1; ; attempts++)
@@ -132,8 +136,10 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
                 {
                     return (await clerk.TransactAsync(remove, cancellationToken).ConfigureAwait(false)).Succeeded;
                 }
-                catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown && attempts < MaxAttempts)
+                catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
                 {
+                    isOpen = true;
+                    if (attempts == MaxAttempts) throw;
                     GetResult now = await clerk.GetAsync(key, cancellationToken).ConfigureAwait(false);
                     if (now.Version != version) return !now.Found;
                 }
@@ -141,7 +147,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException($"Cannot remove reminder '{reminderName}' of {grainId}: {e.Message} Remove it again.");
+            throw Failed(e, isOpen, $"Cannot remove reminder '{reminderName}' of {grainId}: {e.Message} Remove it again.");
         }
     }
 
@@ -172,7 +178,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
             }
             catch (ClerkException e)
             {
-                throw new QuorleansStorageException($"Cannot read the reminders of this silo: {e.Message}");
+                throw Failed(e, isOpen: false, $"Cannot read the reminders of this silo: {e.Message}");
             }
         }
     }
@@ -198,6 +204,10 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         LogNoPeriod(row.ReminderName, row.GrainId, row.Period);
         return true;
     }
+
+    // After a write without an answer, the outcome stays unknown whatever the last error says about its own operation.
+    private static QuorleansStorageException Failed(ClerkException cause, bool isOpen, string message) =>
+        new(cause.Error, isOpen ? OperationOutcome.Unknown : OperationOutcome.DidNotHappen, message);
 
     private static string ToETag(long version) => version.ToString(CultureInfo.InvariantCulture);
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quorleans.Clerk;
 
 namespace Quorleans.Providers.Storage;
 
@@ -103,7 +104,8 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
         return record;
     }
 
-    private static QuorleansStorageException Damaged(StateKey key, string why) => new($"Cannot read the value of key {key}: {why}.");
+    private static QuorleansStorageException Damaged(StateKey key, string why) =>
+        new(ClerkError.Invalid, OperationOutcome.DidNotHappen, $"Cannot read the value of key {key}: {why}.");
 }
 
 /// <summary>The kind of a record's state. The numbers are stored and never change.</summary>

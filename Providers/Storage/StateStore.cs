@@ -66,7 +66,8 @@ internal sealed class StateStore
                     if (content is null)
                     {
                         if (reads < MaxReads) continue;
-                        throw new QuorleansStorageException($"Cannot read {key}: parts of it are missing, or other writers replaced it {MaxReads} times in a row. Try again.");
+                        throw new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen, $"Cannot read {key}: "
+                            + $"parts of it are missing, or other writers replaced it {MaxReads} times in a row. Try again.");
                     }
                 }
 
@@ -76,7 +77,7 @@ internal sealed class StateStore
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException($"Cannot read {key}: {e.Message}");
+            throw new QuorleansStorageException(e.Error, OperationOutcome.DidNotHappen, $"Cannot read {key}: {e.Message}");
         }
     }
 
@@ -95,7 +96,7 @@ internal sealed class StateStore
         if (length > _maxStateBytes)
         {
             string otherRemedy = _maxStateBytes < _parts.MaxStateBytes ? ", or raise MaxStateBytes" : "; MaxStateBytes cannot raise this limit of the store";
-            throw new QuorleansStorageException(
+            throw new QuorleansStorageException(ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen,
                 $"Cannot write {key}: the serialized state has {length} bytes, and the limit is {_maxStateBytes}. Split the state over several grains or state names{otherRemedy}.");
         }
 
@@ -172,7 +173,8 @@ internal sealed class StateStore
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException($"Cannot write {key}: {e.Message} The state was not written.");
+            throw new QuorleansStorageException(
+                e.Error, OperationOutcome.DidNotHappen, $"Cannot write {key}: {e.Message} The state was not written.");
         }
     }
 
@@ -193,7 +195,7 @@ internal sealed class StateStore
         {
             for (int attempts = 1; ; attempts++)
             {
-                string? problem = null;
+                ClerkException? problem = null;
                 try
                 {
                     if (await change(expected).ConfigureAwait(false) is { } changed) return Settled(holder, changed);
@@ -201,7 +203,7 @@ internal sealed class StateStore
                 catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
                 {
                     isOpen = true;
-                    problem = e.Message;
+                    problem = e;
                 }
 
                 GetResult now = await _clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
@@ -213,12 +215,18 @@ internal sealed class StateStore
                 if (attempts < MaxAttempts) continue;
 
                 // Without a problem, other writers created and deleted the record in between, each time.
-                throw problem is null ? Conflict(key, stored, etag) : Failed(key, holder, write, isOpen, problem);
+                if (problem is null) throw Conflict(key, stored, etag);
+                throw Failed(key, holder, write, isOpen, problem.Error, problem.Message);
             }
         }
         catch (ClerkException e)
         {
-            throw Failed(key, holder, write, isOpen, e.Message);
+            throw Failed(key, holder, write, isOpen, e.Error, e.Message);
+        }
+        catch (QuorleansStorageException e) when (isOpen && e.Outcome == OperationOutcome.DidNotHappen)
+        {
+            // The record cannot be decoded, so it does not tell whether the write took effect before.
+            throw Failed(key, holder, write, isOpen, e.Error, e.Message);
         }
         catch (OperationCanceledException)
         {
@@ -244,10 +252,13 @@ internal sealed class StateStore
         return _failures.GetOrCreateValue(holder);
     }
 
-    private QuorleansStorageException Failed(StateKey key, object holder, WriteId? write, bool isOpen, string problem)
+    private QuorleansStorageException Failed(StateKey key, object holder, WriteId? write, bool isOpen, ClerkError error, string problem)
     {
         if (isOpen) Remember(holder, write);
-        return new QuorleansStorageException($"Cannot write {key}: {problem} {(isOpen ? "The state may have been written nevertheless." : "The state was not written.")}");
+        (OperationOutcome outcome, string effect) = isOpen
+            ? (OperationOutcome.Unknown, "The state may have been written nevertheless.")
+            : (OperationOutcome.DidNotHappen, "The state was not written.");
+        return new QuorleansStorageException(error, outcome, $"Cannot write {key}: {problem} {effect}");
     }
 
     private static StateETag Parse(StateKey key, string? etag) =>

@@ -269,6 +269,7 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
     {
         QuorleansStorageException refusal = await Assert.ThrowsAsync<QuorleansStorageException>(
             () => new StateStore(cluster.Clerk, Small, 2000).WriteAsync(_key, _holder, null, new byte[2001], default));
+        Assert.Equal((ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen), (refusal.Error, refusal.Outcome));
         Assert.Contains("MaxStateBytes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(0, await CountKeysAsync());
     }

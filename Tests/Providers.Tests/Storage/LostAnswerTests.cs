@@ -1,6 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Serialization;
 using Orleans.Storage;
 using Quorleans.Clerk;
+using Quorleans.Providers.Reminders;
 using Quorleans.Providers.Tests.Clusters;
 
 namespace Quorleans.Providers.Tests.Storage;
@@ -53,8 +56,46 @@ public sealed class LostAnswerTests : IClassFixture<OneNode>
         _clerk.Lose(Loss.Request, Loss.Request, Loss.Request);
         QuorleansStorageException failure = await Assert.ThrowsAsync<QuorleansStorageException>(() => _storage.WriteStateAsync(StorageCalls.Name, _grain, state));
         Assert.Contains("may have been written", failure.Message, StringComparison.Ordinal);
+        Assert.Equal((ClerkError.DeadlineExceeded, OperationOutcome.Unknown), (failure.Error, failure.Outcome));
         Assert.Equal(etag, state.ETag);
         await _storage.WriteStateAsync(StorageCalls.Name, _grain, state);
+    }
+
+    [Fact]
+    public async Task Failures_TellTheStoresErrorAndTheOutcome()
+    {
+        _clerk.Writing = static () => throw new ClerkException(ClerkError.DiskFull, OperationOutcome.DidNotHappen, "No space.");
+        try
+        {
+            await AssertFailsAsync(ClerkError.DiskFull, OperationOutcome.DidNotHappen, () => _storage.WriteAsync(_grain, "refused"));
+        }
+        finally
+        {
+            _clerk.Writing = null;
+        }
+
+        _clerk.IsBlind = true;
+        await AssertFailsAsync(ClerkError.DeadlineExceeded, OperationOutcome.DidNotHappen, () => _storage.ReadAsync(_grain));
+        // The last error is that of a read, which did not happen.
+        _clerk.Lose(Loss.Answer);
+        await AssertFailsAsync(ClerkError.DeadlineExceeded, OperationOutcome.Unknown, () => _storage.WriteAsync(_grain, "lost"));
+
+        QuorleansReminderTable reminders = new(
+            _clerk, new ReminderKeys("failures", ""), TimeProvider.System, NullLogger<QuorleansReminderTable>.Instance);
+        ReminderEntry entry = new() { GrainId = _grain, ReminderName = "r", StartAt = DateTime.UnixEpoch, Period = TimeSpan.FromDays(1) };
+        await AssertFailsAsync(ClerkError.DeadlineExceeded, OperationOutcome.DidNotHappen, () => reminders.ReadRow(_grain, "r"));
+        _clerk.Lose(Loss.Answer, Loss.Answer);
+        await AssertFailsAsync(ClerkError.DeadlineExceeded, OperationOutcome.Unknown, () => reminders.UpsertRow(entry));
+        await AssertFailsAsync(ClerkError.DeadlineExceeded, OperationOutcome.Unknown, () => reminders.RemoveRow(_grain, "r", "1"));
+
+        async Task AssertFailsAsync(ClerkError error, OperationOutcome outcome, Func<Task> call)
+        {
+            QuorleansStorageException failure = await Assert.ThrowsAsync<QuorleansStorageException>(call);
+            Serializer serializer = _cluster.Services.GetRequiredService<Serializer>();
+            Exception? sent = serializer.Deserialize<Exception>(serializer.SerializeToArray<Exception>(failure));
+            QuorleansStorageException received = Assert.IsType<QuorleansStorageException>(sent);
+            Assert.Equal((error, outcome, error, outcome), (failure.Error, failure.Outcome, received.Error, received.Outcome));
+        }
     }
 
     [Fact]
