@@ -1,5 +1,7 @@
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
+using Quorleans.Clerk;
+using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Storage;
 
@@ -35,8 +37,9 @@ internal sealed class QuorleansGrainStorage(StateStore store, StateKeys keys, IG
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
-        ReadOnlyMemory<byte> content = serializer.Serialize(grainState.State).ToMemory();
-        StateETag etag = await store.WriteAsync(keys.Of(grainId, stateName), grainState, grainState.ETag, content, cancellationToken).ConfigureAwait(false);
+        StateKey key = keys.Of(grainId, stateName);
+        ReadOnlyMemory<byte> content = Serialize(key, grainState.State);
+        StateETag etag = await store.WriteAsync(key, grainState, grainState.ETag, content, cancellationToken).ConfigureAwait(false);
         grainState.RecordExists = true;
         grainState.ETag = etag.Text;
     }
@@ -52,6 +55,19 @@ internal sealed class QuorleansGrainStorage(StateStore store, StateKeys keys, IG
         grainState.State = Create<T>();
         grainState.RecordExists = false;
         grainState.ETag = etag.Text;
+    }
+
+    private ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state)
+    {
+        try
+        {
+            return serializer.Serialize(state).ToMemory();
+        }
+        catch (StateRefusedException e)
+        {
+            throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen, $"Cannot write {key}. {e.Message} "
+                + "The state was not written. Change the member, exclude it with [JsonIgnore], or set the option GrainStorageSerializer.");
+        }
     }
 
     private T Create<T>() => activators.GetActivator<T>().Create();

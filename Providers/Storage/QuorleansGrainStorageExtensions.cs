@@ -1,13 +1,14 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Serializers;
-using Orleans.Storage;
 using Quorleans.Providers;
 using Quorleans.Providers.Storage;
+using Quorleans.Providers.Storage.Json;
 
 namespace Orleans.Hosting;
 
@@ -70,7 +71,8 @@ public static class QuorleansGrainStorageExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddOptions<QuorleansGrainStorageOptions>(name));
-        services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>, DefaultStorageProviderSerializerOptionsConfigurator<QuorleansGrainStorageOptions>>();
+        services.TryAddSingleton<StateJsonSerializer>();
+        services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>>(provider => new SerializerChoice(provider, services));
         services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
         services.ConfigureNamedOptionForLogging<QuorleansGrainStorageOptions>(name);
         return services.AddGrainStorage(name, Create);

@@ -24,8 +24,9 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
     public object? ClerkKey { get; set; }
 
     /// <summary>
-    /// Converts states to bytes. Default: the <see cref="IGrainStorageSerializer"/> that is registered under the provider's name, otherwise the one without a key, which is
-    /// Orleans' JSON serializer unless the application replaced it.
+    /// Converts states to bytes. Default: the <see cref="IGrainStorageSerializer"/> that is registered under the provider's name, otherwise
+    /// the one without a key. If that is Orleans' JSON serializer with its default settings, the provider uses its own JSON serializer,
+    /// which returns exactly what was written or refuses the state.
     /// </summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
@@ -20,6 +21,9 @@ public class ProviderCluster : IAsyncLifetime
 
     /// <summary>As <see cref="Deleting"/>, with the same states, over a <see cref="LossyClerk"/>.</summary>
     public const string LossyDeleting = "LossyDeleting";
+
+    /// <summary>As <see cref="Keeping"/>, with the same states, and with Orleans' default serializer.</summary>
+    public const string OrleansJson = "OrleansJson";
 
     /// <summary>A stream provider.</summary>
     public const string Streams = "Streams";
@@ -73,6 +77,8 @@ public class ProviderCluster : IAsyncLifetime
         silo.Services.AddQuorleansClerk();
         silo.AddQuorleansGrainStorageAsDefault();
         silo.AddQuorleansGrainStorage(Keeping);
+        silo.Services.AddKeyedSingleton(OrleansJson, static (services, _) => services.GetRequiredService<IGrainStorageSerializer>());
+        silo.AddQuorleansGrainStorage(OrleansJson);
         silo.AddQuorleansGrainStorage(Deleting, options =>
         {
             options.DeleteStateOnClear = true;

@@ -1,0 +1,118 @@
+using System.Collections;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+
+namespace Quorleans.Providers.Storage.Json;
+
+/// <summary>Writes what Orleans' serializer writes, and adds what it loses, in forms that it can read or skip.</summary>
+internal sealed class WritingContracts(StateModel model) : DefaultContractResolver
+{
+    /// <inheritdoc/>
+    protected override JsonContract CreateContract(Type objectType)
+    {
+        JsonContract contract = base.CreateContract(objectType);
+        if (objectType == typeof(decimal) || objectType == typeof(decimal?)) contract.Converter = new DecimalWriter();
+        contract.Converter ??= model.OrleansConverterOf(objectType);
+        if (model.HasConverter(objectType)) return contract;
+        if (contract is JsonObjectContract members) AdaptMembers(members);
+        else if (contract is JsonArrayContract list) AdaptCollection(list, list.CollectionItemType);
+        else if (contract is JsonDictionaryContract dictionary) AdaptCollection(dictionary, dictionary.DictionaryValueType);
+        return contract;
+    }
+
+    private void AdaptCollection(JsonContainerContract contract, Type? items)
+    {
+        items ??= typeof(object);
+        if (ValueWriter.IsUntyped(items)) contract.ItemConverter ??= new ValueWriter(items, Visibility.Read);
+        if (model.CollectionOf(StateTypeNames.Substitute(contract.UnderlyingType)) is not { IsKnown: true } shape) return;
+        if (shape.HasComplexKeys) contract.Converter = new ComplexKeyWriter(shape);
+
+        // Json.NET refuses an id in a collection that it creates from its items.
+        contract.IsReference = shape.IsFilledLater && StateTypeNames.Substitute(contract.UnderlyingType) == contract.UnderlyingType;
+        if (contract is not JsonArrayContract { IsReference: true }) return;
+
+        // Orleans' serializer writes a shared list twice, and cannot assign a reference to a member without a setter.
+        contract.OnSerializedCallbacks.Add(static (list, context) =>
+        {
+            if (((IEnumerable)list).Cast<object?>().Any()) ((WrittenReferences)context.Context!).RepeatNextTime(list);
+        });
+    }
+
+    private void AdaptMembers(JsonObjectContract contract)
+    {
+        List<JsonProperty> hidden = [], derived = [];
+        foreach (StateMember member in model.MembersOf(contract.UnderlyingType))
+        {
+            if (member.IsHidden)
+            {
+                hidden.Add(Hidden(member));
+                continue;
+            }
+
+            JsonProperty property = contract.Properties[member.Original.PropertyName!];
+            if (member.Role is MemberRole.Derived or MemberRole.Filled) derived.Add(property);
+            if (member.Role != MemberRole.Stored) continue;
+            AdaptStored(property, member);
+            if (!WritesDefault(contract, member)) hidden.Add(DefaultMark(member));
+            else (property.NullValueHandling, property.DefaultValueHandling) = (NullValueHandling.Include, DefaultValueHandling.Include);
+        }
+
+        // An object is defined where it occurs first. That must not be a member that the reader skips.
+        foreach (JsonProperty property in derived) contract.Properties.Remove(property);
+        foreach (JsonProperty property in hidden.Concat(derived)) contract.Properties.Add(property);
+    }
+
+    private static void AdaptStored(JsonProperty property, StateMember member)
+    {
+        if (property.DefaultValueHandling is null) property.DefaultValue = member.Default;
+        if (property.Converter is not null || member.HasItemSettings) return;
+
+        // Json.NET gives no id to a value that it cannot set. It would fill a static default, and refuse a second id for that.
+        bool lacksId = !property.Writable && !member.IsParameter && member.Initial != InitialValue.Foreign
+            && !member.Type.IsValueType && member.Type != typeof(string);
+        if (lacksId) property.Converter = new ValueWriter(member.Type, Visibility.ReadOnly);
+        else if (ValueWriter.IsUntyped(member.Type)) property.Converter = new ValueWriter(member.Type, Visibility.Read);
+    }
+
+    // Orleans' serializer fails on a null that reaches a converter, and may fail on the default of a struct, which it never writes.
+    private bool WritesDefault(JsonObjectContract contract, StateMember member)
+    {
+        if (member.Original is not { Converter: null, NullValueHandling: null, DefaultValueHandling: null }) return false;
+        if (member.Original.Required == Required.DisallowNull || model.HasConverter(member.Type)) return false;
+        return member.Default is null ? !StateModel.HasParameters(contract) : model.ResolveContract(member.Type) is JsonPrimitiveContract;
+    }
+
+    private static JsonProperty DefaultMark(StateMember member)
+    {
+        JsonProperty mark = NewProperty(member, typeof(object), static _ => null);
+        mark.ShouldSerialize = target => member.IsWritten(target) && Equals(member.Get(target), member.Default);
+        return mark;
+    }
+
+    private JsonProperty Hidden(StateMember member)
+    {
+        bool isStruct = member.Default is not null && model.ResolveContract(member.Type) is not JsonPrimitiveContract;
+        JsonProperty property = NewProperty(
+            member, member.Type, target => member.Get(target) is { } value && !(isStruct && value.Equals(member.Default)) ? value : null);
+        property.ShouldSerialize = member.IsWritten;
+        property.Converter = new ValueWriter(member.Type, Visibility.Hidden, member.Original.Converter);
+        return property;
+    }
+
+    private static JsonProperty NewProperty(StateMember member, Type type, Func<object, object?> get) => new()
+    {
+        PropertyName = member.HiddenNames[0],
+        PropertyType = type,
+        Readable = true,
+        ValueProvider = new Getter(get),
+        NullValueHandling = NullValueHandling.Include,
+        DefaultValueHandling = DefaultValueHandling.Include,
+    };
+
+    private sealed class Getter(Func<object, object?> get) : IValueProvider
+    {
+        public object? GetValue(object target) => get(target);
+
+        public void SetValue(object target, object? value) => throw new NotSupportedException();
+    }
+}
