@@ -9,21 +9,36 @@ namespace Quorleans.Providers.Caching;
 /// <summary>The value under the key of a cache entry.</summary>
 /// <remarks>
 /// <code>
-/// byte  format: 1 without, 2 with a sliding expiry
+/// byte  format: 1 without times, 2 with them
 /// 8     2 only: when it was written, milliseconds of Unix time
 /// 8     2 only: sliding expiry, milliseconds
 /// 8     2 only: absolute expiry, milliseconds of Unix time
 /// rest  the application's value
 /// </code>
-/// Numbers are little-endian.
+/// Numbers are little-endian. An entry with only an absolute expiry has format 2 and the sliding expiry <see cref="NeverSlides"/>. Earlier
+/// versions read that correctly; they wrote such entries in format 1.
 /// </remarks>
 internal readonly record struct CacheEntry(ReadOnlyMemory<byte> Stored, long WrittenMs, long SlidingMs, long EndMs)
 {
+    /// <summary>The sliding expiry of an entry that has none. It is longer than any <see cref="TimeSpan"/>.</summary>
+    private const long NeverSlides = long.MaxValue / 2;
+
     private const byte Plain = 1, Sliding = 2;
     private const int SlidingBytes = 1 + (3 * sizeof(long));
 
     /// <summary>The application's value.</summary>
     public ReadOnlyMemory<byte> Value => Stored[(SlidingMs > 0 ? SlidingBytes : 1)..];
+
+    /// <summary>Whether reads extend the entry's life.</summary>
+    public bool Slides => SlidingMs is > 0 and < NeverSlides;
+
+    /// <summary>Whether the absolute expiry has passed. The store may still have the entry: its clock stops without a leader.</summary>
+    /// <param name="nowMs">Unix time.</param>
+    public bool HasEnded(long nowMs) => SlidingMs > 0 && nowMs >= EndMs;
+
+    /// <summary>Whether the sliding expiry has passed since the entry was written, with the margin of <see cref="TimeToLive"/>.</summary>
+    /// <param name="nowMs">Unix time.</param>
+    public bool IsIdle(long nowMs) => Slides && nowMs - WrittenMs > SlidingMs + (SlidingMs / 4);
 
     /// <summary>
     /// The time for which the store keeps the entry from now on; null for no limit. With a sliding expiry it is a quarter longer. So an eighth of it may pass
@@ -42,7 +57,7 @@ internal readonly record struct CacheEntry(ReadOnlyMemory<byte> Stored, long Wri
 
     /// <summary>Whether a read has to renew the sliding expiry.</summary>
     /// <param name="nowMs">Unix time.</param>
-    public bool NeedsRefresh(long nowMs) => SlidingMs > 0 && Math.Abs(nowMs - WrittenMs) >= SlidingMs / 8;
+    public bool NeedsRefresh(long nowMs) => Slides && Math.Abs(nowMs - WrittenMs) >= SlidingMs / 8;
 
     /// <summary>The same entry, written now.</summary>
     /// <param name="nowMs">Unix time.</param>
@@ -64,6 +79,7 @@ internal readonly record struct CacheEntry(ReadOnlyMemory<byte> Stored, long Wri
             throw new ArgumentOutOfRangeException(nameof(options), options.AbsoluteExpiration, "The absolute expiration must be in the future.");
         long nowMs = now.ToUnixTimeMilliseconds(), slidingMs = Milliseconds(options.SlidingExpiration);
         long endMs = options.AbsoluteExpirationRelativeToNow is { } relative ? nowMs + Milliseconds(relative) : options.AbsoluteExpiration?.ToUnixTimeMilliseconds() ?? long.MaxValue;
+        if (slidingMs == 0 && endMs != long.MaxValue) slidingMs = NeverSlides;
         int header = slidingMs > 0 ? SlidingBytes : 1;
         byte[] stored = new byte[header + value.Length];
         stored[0] = slidingMs > 0 ? Sliding : Plain;

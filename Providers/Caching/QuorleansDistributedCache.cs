@@ -88,6 +88,8 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
         GetResult found = await clerk.GetAsync(name, token).ConfigureAwait(false);
         if (!found.Found || CacheEntry.Read(found.Value) is not { } entry) return null;
         bool hasLease = HasLease(entry);
+        // An entry with a lease does not show when other processes have renewed it.
+        if (entry.HasEnded(NowMs) || (!hasLease && entry.IsIdle(NowMs))) return null;
         CacheEntry refreshed = hasLease && _renewals.TryGetValue(key, out long renewedMs) ? entry with { WrittenMs = Math.Max(entry.WrittenMs, renewedMs) } : entry;
         if (!refreshed.NeedsRefresh(NowMs)) return entry;
         try
@@ -114,7 +116,7 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
 
     private TransactionStep Put(byte[] name, in CacheEntry entry) => entry.TimeToLive(NowMs) is { } timeToLive ? Do.Put(name, entry.Stored, timeToLive) : Do.Put(name, entry.Stored);
 
-    private bool HasLease(in CacheEntry entry) => entry.SlidingMs > 0 && entry.Stored.Length > maxRewrittenBytes;
+    private bool HasLease(in CacheEntry entry) => entry.Slides && entry.Stored.Length > maxRewrittenBytes;
 
     private TransactionStep Grant(byte[] name, in CacheEntry entry) =>
         Do.Grant(name, entry.Lease(name), entry.TimeToLive(NowMs) ?? TimeSpan.FromMilliseconds(OperationTable.MaxTimeToLiveMs));

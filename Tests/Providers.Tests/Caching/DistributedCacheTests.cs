@@ -71,6 +71,71 @@ public sealed class DistributedCacheTests(OneNode cluster)
         Assert.NotNull(await cache.GetAsync("never"));
     }
 
+    // The store's clock stops while the cluster is down. Here the application's clock runs ahead of it instead.
+    [Theory]
+    [InlineData(10, null, null, 10)]
+    [InlineData(null, 10, null, 10)]
+    [InlineData(10, null, 60, 10)]
+    [InlineData(null, 10, 60, 10)]
+    [InlineData(null, null, 10, 13)]
+    [InlineData(60, null, 10, 13)]
+    public async Task Entry_ThatTheStoreStillHas_IsNotServedAfterItsExpiry(int? absolute, int? relative, int? sliding, int goneAfter)
+    {
+        FakeTimeProvider time = new(DateTimeOffset.UnixEpoch.AddYears(60));
+        string prefix = Guid.NewGuid().ToString("N");
+        QuorleansDistributedCache cache = new(cluster.Clerk, prefix, time);
+        DistributedCacheEntryOptions options = new()
+        {
+            AbsoluteExpiration = time.GetUtcNow() + Hours(absolute), AbsoluteExpirationRelativeToNow = Hours(relative),
+            SlidingExpiration = Hours(sliding),
+        };
+        await cache.SetAsync("read", [1], options);
+        await cache.SetAsync("idle", [1], options);
+        time.Advance(TimeSpan.FromHours(10) - TimeSpan.FromMilliseconds(1));
+        Assert.Equal(Bytes(1), await cache.GetAsync("read"));
+
+        time.Advance(TimeSpan.FromHours(goneAfter - 10) + TimeSpan.FromMilliseconds(1));
+        await cache.RefreshAsync("idle");
+        Assert.Null(await cache.GetAsync("idle"));
+        Assert.False(await cache.TryGetAsync("idle", new ArrayBufferWriter<byte>()));
+        Assert.Equal(sliding == 10, await cache.GetAsync("read") is not null);
+        Assert.True((await cluster.Clerk.GetAsync($"$cache/{prefix}/idle")).Found);
+
+        static TimeSpan? Hours(int? hours) => hours is { } known ? TimeSpan.FromHours(known) : null;
+    }
+
+    [Fact]
+    public async Task LargeEntry_LivesByTheRenewalsOfOtherProcesses_UntilItsAbsoluteExpiry()
+    {
+        FakeTimeProvider time = new(DateTimeOffset.UtcNow);
+        DistributedCacheEntryOptions options = new();
+        await NewProcess().SetAsync(
+            "k", new byte[20], options.SetSlidingExpiration(TimeSpan.FromHours(1)).SetAbsoluteExpiration(TimeSpan.FromHours(3)));
+        for (int hours = 1; hours <= 3; hours++)
+        {
+            time.Advance(TimeSpan.FromHours(1));
+            Assert.Equal(hours < 3, await NewProcess().GetAsync("k") is not null);
+        }
+
+        QuorleansDistributedCache NewProcess() => new(cluster.Clerk, "renewed", time, maxRewrittenBytes: 10);
+    }
+
+    [Fact]
+    public async Task Entries_AreCompatibleWithTheFirstRelease()
+    {
+        QuorleansDistributedCache cache = Create("formats");
+        await cluster.Clerk.PutAsync("$cache/formats/earlier"u8.ToArray(), Bytes(1, 7, 8), TimeSpan.FromHours(1));
+        Assert.Equal(Bytes(7, 8), await cache.GetAsync("earlier"));
+
+        // c20f92d4 reads format 2, finds the value after 25 bytes if the sliding expiry is positive, and refreshes after an eighth of it.
+        DateTimeOffset end = DateTimeOffset.UtcNow.AddHours(1);
+        await cache.SetAsync("new", [7, 8], new DistributedCacheEntryOptions { AbsoluteExpiration = end });
+        byte[] stored = (await cluster.Clerk.GetAsync("$cache/formats/new")).Value.ToArray();
+        Assert.Equal(Bytes(2, 7, 8), stored[..1].Concat(stored[25..]));
+        Assert.InRange(BitConverter.ToInt64(stored, 9) / 8, (long)TimeSpan.MaxValue.TotalMilliseconds, long.MaxValue / 10);
+        Assert.Equal(end.ToUnixTimeMilliseconds(), BitConverter.ToInt64(stored, 17));
+    }
+
     [Fact]
     public async Task SlidingExpiry_BeginsAnewWithAReadOrRefresh_ButNotWithEach()
     {
