@@ -26,6 +26,9 @@ public sealed class DistributedLock(IClerk clerk, string name, TimeSpan timeToLi
     /// <summary>The beginning of the callers' keys.</summary>
     internal ReadOnlyMemory<byte> Prefix => _prefix;
 
+    /// <summary>Whether a key is that of a caller, and not another key with the same beginning.</summary>
+    internal bool IsCaller(ReadOnlyMemory<byte> key) => RecipeKeys.IsNumbered(key.Span, _prefix, digits: 16);
+
     /// <summary>Waits for the lock.</summary>
     /// <param name="owner">Any text that says who has the lock: the value of the caller's key.</param>
     /// <param name="cancellationToken">Gives up.</param>
@@ -42,7 +45,9 @@ public sealed class DistributedLock(IClerk clerk, string name, TimeSpan timeToLi
     {
         // A caller that does not wait must not put a key behind others: until it is removed, the lock would not be free for the next such caller. If several callers find no key at once, the one
         // that puts the first key gets the lock.
-        await foreach (ScanItem _ in clerk.ScanAllAsync(new ScanRequest { Prefix = _prefix, Limit = 1 }, cancellationToken).ConfigureAwait(false)) return null;
+        ScanRequest callers = new() { Prefix = _prefix, Limit = 16 };
+        await foreach (ScanItem item in clerk.ScanAllAsync(callers, cancellationToken).ConfigureAwait(false))
+            if (IsCaller(item.Key)) return null;
         return await EnterAsync(owner, waits: false, cancellationToken).ConfigureAwait(false);
     }
 
@@ -80,6 +85,7 @@ public sealed class DistributedLock(IClerk clerk, string name, TimeSpan timeToLi
         bool isIn = false;
         await foreach (ScanItem item in clerk.ScanAllAsync(new ScanRequest { Prefix = _prefix }, cancellationToken).ConfigureAwait(false))
         {
+            if (!IsCaller(item.Key)) continue;
             isIn |= item.Version == place;
             if (item.Version < place && item.Version > before.Version) before = item;
         }

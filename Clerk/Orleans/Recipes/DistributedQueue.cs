@@ -27,7 +27,7 @@ namespace Quorleans.Clerk;
 public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToLive, TimeProvider? time = null) : IAsyncDisposable
 #pragma warning restore CA1711
 {
-    private const int PageItems = 100;
+    private const int PageItems = 100, Digits = 19;
     private readonly string _prefix = RecipeKeys.Prefix(name);
     private readonly Lock _leasing = new();
     private readonly CancellationTokenSource _disposed = new();
@@ -94,13 +94,13 @@ public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToL
         await foreach (WatchEvent change in clerk.Watch(request).WithCancellation(cancellationToken).ConfigureAwait(false))
         {
             // A completion removes the item and then its claim.
-            if (change.Kind == WatchEventKind.Delete && change.Key.Span.StartsWith(items)) completed = change.Key[items.Length..];
+            if (change.Kind == WatchEventKind.Delete && IsOwn(change.Key, items)) completed = change.Key[items.Length..];
             // An item is free when it was added or its claim has ended. It may also have been free before the watch was ready.
             bool isFree = change.Kind switch
             {
                 WatchEventKind.Ready => true,
-                WatchEventKind.Put => change.Key.Span.StartsWith(items),
-                WatchEventKind.Delete => change.Key.Span.StartsWith(claims) && !change.Key.Span[claims.Length..].SequenceEqual(completed.Span),
+                WatchEventKind.Put => IsOwn(change.Key, items),
+                WatchEventKind.Delete => IsOwn(change.Key, claims) && !change.Key.Span[claims.Length..].SequenceEqual(completed.Span),
                 _ => false,
             };
             if (isFree && await FindAsync(cancellationToken).ConfigureAwait(false) is { } next) return next;
@@ -113,16 +113,36 @@ public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToL
     {
         HashSet<string> claimed = new(StringComparer.Ordinal);
         // "claims" is before "items", and both are before "last" and "values".
-        ScanRequest request = new() { Prefix = ClerkText.Encode(_prefix, nameof(name)), To = Key("items0", ""), Limit = PageItems };
-        await foreach (ScanItem item in clerk.ScanAllAsync(request, cancellationToken).ConfigureAwait(false))
+        byte[] claims = Key("claims/", ""), items = Key("items/", ""), claimsEnd = Key("claims/", ":"), firstItem = Key("items/", "0");
+        ScanRequest request = new()
         {
-            string key = ClerkText.Decode(item.Key.Span);
-            if (key.AsSpan(_prefix.Length).StartsWith("claims/", StringComparison.Ordinal)) claimed.Add(key[^19..]);
-            else if (!claimed.Contains(key[^19..]) && await TryClaimAsync(key[^19..], cancellationToken).ConfigureAwait(false) is { } taken) return taken;
-        }
+            Prefix = ClerkText.Encode(_prefix, nameof(name)), From = Key("claims/", "0"), To = Key("items/", ":"), Limit = PageItems,
+        };
+        while (true)
+        {
+            ScanPage page = await clerk.ScanAsync(request, cancellationToken).ConfigureAwait(false);
+            foreach (ScanItem item in page.Items)
+            {
+                bool isClaim = IsOwn(item.Key, claims);
+                if (!isClaim && !IsOwn(item.Key, items)) continue;
+                string digits = ClerkText.Decode(item.Key.Span[^Digits..]);
+                if (isClaim) claimed.Add(digits);
+                else if (!claimed.Contains(digits) && await TryClaimAsync(digits, cancellationToken).ConfigureAwait(false) is { } taken)
+                    return taken;
+            }
 
-        return null;
+            if (page.Continuation is null) return null;
+            // Another queue between the claims and the items may be long.
+            request = page.Items is [.., { Key: var last }] && IsBetween(last.Span, claimsEnd, firstItem)
+                ? request with { From = firstItem, Continuation = null }
+                : request with { Continuation = page.Continuation };
+        }
     }
+
+    private static bool IsOwn(ReadOnlyMemory<byte> key, byte[] prefix) => RecipeKeys.IsNumbered(key.Span, prefix, Digits);
+
+    private static bool IsBetween(ReadOnlySpan<byte> key, byte[] from, byte[] to) =>
+        key.SequenceCompareTo(from) >= 0 && key.SequenceCompareTo(to) < 0;
 
     private async Task<QueueItem?> TryClaimAsync(string digits, CancellationToken cancellationToken)
     {

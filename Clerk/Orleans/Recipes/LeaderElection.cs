@@ -73,6 +73,7 @@ public sealed class LeaderElection(IClerk clerk, string name, TimeSpan timeToLiv
         await foreach (WatchEvent change in clerk.Watch(request).WithCancellation(cancellationToken).ConfigureAwait(false))
         {
             if (change.Kind is WatchEventKind.Ready or WatchEventKind.Restart) isReady = change.Kind == WatchEventKind.Ready;
+            else if (!_lock.IsCaller(change.Key)) continue;
             else if (change.Kind == WatchEventKind.Delete) candidates.Remove(ClerkText.Decode(change.Key.Span));
             else candidates[ClerkText.Decode(change.Key.Span)] = change;
             if (change.Kind == WatchEventKind.Restart) candidates.Clear();
