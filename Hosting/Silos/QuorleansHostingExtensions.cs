@@ -14,6 +14,7 @@ using Quorleans.Clerk;
 using Quorleans.Grains.Placement;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Configuration;
 
 namespace Orleans.Hosting;
 
@@ -62,6 +63,8 @@ public static class QuorleansHostingExtensions
         AddNode(silo);
         AddTable(services);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();
+        services.AddSingleton<IConfigurationValidator, SectionValidator>();
+        UnreadSettings.Add(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SplitStoreWarning>();
         return silo;
     }
@@ -126,10 +129,10 @@ public static class QuorleansHostingExtensions
         if (configure is not null) services.Configure(configure);
         if (services.Any(static service => service.ServiceType == typeof(SiloPlan))) return false;
         HostStore.Mark(services);
-        IConfigurationSection section = configuration.GetSection(QuorleansOptions.Section);
+        services.AddSingleton(new ReadSection(QuorleansOptions.Section));
         // First of all, so that the application's own settings win.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<QuorleansOptions>>(
-            new ConfigureOptions<QuorleansOptions>(options => section.Bind(options, static binder => binder.ErrorOnUnknownConfiguration = true))));
+            provider => new OptionsSection(configuration, provider)));
         services.AddOptions<ClerkOptions>().PostConfigure<SiloPlan, IOptions<QuorleansOptions>>(static (clerk, plan, options) =>
         {
             if (plan.Configuration.Source.Length > 0) clerk.Limits = plan.Configuration.Limits;

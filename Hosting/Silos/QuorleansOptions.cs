@@ -73,6 +73,9 @@ public sealed class QuorleansOptions
     /// <summary>Whether <see cref="DataDirectory"/> and <see cref="Port"/> are set.</summary>
     internal (bool Directory, bool Port) Sets => (_dataDirectory is not null, _port is not null);
 
+    /// <summary>The options as the code alone sets them, if only the host's configuration has the section; otherwise null.</summary>
+    internal QuorleansOptions? WithoutSection { get; set; }
+
     /// <summary>The settings of this project's own programs; null in an application's silo.</summary>
     internal NodeHost? Host { get; set; }
 

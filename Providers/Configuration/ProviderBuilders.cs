@@ -19,7 +19,7 @@ internal sealed class GrainStorageBuilder : IProviderBuilder<ISiloBuilder>, IPro
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
         builder.AddQuorleansGrainStorage(name ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, options =>
         {
-            options.Bind(configurationSection);
+            options.Bind(configurationSection).Services.AddSingleton(new ReadSection(configurationSection.Path));
             options.Configure<IServiceProvider>((storage, services) =>
             {
                 storage.ClerkKey = ClerkKey.Of(configurationSection) ?? storage.ClerkKey;
@@ -42,7 +42,7 @@ internal sealed class RemindersBuilder : IProviderBuilder<ISiloBuilder>, IProvid
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
         builder.UseQuorleansReminderService(options =>
         {
-            options.Bind(configurationSection);
+            options.Bind(configurationSection).Services.AddSingleton(new ReadSection(configurationSection.Path));
             options.Configure(reminders => reminders.ClerkKey = ClerkKey.Of(configurationSection) ?? reminders.ClerkKey);
         });
 

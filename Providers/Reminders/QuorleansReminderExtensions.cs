@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Quorleans.Providers;
+using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Reminders;
 
 namespace Orleans.Hosting;
@@ -47,6 +48,7 @@ public static class QuorleansReminderExtensions
         services.AddReminders();
         configure(services.AddOptions<QuorleansReminderOptions>());
         services.AddTransient<IConfigurationValidator, ReminderValidator>();
+        UnreadSettings.Add(services);
         services.ConfigureFormatter<QuorleansReminderOptions>();
         services.AddSingleton<IReminderTable>(static provider =>
         {

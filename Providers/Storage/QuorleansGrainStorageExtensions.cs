@@ -7,6 +7,7 @@ using Orleans.Providers;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Serializers;
 using Quorleans.Providers;
+using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 
@@ -74,6 +75,7 @@ public static class QuorleansGrainStorageExtensions
         services.TryAddSingleton<StateJsonSerializer>();
         services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>>(provider => new SerializerChoice(provider, services));
         services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
+        UnreadSettings.Add(services);
         services.ConfigureNamedOptionForLogging<QuorleansGrainStorageOptions>(name);
         return services.AddGrainStorage(name, Create);
     }
