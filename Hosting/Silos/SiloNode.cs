@@ -17,6 +17,7 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
     private static readonly TimeSpan MinReadPause = TimeSpan.FromMilliseconds(50), MaxReadPause = TimeSpan.FromSeconds(5);
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly RepeatedProblem _waiting = new(leastGap: TimeSpan.Zero, TimeProvider.System);
     private readonly QuorleansOptions _options;
     private readonly SiloPlan _plan;
     private readonly PeerClient _peers;
@@ -139,6 +140,13 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
             // Without other nodes, the membership table would never answer.
             if (_options.Host is null && _peers.Configuration.Nodes.Count == 1 && _node.Service?.Problem is { } problem) throw new ClusterException(ClusterError.DataDirectory, problem);
             await _node.PrepareToJoinAsync(OnWaiting, cancellationToken).ConfigureAwait(false);
+            // The first release runs only in clusters of processes, and only until the cluster version rises.
+            if (_options.Host is not null && _plan.HasPeers && _node.Service is { ClusterVersion: KeyValue.ClusterFormats.First })
+            {
+                _services.GetRequiredService<PlacementName>().IsOfFirstRelease =
+                    await FirstRelease.RunsElsewhereAsync(_node.Self.Name, _peers, cancellationToken).ConfigureAwait(false);
+            }
+
             // The project's own programs show this problem as an alarm on the status page.
             if (_options.Host is null && _node.Service is { } open && await SingleCopies.DescribeAsync(open, _peers.Configuration).ConfigureAwait(false) is { } copies) LogProblem(_logger, copies);
         }
@@ -205,7 +213,7 @@ internal sealed partial class SiloNode : ILifecycleParticipant<ISiloLifecycle>, 
     private void OnWaiting(string reason)
     {
         _options.Host?.Wait?.Invoke(reason);
-        LogWaiting(_logger, Name, reason);
+        if (_waiting.IsDue(reason)) LogWaiting(_logger, Name, reason);
     }
 
     // Silos tell each other about a new one by gossip, which does not say what node it hosts. The table does.
