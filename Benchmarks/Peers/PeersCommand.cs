@@ -20,7 +20,7 @@ internal sealed class PeersCommand : Command
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
 
     public PeersCommand()
-        : base("peers", "Measure Quorleans, etcd and Redis, each alone on this machine, in turn: about 20 minutes, or one with --quick. Status 1 when a goal is missed.")
+        : base("peers", "Measure Quorleans, etcd and Redis, each alone on this machine, in turn: about 40 minutes, or three with --quick. Status 1 when a goal is missed.")
     {
         foreach (Option option in (Option[])[_quick, _rounds, _seconds, _clients, _valueBytes, _only, _silo.AcceptExistingOnly(), _folder]) Add(option);
         _only.AcceptOnlyFromAmong(Names);
@@ -79,7 +79,7 @@ internal sealed class PeersCommand : Command
                 Look = TimeSpan.FromSeconds(isQuick ? 3 : 10),
                 Cells = [.. from bytes in valueBytes from count in clients from operation in (string[])[Cell.Put, Cell.Get] select new Cell(operation, count, bytes)],
                 Folder = folder.FullName,
-                Silo = silo ?? (only.Contains(StoreKind.Quorleans) ? await PublishedSilo.MakeAsync(cancellationToken) : ""),
+                Silo = silo ?? (kinds.Exists(static kind => kind.Program is null) ? await PublishedSilo.MakeAsync(cancellationToken) : ""),
                 Say = text => AnsiConsole.Console.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[grey]{Stopwatch.GetElapsedTime(started).TotalSeconds,5:F0} s[/]  {text}"),
             };
             return Report.End(await MeasureAsync(kinds, options, cancellationToken), isQuick);

@@ -12,6 +12,13 @@ internal sealed class PeersReport(IReadOnlyDictionary<string, StoreFigures> stor
     private static readonly (string Operation, int Clients, double Times)[] EtcdGoals =
         [(Cell.Put, 1, 2.5), (Cell.Put, 64, 12), (Cell.Put, 256, 15), (Cell.Get, 1, 3), (Cell.Get, 64, 15), (Cell.Get, 256, 20)];
 
+    // The puts of 64 clients as a multiple of those of another store.
+    private static readonly (string Store, string Other, double Times)[] TransportGoals =
+    [
+        (StoreKind.QuorleansTls, StoreKind.Quorleans, 0.8), (StoreKind.QuorleansTls, StoreKind.EtcdTls, 10),
+        (StoreKind.Quorleans, StoreKind.QuorleansDirect, 0.85),
+    ];
+
     private const double RedisGoal = 1.2, IdleProcessorPercent = 2, IdleMegabytes = 150, FirstPart = 0.5;
 
     /// <summary>Prints the medians and returns the figures that have goals.</summary>
@@ -29,7 +36,7 @@ internal sealed class PeersReport(IReadOnlyDictionary<string, StoreFigures> stor
         Table table = new Table { Border = Console.IsOutputRedirected ? TableBorder.Markdown : TableBorder.Rounded }.BorderColor(Color.Grey);
         table.AddColumn("");
         foreach (string name in stores.Keys) table.AddColumn(new TableColumn(name).RightAligned());
-        string[] others = [.. stores.Keys.Where(static name => name != StoreKind.Quorleans)];
+        string[] others = [.. stores.Keys.Where(static name => name is StoreKind.Etcd or StoreKind.Redis)];
         if (stores.ContainsKey(StoreKind.Quorleans))
             foreach (string name in others) table.AddColumn(new TableColumn($"× {name}").RightAligned());
         foreach (Cell cell in options.Cells) AddRow(table, cell.ToString(), others, figures => figures.Rate(cell) ?? 0, "N0", isRate: true);
@@ -52,6 +59,13 @@ internal sealed class PeersReport(IReadOnlyDictionary<string, StoreFigures> stor
     private IEnumerable<Mark> Goals()
     {
         yield return Mark.AtMost("operations that failed, of all stores", stores.Values.Sum(static figures => figures.Errors), 0, "");
+        Cell puts = new(Cell.Put, 64, SmallValue);
+        foreach ((string store, string other, double times) in TransportGoals)
+        {
+            if (stores.GetValueOrDefault(store)?.Rate(puts) is { } rate && stores.GetValueOrDefault(other)?.Rate(puts) is { } theirs)
+                yield return Mark.Against($"{puts}, {store} against {other}", rate, theirs, times);
+        }
+
         if (!stores.TryGetValue(StoreKind.Quorleans, out StoreFigures? ours)) yield break;
         foreach ((string operation, int clients, double times) in EtcdGoals)
             if (Against(StoreKind.Etcd, ours, new Cell(operation, clients, SmallValue), times) is { } mark) yield return mark;

@@ -18,6 +18,9 @@ internal sealed record StoreKind(
     /// <summary>The name of etcd.</summary>
     public const string Etcd = "etcd";
 
+    /// <summary>The names of ours with a secret, ours with <c>RaftTransport = Direct</c>, and etcd with mutual TLS.</summary>
+    public const string QuorleansTls = "quorleans-tls", QuorleansDirect = "quorleans-direct", EtcdTls = "etcd-tls";
+
     /// <summary>The name of Redis.</summary>
     public const string Redis = "redis";
 
@@ -25,7 +28,10 @@ internal sealed record StoreKind(
     public static IReadOnlyList<StoreKind> All { get; } =
     [
         new(Quorleans, null, null, QuorleansClient.ConnectAsync, QuorleansServers.StartAsync),
+        new(QuorleansTls, null, null, QuorleansClient.ConnectAsync, QuorleansServers.StartWithTlsAsync),
+        new(QuorleansDirect, null, null, QuorleansClient.ConnectAsync, QuorleansServers.StartDirectAsync),
         new(Etcd, "etcd", "etcd-server", EtcdPeerClient.ConnectAsync, EtcdServers.StartAsync),
+        new(EtcdTls, "etcd", "etcd-server", EtcdPeerClient.ConnectAsync, EtcdServers.StartWithTlsAsync),
         new(Redis, "redis-server", "redis-server", RedisPeerClient.ConnectAsync, static (folder, _, cancellation) => RedisServer.StartAsync(folder, cancellation)),
     ];
 

@@ -12,11 +12,12 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<int> _clients = new("--clients") { Description = "How many clients of the workload at once.", HelpName = "N", DefaultValueFactory = static _ => 8 };
     private readonly Option<string[]> _without = new("--without") { Description = $"Faults to leave out: {string.Join(", ", Enum.GetNames<FaultKind>()).ToLowerInvariant()}.", HelpName = "FAULT", AllowMultipleArgumentsPerToken = true };
     private readonly Option<bool> _keep = new("--keep") { Description = "Keep history and logs although nothing was wrong." };
+    private readonly Option<bool> _tls = new("--tls") { Description = "Secure the cluster with a secret." };
 
     public ChaosCommand()
         : base("Lets silo processes of a real cluster die, hang, lose their network and their disk space under a workload, and checks what clients saw. Exit status 1: a violation; its history and logs are kept.")
     {
-        foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep]) Add(option);
+        foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls]) Add(option);
         _without.AcceptOnlyFromAmong([.. Enum.GetNames<FaultKind>().Select(static name => name.ToLowerInvariant())]);
         Check(_minutes, static minutes => minutes is > 0 and <= 7 * 24 * 60, "more than 0, and at most a week");
         Check(_nodes, static nodes => nodes is >= 3 and <= 5, "3, 4 or 5");
@@ -39,6 +40,7 @@ internal sealed class ChaosCommand : RootCommand
             Nodes = parsed.GetRequiredValue(_nodes),
             Clients = parsed.GetRequiredValue(_clients),
             Without = [.. (parsed.GetValue(_without) ?? []).Select(static name => Enum.Parse<FaultKind>(name, ignoreCase: true))],
+            HasTls = parsed.GetValue(_tls),
             Keep = parsed.GetValue(_keep),
         };
         using Log log = new();

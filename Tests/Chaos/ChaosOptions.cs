@@ -20,6 +20,9 @@ internal sealed record ChaosOptions
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
+    /// <summary>Whether all connections have TLS.</summary>
+    public bool HasTls { get; init; }
+
     /// <summary>Whether history and logs are kept in any case.</summary>
     public bool Keep { get; init; }
 
@@ -30,7 +33,8 @@ internal sealed record ChaosOptions
         {
             string without = Without.Count == 0 ? "" : $" --without {string.Join(' ', Without).ToLowerInvariant()}";
             return string.Create(CultureInfo.InvariantCulture,
-                $"dotnet run -c Release --project Tests/Chaos -- --minutes {Duration.TotalMinutes:0.###} --seed {Seed} --nodes {Nodes} --clients {Clients}{without}");
+                $"dotnet run -c Release --project Tests/Chaos -- --minutes {Duration.TotalMinutes:0.###} --seed {Seed} --nodes {Nodes} --clients {Clients}{without}")
+                + (HasTls ? " --tls" : "");
         }
     }
 }

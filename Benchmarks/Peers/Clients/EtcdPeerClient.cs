@@ -3,26 +3,30 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Quorleans.Benchmarks.Peers.Servers;
 
 namespace Quorleans.Benchmarks.Peers.Clients;
 
 /// <summary>etcd by dotnet-etcd. Reads are linearizable, which is etcd's default. All calls go to the leader, like those of the Clerk. Other members would pass them on.</summary>
 /// <param name="leader">The leader's endpoint.</param>
-internal sealed class EtcdPeerClient(string leader) : ICoordinationClient
+/// <param name="tls">The certificates; null without TLS.</param>
+internal sealed class EtcdPeerClient(string leader, EtcdCertificates? tls) : ICoordinationClient
 {
     private const int LeaseSeconds = 600;
-    private readonly EtcdClient _client = new(leader, configureChannelOptions: static options => options.Credentials = ChannelCredentials.Insecure);
+    private readonly EtcdClient _client = new(leader, configureChannelOptions: options => Configure(options, tls));
     private readonly Lazy<EtcdStreams> _streams = new(() => new EtcdStreams(leader));
 
     /// <summary>Finds the leader and connects to it.</summary>
     /// <param name="endpoints">All members, with commas between them.</param>
     public static async Task<IPeerClient> ConnectAsync(string endpoints)
     {
-        foreach (string endpoint in endpoints.Split(','))
+        string[] parts = endpoints.Split('|');
+        EtcdCertificates? tls = parts.Length > 1 ? new(parts[1]) : null;
+        foreach (string endpoint in parts[0].Split(','))
         {
-            using GrpcChannel channel = GrpcChannel.ForAddress(endpoint);
+            using GrpcChannel channel = GrpcChannel.ForAddress(endpoint, Configure(new GrpcChannelOptions(), tls));
             StatusResponse status = await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest());
-            if (status.Leader == status.Header.MemberId) return new EtcdPeerClient(endpoint);
+            if (status.Leader == status.Header.MemberId) return new EtcdPeerClient(endpoint, tls);
         }
 
         throw new InvalidOperationException("No member of etcd leads.");
@@ -64,5 +68,12 @@ internal sealed class EtcdPeerClient(string leader) : ICoordinationClient
         if (_streams.IsValueCreated) _streams.Value.Dispose();
         _client.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    private static GrpcChannelOptions Configure(GrpcChannelOptions options, EtcdCertificates? tls)
+    {
+        options.Credentials = tls is null ? ChannelCredentials.Insecure : ChannelCredentials.SecureSsl;
+        if (tls is not null) options.HttpHandler = tls.CreateHandler();
+        return options;
     }
 }

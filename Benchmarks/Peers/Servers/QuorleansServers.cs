@@ -12,11 +12,23 @@ internal sealed class QuorleansServers(ClusterProcesses cluster) : IPeerServers
     public IReadOnlyList<int> ProcessIds => [.. cluster.Nodes.Select(node => cluster[node].Id)];
 
     /// <summary>Starts them.</summary>
-    public static async Task<IPeerServers> StartAsync(string folder, PeersOptions options, CancellationToken cancellationToken)
+    public static Task<IPeerServers> StartAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
+        StartAsync(folder, options, static _ => { });
+
+    /// <summary>Starts them with a secret, so that all connections have mutual TLS.</summary>
+    public static Task<IPeerServers> StartWithTlsAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
+        StartAsync(folder, options, static cluster => cluster.UseSecret());
+
+    /// <summary>Starts them with direct connections for Raft's RPCs.</summary>
+    public static Task<IPeerServers> StartDirectAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
+        StartAsync(folder, options, static cluster => cluster.AddSettings("\"raftTransport\": \"direct\""));
+
+    private static async Task<IPeerServers> StartAsync(string folder, PeersOptions options, Action<ClusterProcesses> configure)
     {
         ClusterProcesses cluster = new(folder) { Silo = options.Silo, Dashboard = true };
         try
         {
+            configure(cluster);
             await cluster.StartAsync([.. cluster.Nodes]);
             return new QuorleansServers(cluster);
         }

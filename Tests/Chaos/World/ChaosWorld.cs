@@ -60,7 +60,9 @@ internal sealed class ChaosWorld : IAsyncDisposable
                 : [.. Enumerable.Range(0, options.Nodes).Select(i => network.Place(i, FormattableString.Invariant($"n{i + 1}")))];
             for (int i = 0; i < places.Length; i++)
                 places[i] = places[i] with { Log = Path.Combine(folder, $"{places[i].Name}.log"), Data = i == places.Length - 1 ? disk?.Data : null };
-            return new ChaosWorld(folder, log, network, disk, new ClusterProcesses(folder, places) { Timeout = TimeSpan.FromSeconds(90) });
+            ClusterProcesses cluster = new(folder, places) { Timeout = TimeSpan.FromSeconds(90) };
+            if (options.HasTls) cluster.UseSecret();
+            return new ChaosWorld(folder, log, network, disk, cluster);
         }
         catch
         {

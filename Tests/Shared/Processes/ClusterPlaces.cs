@@ -46,7 +46,20 @@ internal abstract class ClusterPlaces
     public IReadOnlyList<string> Nodes { get; }
 
     /// <summary>Whether the configuration has certificates, so that all ports have TLS.</summary>
-    public bool HasTls { get; init; }
+    public bool HasTls { get; set; }
+
+    /// <summary>Adds settings to the configuration file, such as <c>"users": true</c>.</summary>
+    public void AddSettings(string settings) =>
+        File.WriteAllText(Config, File.ReadAllText(Config).Replace("\"nodes\"", $"{settings},\n  \"nodes\"", StringComparison.Ordinal));
+
+    /// <summary>Secures the cluster with a new secret.</summary>
+    public void UseSecret()
+    {
+        string secret = Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
+        File.WriteAllText(Path.Combine(Path.GetDirectoryName(Config)!, "cluster.secret"), secret);
+        AddSettings("\"secretFile\": \"cluster.secret\"");
+        HasTls = true;
+    }
 
     /// <summary>The address of a node's pages.</summary>
     public Uri Http(string node)
