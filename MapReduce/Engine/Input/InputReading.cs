@@ -1,3 +1,5 @@
+using System.Numerics;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The options for reading input files.</summary>
@@ -10,6 +12,12 @@ internal sealed record InputReading(IRecordFormat Format, InputContent Content, 
 
     /// <summary>Whether text without a mark is expected to be UTF-8.</summary>
     public bool IsUtf8 { get; } = Encoding is null || Encoding.Equals("utf-8", StringComparison.OrdinalIgnoreCase) || Encoding.Equals("utf8", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The memory of a task, which also limits the window of a Zstandard file.</summary>
+    public long MemoryBytes { get; init; } = 128L << 20;
+
+    /// <summary>The logarithm of the largest Zstandard window: twice the memory, from zstd's default up to the format's limit.</summary>
+    public int WindowLog => Math.Clamp(BitOperations.Log2((ulong)MemoryBytes) + 1, 27, Environment.Is64BitProcess ? 31 : 30);
 
     /// <summary>Reads files as their format requires.</summary>
     public static InputReading Of(IRecordFormat format) => new(format, format.Content);

@@ -32,7 +32,7 @@ internal sealed class OutputWriter : IDisposable
         _compressor = compression switch
         {
             OutputCompression.GZip => new GZipStream(new CompressedFile(this), CompressionLevel.Fastest),
-            OutputCompression.Zstandard => new ZstdSharp.CompressionStream(new CompressedFile(this), leaveOpen: false),
+            OutputCompression.Zstandard => Zstandard(new CompressedFile(this)),
             _ => null,
         };
     }
@@ -74,6 +74,14 @@ internal sealed class OutputWriter : IDisposable
     {
         _file.Dispose();
         _memory.Dispose();
+    }
+
+    // Unlike the zstd program, the library writes no checksum by default, and a reader could not notice damage.
+    private static ZstdSharp.CompressionStream Zstandard(Stream file)
+    {
+        ZstdSharp.CompressionStream frames = new(file, leaveOpen: false);
+        frames.SetParameter(ZstdSharp.Unsafe.ZSTD_cParameter.ZSTD_c_checksumFlag, 1);
+        return frames;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

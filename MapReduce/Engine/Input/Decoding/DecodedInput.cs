@@ -98,7 +98,7 @@ internal sealed class DecodedInput : IDisposable
             // Some decompressors begin to read at once.
             Guard([], (bytes, _) =>
             {
-                _bytes = new PeekedStream(signature.Open!(bytes));
+                _bytes = new PeekedStream(signature.Open!(bytes, _reading));
                 return 0;
             });
         }
@@ -165,7 +165,8 @@ internal sealed class DecodedInput : IDisposable
         catch (Exception e) when (_compression is not null && (e is EndOfStreamException || e is not (IOException or OutOfMemoryException or MapReduceException or UnauthorizedAccessException)))
 #pragma warning restore CA1031
         {
-            throw new MapReduceException(JobFailure.Format, $"the input {_path} is {_compression} that is truncated or damaged", e);
+            string why = FileSignature.UnsupportedBecause(e, _reading) ?? "that is truncated or damaged";
+            throw new MapReduceException(JobFailure.Format, $"the input {_path} is {_compression} {why}", e);
         }
     }
 

@@ -5,7 +5,8 @@ namespace Quorleans.MapReduce.Engine;
 /// <param name="open">Creates a stream that decompresses one member, and reads nothing behind it.</param>
 internal sealed class PaddedMembers(Stream file, Func<Stream, Stream> open) : ReadOnlyStream
 {
-    private readonly PeekedStream _file = new(file);
+    // A whole member never needs a byte behind the file's end. The xz library would ask for it forever in an uncompressed chunk.
+    private readonly PeekedStream _file = new(file) { ThrowsAtEnd = true };
     private Stream? _member;
 
     public override int Read(Span<byte> buffer)

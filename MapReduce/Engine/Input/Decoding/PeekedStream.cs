@@ -9,6 +9,9 @@ internal sealed class PeekedStream(Stream inner) : ReadOnlyStream
     private bool _isOver;
     private long _position;
 
+    /// <summary>Whether reading at the end throws <see cref="EndOfStreamException"/>. Peeking never does.</summary>
+    public bool ThrowsAtEnd { get; init; }
+
     /// <summary>The number of bytes read, without those that were only peeked at.</summary>
     public override long Position
     {
@@ -47,6 +50,7 @@ internal sealed class PeekedStream(Stream inner) : ReadOnlyStream
             _from += read;
         }
 
+        if (read == 0 && ThrowsAtEnd && !buffer.IsEmpty) throw new EndOfStreamException();
         _position += read;
         return read;
     }
@@ -55,6 +59,7 @@ internal sealed class PeekedStream(Stream inner) : ReadOnlyStream
     {
         int b = _from < _to ? _seen[_from++] : _isOver ? -1 : inner.ReadByte();
         if (b >= 0) _position++;
+        else if (ThrowsAtEnd) throw new EndOfStreamException();
         return b;
     }
 
