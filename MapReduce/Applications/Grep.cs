@@ -22,7 +22,15 @@ public sealed class Grep : IMapReduceApplication
         byte[] text = Encoding.UTF8.GetBytes(pattern);
         return
         [
-            JobDefinition.Create("grep", () => new Mapper(text, regex)) with { TotalOrder = true, KeyOrder = PlaceOrder.Instance, InvalidText = InvalidText.Refuse },
+            JobDefinition.Create("grep", () => new Mapper(text, regex)) with
+            {
+                TotalOrder = true,
+                KeyOrder = PlaceOrder.Instance,
+                InvalidText = InvalidText.Refuse,
+                InputProblem = (format, _) => format == RecordFormats.Lines && !isRegex && pattern.Contains('\n', StringComparison.Ordinal)
+                    ? "the argument pattern has a line break, which no line contains; for alternatives use regex=true and |"
+                    : null,
+            },
         ];
     }
 
@@ -44,7 +52,7 @@ public sealed class Grep : IMapReduceApplication
 
         public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
         {
-            if (!IsMatch(record)) return;
+            if (!IsMatch(context.Unescape(record))) return;
             context.Count("matches");
             context.Emit(Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{context.InputPath}:{context.Position}")), record);
         }

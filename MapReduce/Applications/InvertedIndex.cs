@@ -17,9 +17,17 @@ public sealed class InvertedIndex : IMapReduceApplication
                 Input = RecordFormats.TextBlocks,
                 InvalidText = InvalidText.Refuse,
                 Combiner = static () => new Combiner(),
+                InputProblem = arguments.Find("paths") is null ? static (_, files) => SameNames(files) : null,
             },
         ];
     }
+
+    private static string? SameNames(IReadOnlyList<string> files) =>
+        files.GroupBy(static file => Path.GetFileName(file), StringComparer.Ordinal)
+            .FirstOrDefault(static same => same.Count() > 1) is { } two
+            ? $"the inputs {string.Join(" and ", two.Take(2))} have the same name, so the index would count them as one file; "
+                + "add --arg paths=true to tell them apart, or --arg paths=false to merge them"
+            : null;
 
     private sealed class Mapper(bool fullPaths) : IUtf8Mapper
     {
@@ -37,7 +45,7 @@ public sealed class InvertedIndex : IMapReduceApplication
             }
 
             var seen = _seen.GetAlternateLookup<ReadOnlySpan<byte>>();
-            foreach (ReadOnlySpan<byte> word in new LetterTokens(ComposedText.Of(record)))
+            foreach (ReadOnlySpan<byte> word in new LetterTokens(ComposedText.Of(context.Unescape(record))))
             {
                 if (!seen.Contains(word) && seen.Add(word)) context.Emit(word, _document);
                 if (_seen.Count == MostRemembered) _seen.Clear();

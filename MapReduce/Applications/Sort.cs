@@ -31,8 +31,21 @@ public sealed class Sort : IMapReduceApplication
                 Input = size == 0 ? RecordFormats.Lines : RecordFormats.FixedSize(size),
                 Output = size == 0 ? OutputFormat.Lines : OutputFormat.Raw,
                 TotalOrder = true,
+                Columns = [.. (by ?? []).Select(static key => key.Column).Where(static column => column != "0")],
+                InputProblem = (format, _) => ProblemOf(format, size, keepsHeader: by is not null),
             },
         ];
+    }
+
+    // The arguments determine the form of the output, and the job's settings may name a format that contradicts them.
+    private static string? ProblemOf(IRecordFormat format, int size, bool keepsHeader)
+    {
+        if (RecordFormats.SizeOf(format) is int given && given != size)
+            return $"the format fixed:{given} needs the argument record={given}{(size > 0 ? $", not record={size}" : "")}";
+        if (size > 0 && format is IFieldFormat) return $"the argument record={size} contradicts the format; leave out one of them";
+        return format is CsvFormat { HeaderRecord: > 0 } && !keepsHeader
+            ? "a table with a header needs the argument by, or the output would lose the header; by=0 sorts whole records"
+            : null;
     }
 
     private static SortKey[]? By(JobArguments arguments)
@@ -46,6 +59,7 @@ public sealed class Sort : IMapReduceApplication
             "comma" or "," => (byte)',',
             { } text => throw new JobArgumentException($"the argument decimal must be point or comma; \"{text}\" is not"),
         };
+        if (by is null && point is not null) throw new JobArgumentException("the argument decimal needs by=COLUMN:number");
         if (by is null && !reverse) return null;
         SortKey[] keys = SortKey.Parse(by ?? "0", point);
         return reverse ? [.. keys.Select(static key => key with { IsReverse = !key.IsReverse })] : keys;
@@ -71,11 +85,12 @@ public sealed class Sort : IMapReduceApplication
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
         {
-            context.Emit(PartOf(record, offset, length), record);
+            context.Emit(PartOf(record, offset, length, context), record);
         }
 
-        public static ReadOnlySpan<byte> PartOf(ReadOnlySpan<byte> record, int offset, int length)
+        public static ReadOnlySpan<byte> PartOf(ReadOnlySpan<byte> record, int offset, int length, IMapTaskContext context)
         {
+            if (record.Length <= offset) context.Count("records that end before the key");
             int start = Math.Min(offset, record.Length);
             return record.Slice(start, Math.Min(length, record.Length - start));
         }
@@ -98,7 +113,7 @@ public sealed class Sort : IMapReduceApplication
             _key.ResetWrittenCount();
             _key.Write((ReadOnlySpan<byte>)[RecordKey]);
             if (length > 0)
-                _key.Write(PartMapper.PartOf(record, offset, length));
+                _key.Write(PartMapper.PartOf(record, offset, length, context));
             else
                 foreach (SortKey key in by) key.Write(record, context, _key);
             context.Emit(_key.WrittenSpan, record);

@@ -61,17 +61,23 @@ internal sealed record SortKey(string Column, bool IsNumber, bool IsReverse, boo
     {
         if (Column == "0") return record;
         Row row = context.Row;
-        int index = row.IndexOf(Column);
+        int index = row.IndexOfColumn(Column);
         if (index >= 0) return row.Utf8(index);
-        if (row.Names.Contains(Column, StringComparer.OrdinalIgnoreCase)) return [];
-        if (int.TryParse(Column, NumberStyles.None, CultureInfo.InvariantCulture, out int number)) return number <= row.Count ? row.Utf8(number - 1) : [];
+        if (MayBeMissing(row, hasHeader: !context.Header.IsEmpty))
+        {
+            context.Count($"records without column {Column}, which is taken as empty");
+            return [];
+        }
 
-        // A JSON object need not have each property.
-        if (context.Header.IsEmpty && row.Names.Count > 0) return [];
         throw new FormatException(row.Names.Count == 0
             ? $"there is no column \"{Column}\"; there are {row.Count} without names: give the number"
             : $"there is no column \"{Column}\"; there are {string.Join(", ", row.Names.Where(static name => name.Length > 0))}. If the names stand in another line, say in which one, such as --header 3");
     }
+
+    // A row may be shorter than its header, a line may have fewer words than others, and a JSON object need not have each property.
+    private bool MayBeMissing(Row row, bool hasHeader) => hasHeader
+        ? row.Names.Contains(Column, StringComparer.OrdinalIgnoreCase) || Row.NumberOfColumn(Column) <= row.Names.Count
+        : row.Names.Count > 0 || row.Count == 0 || Row.NumberOfColumn(Column) is not null;
 
     // 1,250 is a thousand in one country and one and a quarter in another.
     private void RefuseAmbiguous(ReadOnlySpan<byte> field)
@@ -133,6 +139,8 @@ internal sealed record SortKey(string Column, bool IsNumber, bool IsReverse, boo
             }
             else if (whole < 0 && seen > 0 && sinceGroup is -1 or 3 && ThousandsSeparatorBytes(text[i..]) is > 0 and int separator)
             {
+                // In 0.125 and 1234.567 the point separates no thousands.
+                if (sinceGroup < 0 && (seen > 3 || digits[0] == '0')) return false;
                 sinceGroup = 0;
                 i += separator - 1;
             }

@@ -9,6 +9,7 @@ public sealed class WordCount : IMapReduceApplication
 
     private sealed class Mapper : IAggregatingMapper
     {
-        public void Map(ReadOnlySpan<byte> record, IAggregatingContext context) => context.EmitWords(ComposedText.Of(record), 1);
+        public void Map(ReadOnlySpan<byte> record, IAggregatingContext context) =>
+            context.EmitWords(ComposedText.Of(context.Unescape(record)), 1);
     }
 }

@@ -50,6 +50,12 @@ public sealed record JobDefinition
     /// <summary>The mapper and combiner of a job that aggregates numbers.</summary>
     public Aggregation? Aggregation { get; private init; }
 
+    /// <summary>The columns that the user has named in arguments. The job fails before it begins if no record has one of them.</summary>
+    internal IReadOnlyList<string> Columns { get; init; } = [];
+
+    /// <summary>Gets the format and the user's files, and returns the reason why the arguments do not fit them, or null.</summary>
+    internal Func<IRecordFormat, IReadOnlyList<string>, string?>? InputProblem { get; init; }
+
     /// <summary>A job on bytes.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="mapper">Creates the mapper.</param>

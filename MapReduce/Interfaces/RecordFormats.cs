@@ -23,7 +23,7 @@ public static class RecordFormats
 
     /// <summary>
     /// Comma-separated values by RFC 4180: fields may be quoted, and then hold separators, line breaks and doubled quotes. Blank lines are no records.
-    /// <see cref="IMapTaskContext.Row"/> has the fields.
+    /// <see cref="IMapTaskContext.Row"/> has the fields. A row with wrong quotes, or with more fields than the header, is a bad record.
     /// </summary>
     /// <param name="separator">The separator of fields. Null: it is detected from each file's header among comma, semicolon, TAB and |, or read from a first line <c>sep=;</c>.</param>
     /// <param name="header">The number of the record with the names of the columns, from 1; 0 if there is none.</param>
@@ -51,6 +51,9 @@ public static class RecordFormats
     /// <summary>Records of one size.</summary>
     /// <param name="bytes">Their size, at least 1.</param>
     public static IRecordFormat FixedSize(int bytes) => new FixedSizeFormat(bytes);
+
+    /// <summary>The size of a format's records; null unless it is a result of <see cref="FixedSize"/>.</summary>
+    internal static int? SizeOf(IRecordFormat format) => format is FixedSizeFormat ? (int)format.Alignment : null;
 
     private sealed class LineFormat : IFieldFormat
     {

@@ -12,14 +12,14 @@ public sealed class DistributedGrep : IMapReduceApplication
         byte[] text = Encoding.UTF8.GetBytes(arguments.Require("text"));
 
         // Without a reducer, pairs are written as they are.
-        return [JobDefinition.Create("distributed grep", () => new Mapper(text))];
+        return [JobDefinition.Create("distributed grep", () => new Mapper(text)) with { InvalidText = InvalidText.Refuse }];
     }
 
     private sealed class Mapper(byte[] text) : IUtf8Mapper
     {
         public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
         {
-            if (record.IndexOf(text) < 0) return;
+            if (context.Unescape(record).IndexOf(text) < 0) return;
             context.Count("matching lines");
             context.Emit(Encoding.UTF8.GetBytes($"{Path.GetFileName(context.InputPath)}:{context.Position:D12}"), record);
         }

@@ -22,6 +22,11 @@ public sealed class FixedRecordSort : IMapReduceApplication
     // Key and value together are the record: without a reducer they are written one after the other.
     private sealed class Mapper : IUtf8Mapper
     {
-        public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context) => context.Emit(record[..KeyBytes], record[KeyBytes..]);
+        public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
+        {
+            // The user may have named another format.
+            if (record.Length != RecordBytes) throw new FormatException($"the record has {record.Length} bytes instead of {RecordBytes}");
+            context.Emit(record[..KeyBytes], record[KeyBytes..]);
+        }
     }
 }

@@ -2,7 +2,7 @@ using Quorleans.MapReduce;
 
 namespace Quorleans.Samples.InvertedIndex;
 
-/// <summary>Lists the documents that each word is in. A record is a whole file.</summary>
+/// <summary>Lists the documents that each word is in. A record is the text of a whole file.</summary>
 public sealed class InvertedIndex : IMapReduceApplication
 {
     /// <inheritdoc/>
@@ -13,7 +13,7 @@ public sealed class InvertedIndex : IMapReduceApplication
             Name = "inverted index",
             Mapper = static () => new Mapper(),
             Reducer = static () => new Reducer(),
-        }.Define() with { Input = RecordFormats.WholeFiles },
+        }.Define() with { Input = RecordFormats.WholeTexts, InvalidText = InvalidText.Refuse },
     ];
 
     private sealed class Mapper : IMapper<byte[], string, string>
@@ -23,7 +23,8 @@ public sealed class InvertedIndex : IMapReduceApplication
             string document = Path.GetFileName(context.InputPath);
             context.Status($"reading {document}");
             HashSet<string> words = [];
-            foreach (ReadOnlySpan<byte> word in new LetterTokens(record)) words.Add(System.Text.Encoding.UTF8.GetString(word));
+            foreach (ReadOnlySpan<byte> word in new LetterTokens(context.Unescape(record)))
+                words.Add(System.Text.Encoding.UTF8.GetString(word));
             foreach (string word in words) context.Emit(word, document);
         }
     }

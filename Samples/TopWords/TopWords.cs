@@ -12,7 +12,11 @@ public sealed class TopWords : IMapReduceApplication
         int n = arguments.Number("n", 10, minimum: 1);
         return
         [
-            JobDefinition.Aggregate<Sum>("count words", static () => new Counter()) with { Input = RecordFormats.TextBlocks },
+            JobDefinition.Aggregate<Sum>("count words", static () => new Counter()) with
+            {
+                Input = RecordFormats.TextBlocks,
+                InvalidText = InvalidText.Refuse,
+            },
             new TypedJob<string, long, string>
             {
                 Name = "top words",
@@ -27,7 +31,7 @@ public sealed class TopWords : IMapReduceApplication
     {
         public void Map(ReadOnlySpan<byte> record, IAggregatingContext context)
         {
-            foreach (ReadOnlySpan<byte> word in new LetterTokens(record)) context.Emit(word, 1);
+            foreach (ReadOnlySpan<byte> word in new LetterTokens(context.Unescape(record))) context.Emit(word, 1);
         }
     }
 

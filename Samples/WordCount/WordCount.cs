@@ -14,7 +14,7 @@ public sealed class WordCount : IMapReduceApplication
             Mapper = static () => new Mapper(),
             Combiner = static () => new Adder(),
             Reducer = static () => new Adder(),
-        }.Define(),
+        }.Define() with { InvalidText = InvalidText.Refuse },
     ];
 
     private sealed class Mapper : IMapper<string, string, long>
@@ -22,7 +22,8 @@ public sealed class WordCount : IMapReduceApplication
         public void Map(string record, IMapContext<string, long> context)
         {
             context.Count("lines");
-            foreach (string word in record.Split((char[])[' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries)) context.Emit(word, 1);
+            foreach (string word in context.Unescape(record).Split((char[])[' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries))
+                context.Emit(word, 1);
         }
     }
 

@@ -186,6 +186,29 @@ public sealed class MapReduceCommandTests : IDisposable
         Assert.Equal([1, 0, 0, 1, 0, 255, 2, 10, 3], File.ReadAllBytes(Path.Combine(Out, "mr-out-0")));
     }
 
+    [Theory]
+    [InlineData("1")]
+    [InlineData("3")]
+    public async Task HeaderWithoutATable_IsWrongUsage(string header)
+    {
+        Assert.Equal(ExitCode.Usage, await RunAsync("--app", "sort", "--header", header));
+        Assert.Contains("needs --format csv or --format tsv", _client.Error, StringComparison.Ordinal);
+    }
+
+    // The programs ship another version of the xz library than the one that Tests/MapReduce.Tests uses.
+    [Fact]
+    public async Task XzFileWithAChangedByte_Ends1()
+    {
+        byte[] xz = Convert.FromBase64String(
+            "/Td6WFoAAAFpIt42AgAhARYAAAB0L+WjAQAPYW5uLDEwMApib2IsMjUwCgCBJEoJAAEkEOlE2cyQQpkNAQAAAAABWVo=");
+        File.WriteAllBytes(In("a.txt"), xz);
+        Assert.Equal(ExitCode.Ok, await RunAsync("--app", "sort"));
+        xz[xz.AsSpan().IndexOf("250"u8)] = (byte)'9';
+        File.WriteAllBytes(In("a.txt"), xz);
+        Assert.Equal(ExitCode.Error, await RunAsync("--app", "sort", "--overwrite"));
+        Assert.Contains($"{In("a.txt")} is an xz file that is truncated or damaged", _client.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task MissingInput_Ends1()
     {

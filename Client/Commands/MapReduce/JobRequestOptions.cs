@@ -67,7 +67,7 @@ internal sealed class JobRequestOptions
     private readonly Option<int> _maxRecord = new("--max-record") { Description = "The longest record in MB.", HelpName = "MB", DefaultValueFactory = _ => 64 };
     private readonly Option<long> _maxBadRecords = new("--max-bad-records")
     {
-        Description = "The maximum number of records on which the application may fail. They are skipped and reported.",
+        Description = "The maximum number of malformed records and records on which the application fails. They are skipped and reported.",
         HelpName = "N",
         DefaultValueFactory = _ => 0,
     };
@@ -201,6 +201,7 @@ internal sealed class JobRequestOptions
             TaskTimeoutSeconds = parsed.GetValue(_taskTimeout) ?? 0,
         };
         CheckFormat(spec);
+        if (parsed.GetResult(_header) is { Implicit: false }) CheckHeader(spec);
         return spec;
     }
 
@@ -214,6 +215,15 @@ internal sealed class JobRequestOptions
         {
             throw ClientException.Usage(e.Message);
         }
+    }
+
+    // Without a table's format the option has no effect, so it may only confirm what happens anyway.
+    private static void CheckHeader(JobSpec spec)
+    {
+        bool mayReadTables =
+            spec.Format is null && !ApplicationLoader.IsBuiltIn(spec.Application) && spec.Application != ProgramApplication.Name;
+        if (spec.Format is not ("csv" or "tsv") && spec.Header != (mayReadTables ? 1 : 0))
+            throw ClientException.Usage("--header needs --format csv or --format tsv");
     }
 
     // If an input cannot be read here, the nodes decide whether it can be read at all.

@@ -67,7 +67,9 @@ internal readonly partial record struct FileFacts(FileKind Kind, long Bytes, lon
     {
         FileSystemInfo entry = Directory.Exists(path) ? new DirectoryInfo(path) : new FileInfo(path);
         if (!entry.Exists) return null;
-        string real = entry.ResolveLinkTarget(returnFinalTarget: true)?.FullName ?? entry.FullName;
+        FileSystemInfo target = entry.ResolveLinkTarget(returnFinalTarget: true) ?? entry;
+        if (!target.Exists) return null;
+        string real = target.FullName;
         return new FileFacts(entry is DirectoryInfo ? FileKind.Folder : FileKind.File, entry is FileInfo ? new FileInfo(real).Length : 0, File.GetLastWriteTimeUtc(real).Ticks, real);
     }
 

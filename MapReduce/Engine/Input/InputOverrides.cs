@@ -30,6 +30,8 @@ public static class InputOverrides
         ArgumentNullException.ThrowIfNull(settings);
         string? format = settings.Format;
         if (settings.Separator is not null && format is not "csv") throw new MapReduceException(JobFailure.Input, "a separator needs --format csv");
+        if (settings.Header > 1 && format is not ("csv" or "tsv"))
+            throw new MapReduceException(JobFailure.Input, "the line of a header needs --format csv or --format tsv");
         switch (format)
         {
             case null: return null;

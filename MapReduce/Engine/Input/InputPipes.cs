@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorleans.MapReduce.Engine;
 
-/// <summary>Inputs that can be read only once: standard input, named pipes, and files of the system that have no size.</summary>
+/// <summary>Inputs that can be read only once: standard input, named pipes, and files of the system, whose sizes are wrong.</summary>
 internal static class InputPipes
 {
     private const string NameOfStandardInput = "standard-input";
@@ -13,7 +13,9 @@ internal static class InputPipes
     public static bool IsPipe(string path) => path == InputFiles.StandardInput || FileFacts.Find(path) switch
     {
         { Kind: FileKind.Pipe } => true,
-        { Kind: FileKind.File, Bytes: 0 } => Array.Exists(SystemFolders, folder => path.StartsWith(folder, StringComparison.Ordinal)),
+
+        // Files of /proc claim to be empty, and those of /sys to fill a page.
+        { Kind: FileKind.File, Bytes: long bytes } when bytes == 0 || bytes == Environment.SystemPageSize => IsOfSystem(RealPath.Of(path)),
         _ => false,
     };
 
@@ -53,6 +55,8 @@ internal static class InputPipes
             return file;
         }
     }
+
+    private static bool IsOfSystem(string path) => Array.Exists(SystemFolders, folder => path.StartsWith(folder, StringComparison.Ordinal));
 
     private static void Copy(Func<Stream> open, string file, CancellationToken cancellation)
     {

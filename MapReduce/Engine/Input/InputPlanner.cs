@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Cuts input files into splits.</summary>
@@ -30,7 +32,8 @@ public static class InputPlanner
     internal static IReadOnlyList<InputSplit> Plan(
         IReadOnlyList<string> files, InputReading reading, int slots, long splitBytes, int maxRecordBytes, Action<long>? progress, CancellationToken cancellation)
     {
-        long[] lengths = [.. files.Select(LengthOf)];
+        InputState[] states = [.. files.Select(StateOf)];
+        long[] lengths = [.. states.Select(static state => state.Mark.Bytes)];
         if (splitBytes <= 0) splitBytes = Math.Clamp(lengths.Sum() / (slots * 4L), SmallestSplit, LargestSplit);
         List<InputSplit> splits = [];
         List<FileRange> pack = [];
@@ -38,7 +41,6 @@ public static class InputPlanner
         long planned = 0;
         for (int i = 0; i < files.Count; i++)
         {
-            InputState? state = StateOf(files[i]);
             long alignment = reading.Format.Alignment;
             bool isCut = EndOf(0, lengths[i], alignment, splitBytes) < lengths[i];
             // Offsets in decoded text are not offsets in the file.
@@ -48,7 +50,7 @@ public static class InputPlanner
             {
                 long end = cuts is null ? EndOf(start, lengths[i], alignment, splitBytes) : cuts.FirstOrDefault(cut => cut > start, lengths[i]);
                 if (packed + (end - start) > splitBytes) Close();
-                pack.Add(new FileRange(files[i], start, end) { State = state });
+                pack.Add(new FileRange(files[i], start, end) { State = states[i], Mark = states[i].Mark });
                 packed += end - start;
                 start = end;
             }
@@ -94,29 +96,31 @@ public static class InputPlanner
         return end + (splitBytes / 10) >= length ? length : end;
     }
 
-    private static InputState? StateOf(string path)
+    // The splits end at the length in the state, so a file whose length says nothing about its content would be cut silently.
+    private static InputState StateOf(string path)
     {
         try
         {
-            return InputState.Of(path);
+            if (Directory.Exists(path)) throw Unreadable(path, "it is a folder");
+            InputState state = InputState.Of(path) ?? throw Unreadable(path, "it does not exist, or is a link that leads nowhere");
+            if (state.Kind != FileKind.File && path != "/dev/null") throw Unreadable(path, "it is a pipe, a socket or a device");
+            if (state is { Kind: FileKind.File, Mark.Bytes: 0 } && HasContentWithoutLength(path))
+                throw Unreadable(path, "its file system reports no length for it; copy it to another file system");
+            return state;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Unreadable(path, e);
+            throw Unreadable(path, e.Message, e);
         }
     }
 
-    private static long LengthOf(string path)
+    // The length is asked for again, because a log may just have got its first line.
+    private static bool HasContentWithoutLength(string path)
     {
-        try
-        {
-            return new FileInfo(path).Length;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw Unreadable(path, e);
-        }
+        using SafeFileHandle file = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        return RandomAccess.Read(file, stackalloc byte[1], 0) > 0 && FileFacts.Find(path) is { Bytes: 0 };
     }
 
-    private static MapReduceException Unreadable(string path, Exception e) => new(JobFailure.Input, $"the input {path} cannot be read: {e.Message}", e);
+    private static MapReduceException Unreadable(string path, string why, Exception? e = null) =>
+        new(JobFailure.Input, $"the input {path} cannot be read: {why}", e);
 }

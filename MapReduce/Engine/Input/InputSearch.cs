@@ -80,14 +80,12 @@ internal sealed class InputSearch(bool isRecursive)
             {
                 if (entry.IsFolder && IsVisible(entry, null)) EnterOrDefer(entry, segments);
                 else if (!entry.IsFolder && rest.Length == 0 && IsVisible(entry, null)) Take(entry);
+                else if (IsDeadLink(entry) && IsVisible(entry, null)) Skip(DeadLinks, entry.Path);
             }
         }
         else if (!InputPattern.IsPattern(segment))
         {
-            string path = Path.Combine(folder, segment);
-            if (FileFacts.Find(path) is not { } facts2) return;
-            if (rest.Length > 0 && facts2.Kind == FileKind.Folder) Enter(path, rest);
-            else if (rest.Length == 0 && facts2.Kind != FileKind.Folder) Take(path, facts2);
+            EnterByName(Path.Combine(folder, segment), rest);
         }
         else
         {
@@ -98,9 +96,37 @@ internal sealed class InputSearch(bool isRecursive)
                 else if (rest.Length == 0 && !entry.IsFolder) Take(entry);
                 else if (rest.Length == 0 && isRecursive) EnterOrDefer(entry, _allBelow);
                 else if (rest.Length == 0) Skip(Subfolders, entry.Path);
+                else if (IsDeadLink(entry)) Skip(DeadLinks, entry.Path);
             }
         }
     }
+
+    private void EnterByName(string path, string[] rest)
+    {
+        switch (FileFacts.Find(path))
+        {
+            case null when new FileInfo(path).LinkTarget is not null:
+                Skip(DeadLinks, path);
+                break;
+            case { Kind: FileKind.Folder } when rest.Length > 0 || isRecursive:
+                Enter(path, rest.Length > 0 ? rest : _allBelow);
+                break;
+            case { Kind: FileKind.Folder }:
+                Skip(Subfolders, path);
+                break;
+            case { Kind: FileKind.Device } when rest.Length == 0:
+                Skip(NoFiles, path);
+                break;
+            case { } facts when rest.Length == 0:
+                Take(path, facts);
+                break;
+            default:
+                break;
+        }
+    }
+
+    // It may stand for a whole folder on a disk that is not mounted.
+    private static bool IsDeadLink(Entry entry) => entry.IsLink && FileFacts.Find(entry.Path) is null;
 
     private void EnterOrDefer(Entry entry, string[] segments)
     {

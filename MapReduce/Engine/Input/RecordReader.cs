@@ -1,19 +1,25 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Reads the records of file parts, one part after the other, into one buffer that grows with the longest record only.</summary>
-internal sealed class RecordReader(InputReading reading, int maxRecordBytes, CancellationToken cancellation) : IDisposable
+internal sealed partial class RecordReader(InputReading reading, int maxRecordBytes, CancellationToken cancellation) : IDisposable
 {
     private const int InitialBytes = 256 * 1024;
-    private readonly IRecordFormat _format = reading.Format;
     private readonly int _header = reading.Format is IFramedRecordFormat framed ? framed.HeaderBytes : 0;
     private readonly bool _isText = reading.Content == InputContent.Text;
-    private readonly IFieldFormat? _fields = reading.Format as IFieldFormat;
-    // A blank line is a record of the format `lines`, which must not ask for each of them.
-    private readonly IFieldFormat? _withBlanks = reading.Format == RecordFormats.Lines ? null : reading.Format as IFieldFormat;
+    private readonly bool _hasLists = reading.Format == RecordFormats.Json;
     private readonly IoBuffer _memory = new(InitialBytes);
+    private readonly ArrayBufferWriter<byte> _rewritten = new();
+
+    // The format of the open file: for CSV, one that knows the file's separator.
+    private IRecordFormat _format = reading.Format;
+    private IFieldFormat? _fields;
+
+    // Null for the format `lines`, in which every line is a valid record, so that it makes no calls for each of them.
+    private IFieldFormat? _syntax;
     private byte[] _buffer = [];
     private int _size = InitialBytes;
     private SafeFileHandle? _file;
@@ -30,6 +36,9 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
     private bool _isLast;
     private FieldNames? _names;
     private (int Start, int Bytes) _record;
+    private int _openLists;
+    private LineNumbers? _lines;
+    private long _decodedLines;
 
     /// <summary>The offset of the last record.</summary>
     public long Position { get; private set; }
@@ -50,22 +59,27 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
     public long Records { get; private set; }
 
     /// <summary>The record with the names of the columns in the part's file; empty if there is none.</summary>
-    public byte[] Header { get; private set; } = [];
+    public byte[] Header => _names?.Header ?? [];
 
     /// <summary>Moves to the first record of a part.</summary>
     public void Open(FileRange range)
     {
         Close();
         _range = range;
-        _from = _to = _checked = _suspectTo = 0;
-        _invalidBytes = 0;
+        _from = _to = _checked = _suspectTo = _openLists = 0;
+        _invalidBytes = _decodedLines = 0;
+        _names = null;
+        Use(reading.Format);
         _earlierBytes = BytesRead;
         _isLast = false;
         _position = range.Start;
         try
         {
-            _file = File.OpenHandle(range.Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, FileOptions.SequentialScan);
             _state = range.State ?? InputState.Of(range.Path);
+            _file = File.OpenHandle(
+                range.Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, FileOptions.SequentialScan);
+            if (range is { State: null, Mark: { } planned } && InputMark.Of(_file, planned.Bytes) != planned)
+                throw InputState.Changed(range.Path, "changed or replaced");
             if (range.Start == 0) Begin();
 
             // Checked last, because a file that is decoded was opened again by its name.
@@ -76,12 +90,54 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
             throw Unreadable(e);
         }
 
+        if (range.Start == 0)
+        {
+            if (_format is CsvFormat table) ReadTableHead(table);
+            return;
+        }
+
+        if (_format is CsvFormat && CopyTableHead() is long firstRow && firstRow >= range.Start)
+        {
+            _position = firstRow;
+            return;
+        }
+
         // A record that begins before the part and ends in it belongs to the part before.
-        int skip = range.Start == 0 ? 0 : (int)Math.Min(_format.LookBehind, range.Start);
+        int skip = (int)Math.Min(_format.LookBehind, range.Start);
         _position -= skip;
         if (skip > 0 && TryTake(1, out _, out int consumed)) Advance(consumed);
-        if (_fields is { HeaderRecord: > 0 }) ReadHeader(_fields);
     }
+
+    /// <summary>Checks the last record.</summary>
+    /// <param name="isShort">Whether it has fewer fields than the header.</param>
+    /// <returns>The reason why it is malformed; null if it is not.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public string? CheckRecord(out bool isShort)
+    {
+        isShort = false;
+        if (_syntax is null) return null;
+        if (_syntax.Check(_buffer.AsSpan(_record.Start, _record.Bytes), _names, out isShort) is { } problem) return problem;
+        bool isCut = isShort && _buffer[_from - 1] != '\n';
+        return isCut ? "the last row has fewer fields than the header and no line end: the file is cut off" : null;
+    }
+
+    /// <summary>A record with the escapes of its format resolved; valid until the next call.</summary>
+    public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record) => _syntax is null ? record : _syntax.Unescape(record, _rewritten);
+
+    /// <summary>A record without the line breaks that have no meaning in its format; valid until the next call.</summary>
+    public ReadOnlySpan<byte> JoinLines(ReadOnlySpan<byte> record) => _syntax is null ? record : _syntax.JoinLines(record, _rewritten);
+
+    /// <summary>The line in which the last record or the next one begins, from 1. It may read the file up to there.</summary>
+    /// <returns>Null if the file is no text, or if a record is a block of lines.</returns>
+    public long? LineAt(long position)
+    {
+        if (!_isText || _format.HoldsLines) return null;
+        if (_decoded is null) return (_lines ??= new LineNumbers(_file!, cancellation)).At(position);
+        return 1 + _decodedLines + _buffer.AsSpan(0, (int)(position - _position) + _from).Count((byte)'\n');
+    }
+
+    /// <summary>The words " in line N" for a message, or nothing if the line is not known.</summary>
+    public string InLine(long position) => LineAt(position) is { } line ? $" in line {line}" : "";
 
     /// <summary>Splits the last record into the fields of a row.</summary>
     /// <exception cref="InvalidOperationException">The format has no fields.</exception>
@@ -99,7 +155,7 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
     public bool TryRead(out ReadOnlySpan<byte> record)
     {
         bool isThere = TryReadAny(out record);
-        while (isThere && _withBlanks is not null && _withBlanks.IsBlank(record)) isThere = TryReadAny(out record);
+        while (isThere && _syntax is not null && _syntax.IsBlank(record)) isThere = TryReadAny(out record);
         return isThere;
     }
 
@@ -112,9 +168,11 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
         {
             if (_decoded is not null) BytesRead = _earlierBytes + _range.Bytes;
             CheckState();
+            if (_openLists > 0) throw Malformed($"is cut off: it ends{InLine(_position)}, and its JSON list has no closing bracket");
             return false;
         }
 
+        if (_hasLists) CountLists(bytes, consumed);
         _record = (_from + _header, bytes - _header);
         record = _buffer.AsSpan(_record.Start, _record.Bytes);
         Records++;
@@ -130,6 +188,24 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
     {
         Close();
         _memory.Dispose();
+    }
+
+    private void Use(IRecordFormat format)
+    {
+        _format = format;
+        _fields = format as IFieldFormat;
+        _syntax = format == RecordFormats.Lines ? null : _fields;
+    }
+
+    // The brackets between JSON objects are the only sign that a file was cut between two of them.
+    private void CountLists(int from, int to)
+    {
+        for (int at = from; at < to; at++)
+        {
+            if (_buffer[_from + at] == '[') _openLists++;
+            else if (_buffer[_from + at] == ']' && --_openLists < 0)
+                throw Malformed($"closes a JSON list{InLine(_position + at)} that it has not opened; its beginning may be missing");
+        }
     }
 
     private void CheckState()
@@ -149,6 +225,7 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
     {
         _file?.Dispose();
         _file = null;
+        _lines = null;
         _decoded?.Dispose();
         _decoded = null;
     }
@@ -165,49 +242,6 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
         _position = skip;
         _to = read;
         Check();
-    }
-
-    private void ReadHeader(IFieldFormat fields)
-    {
-        if (_range.Start > 0)
-        {
-            using RecordReader first = new(reading, maxRecordBytes, cancellation);
-            first.Open(_range with { Start = 0 });
-            (_names, Header) = (first._names, first.Header);
-            return;
-        }
-
-        byte separator = fields.Separator;
-        for (int number = 1; TryReadAny(out ReadOnlySpan<byte> record);)
-        {
-            // Excel writes the separator like this.
-            bool namesSeparator = number == 1 && record.Length == 5 && record.StartsWith("sep="u8);
-            if (namesSeparator && separator == 0) separator = record[4];
-            if (namesSeparator || (fields.HeaderRecord == 1 && fields.IsBlank(record)) || number++ < fields.HeaderRecord) continue;
-            Header = record.ToArray();
-            if (separator == 0)
-                separator = CsvFormat.SeparatorOf(record) ?? throw Malformed($"has several kinds of separators in its header, {Describe.Bytes(record)}; name the right one, such as --separator ';'");
-            Row row = new();
-            fields.Split(record, new FieldNames([], separator), row);
-            string[] names = [.. Enumerable.Range(0, row.Count).Select(i => row[i].Trim())];
-            // The index of a table with one column often has no name.
-            if (names.Length > 1 ? names is not ["", not ""] && names.Count(static name => name.Length > 0) < 2 : fields.HeaderRecord == 1 && HasMoreFields(fields, ref separator, row))
-                throw Malformed($"begins with {Describe.Bytes(Header)}, which looks like a title above the names of the columns; say in which line these stand, such as --header 3, or --header 0 when there are none");
-            _names = new FieldNames(names, separator);
-            return;
-        }
-
-        (_names, Header) = (null, []);
-    }
-
-    // Whether the record after a header with a single name has several fields.
-    private bool HasMoreFields(IFieldFormat fields, ref byte separator, Row row)
-    {
-        if (!TryTake(int.MaxValue, out int bytes, out _)) return false;
-        ReadOnlySpan<byte> record = _buffer.AsSpan(_from, bytes);
-        if (fields.Separator == 0 && CsvFormat.SeparatorOf(record) is { } found) separator = found;
-        fields.Split(record, new FieldNames([], separator), row);
-        return row.Count > 1;
     }
 
     private MapReduceException Malformed(string why) => new(JobFailure.Format, $"the input {_range.Path} {why}");
@@ -232,8 +266,7 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
                     throw new MapReduceException(JobFailure.UserCode, $"the record format took {bytes} and {consumed} of {_to - _from} bytes at byte {_position} of {_range.Path}");
                 }
 
-                if (_isLast)
-                    throw new MapReduceException(JobFailure.Input, $"{_range.Path} ends within a record, which begins at byte {_position}");
+                if (_isLast) throw EndsWithinRecord();
             }
             else if (_isLast)
             {
@@ -251,6 +284,8 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
         cancellation.ThrowIfCancellationRequested();
         if (_from > 0)
         {
+            // Decoded text cannot be read again to find the line of an error.
+            if (_decoded is not null) _decodedLines += _buffer.AsSpan(0, _from).Count((byte)'\n');
             _buffer.AsSpan(_from, _to - _from).CopyTo(_buffer);
             _to -= _from;
             _checked = Math.Max(0, _checked - _from);
@@ -284,12 +319,21 @@ internal sealed class RecordReader(InputReading reading, int maxRecordBytes, Can
 
     private void Grow()
     {
-        if (_size >= maxRecordBytes)
-            throw new MapReduceException(JobFailure.TooLong, $"the record at byte {_position} of {_range.Path} is longer than {maxRecordBytes} bytes, the limit for a record; more is allowed by a larger limit or more memory");
+        if (_size >= maxRecordBytes) throw TooLong();
         int size = (int)Math.Min(_size * 2L, maxRecordBytes);
         if (size > _memory.Bytes.Length) _memory.Grow(size, _to);
         _size = size;
     }
+
+    private MapReduceException EndsWithinRecord() =>
+        new(JobFailure.Input, $"{_range.Path} ends within a record, which begins at byte {_position}{InLine(_position)}");
+
+    private MapReduceException TooLong() => new(
+        JobFailure.TooLong,
+        $"the record at byte {_position} of {_range.Path}{InLine(_position)} is longer than {maxRecordBytes} bytes, "
+        + "the limit for a record; "
+        + (_syntax is { HasLinesInRecords: true } || _hasLists ? "a closing quote may be missing; otherwise " : "")
+        + "more is allowed by a larger limit or more memory");
 
     private MapReduceException Unreadable(Exception e) => new(JobFailure.Input, $"the input {_range.Path} cannot be read: {e.Message}", e);
 }

@@ -120,7 +120,11 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
         {
             long start = Stopwatch.GetTimestamp();
             BadRecords badRecords = new(request.MaxBadRecords);
-            IReadOnlyList<InputSplit> splits = InputPlanner.Plan(inputs, InputReading.Of(definition, isFirst), request.Slots, request.SplitBytes, request.MaxRecordBytes, null, cancellation);
+            InputReading reading = InputReading.Of(definition, isFirst) with { MemoryBytes = request.MemoryBytes };
+            if (isFirst) InputChecks.CheckFiles(definition, inputs);
+            IReadOnlyList<InputSplit> splits =
+                InputPlanner.Plan(inputs, reading, request.Slots, request.SplitBytes, request.MaxRecordBytes, null, cancellation);
+            InputChecks.CheckColumns(definition, reading, splits, request.MaxRecordBytes, null, cancellation);
             long inputBytes = splits.Sum(static split => split.Bytes);
             progress.Begin(definition.Name, inputBytes, splits.Count, _reducers);
             MapSettings settings = new()
@@ -130,7 +134,10 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
                 Arguments = request.Arguments,
                 Partitions = _reducers,
                 Partitioner = definition.TotalOrder && _reducers > 1
-                    ? new RangePartitioner(KeySampler.FindBounds(definition, request.Arguments, splits, _reducers, request.MaxRecordBytes, isFirst, cancellation), definition.KeyOrder)
+                    ? new RangePartitioner(
+                        KeySampler.FindBounds(
+                            definition, request.Arguments, splits, _reducers, request.MaxRecordBytes, reading, cancellation),
+                        definition.KeyOrder)
                     : definition.Partitioner,
                 MemoryBytes = request.MemoryBytes,
                 MaxRecordBytes = request.MaxRecordBytes,

@@ -22,7 +22,7 @@ internal sealed class InvalidTextReport(MapSettings settings, InputReading readi
     private MapReduceException Refused(string encoding, string path, CancellationToken cancellation)
     {
         using RecordReader whole = new(reading with { Format = RecordFormats.LineBlocks }, settings.MaxRecordBytes, cancellation);
-        whole.Open(new FileRange(path, 0, new FileInfo(path).Length));
+        whole.Open(new FileRange(path, 0, FileFacts.Find(path)?.Bytes ?? 0));
         long line = 1;
         while (whole.TryRead(out ReadOnlySpan<byte> lines))
         {

@@ -12,14 +12,14 @@ public static class KeySampler
     /// <exception cref="MapReduceException">The input cannot be read, or the mapper fails.</exception>
     public static IReadOnlyList<byte[]> FindBounds(
         JobDefinition definition, JobArguments arguments, IReadOnlyList<InputSplit> splits, int partitions, int maxRecordBytes, CancellationToken cancellation) =>
-        FindBounds(definition, arguments, splits, partitions, maxRecordBytes, isFirst: true, cancellation);
+        FindBounds(definition, arguments, splits, partitions, maxRecordBytes, InputReading.Of(definition, isFirst: true), cancellation);
 
     internal static IReadOnlyList<byte[]> FindBounds(
-        JobDefinition definition, JobArguments arguments, IReadOnlyList<InputSplit> splits, int partitions, int maxRecordBytes, bool isFirst, CancellationToken cancellation)
+        JobDefinition definition, JobArguments arguments, IReadOnlyList<InputSplit> splits, int partitions, int maxRecordBytes,
+        InputReading reading, CancellationToken cancellation)
     {
         if (definition.Mapper is null) throw new MapReduceException(JobFailure.UserCode, $"the job {definition.Name} aggregates numbers, so its output cannot be in order as a whole");
         IUtf8Mapper mapper = definition.Mapper();
-        InputReading reading = InputReading.Of(definition, isFirst);
         using RecordReader reader = new(reading, maxRecordBytes, cancellation);
         Sampling sampling = new(arguments, reader, cancellation);
         List<FileRange> ranges = WholeRanges(splits);
@@ -72,6 +72,8 @@ public static class KeySampler
 
         void Map(ReadOnlySpan<byte> record)
         {
+            // Mappers rely on getting no malformed record.
+            if (reader.CheckRecord(out _) is not null) return;
             sampling.Position = reader.Position;
             try
             {
@@ -127,6 +129,8 @@ public static class KeySampler
         public JobArguments Arguments => arguments;
 
         public CancellationToken Cancellation => cancellation;
+
+        public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record) => reader.Unescape(record);
 
         public void Emit(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Keys.Add(key.ToArray());
 

@@ -31,12 +31,13 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
         using MapContext context = settings.Definition.Aggregation is { } aggregation
             ? aggregation.Accept(new ContextMaker(settings, files, progress.SetStatus, cancellation))
             : new Utf8MapContext(settings, files, progress.SetStatus, cancellation);
-        InputReading reading = InputReading.Of(settings.Definition, settings.IsFirst);
+        InputReading reading = InputReading.Of(settings.Definition, settings.IsFirst) with { MemoryBytes = settings.MemoryBytes };
         using RecordReader reader = new(reading, settings.MaxRecordBytes, cancellation);
         InvalidTextReport invalidText = new(settings, reading);
         context.Reader = reader;
         bool holdsLines = settings.Definition.Input.HoldsLines;
         long records = 0;
+        long shortRows = 0;
         long reportedRecords = 0;
         long reportedBytes = 0;
         foreach (FileRange range in split.Ranges)
@@ -50,11 +51,17 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
                 context.Position = reader.Position;
                 if (settings.Skip is { } skip && skip.Contains(new RecordPlace(range.Path, reader.Position)))
                 {
-                    settings.BadRecords.SkipUnseen(range.Path, reader.Position);
+                    settings.BadRecords.SkipUnseen(range.Path, reader);
                     continue;
                 }
 
                 settings.Watch?.Begin(reader.Position);
+                if (reader.CheckRecord(out bool isShort) is { } problem)
+                {
+                    settings.BadRecords.SkipMalformed(name, reader, problem);
+                    continue;
+                }
+
                 try
                 {
                     context.Map(record);
@@ -62,12 +69,13 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
                 }
                 catch (Exception e) when (e is not MapReduceException && !(e is OperationCanceledException && cancellation.IsCancellationRequested))
                 {
-                    settings.BadRecords.Skip(name, reader.Position, e);
+                    settings.BadRecords.Skip(name, reader, e);
                     context.Drop();
                     continue;
                 }
 
                 context.Release();
+                if (isShort) shortRows++;
                 if (records - reportedRecords >= RecordsPerReport || reader.BytesRead - reportedBytes >= BytesPerReport) Report();
             }
 
@@ -75,6 +83,7 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
         }
 
         settings.Watch?.Close();
+        if (shortRows > 0) context.Count("rows with fewer fields than the header", shortRows);
         FinishMapper(context, cancellation);
         context.Finish();
         settings.Watch?.Close();

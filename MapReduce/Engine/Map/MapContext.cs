@@ -39,6 +39,11 @@ internal abstract class MapContext : TaskContext, IMapTaskContext, IDisposable
     /// <summary>The pairs of the current record, if it may still be skipped.</summary>
     protected HeldPairs Held { get; } = new();
 
+    public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record) => Reader!.Unescape(record);
+
+    /// <summary>A record without the line breaks that have no meaning in its format.</summary>
+    public ReadOnlySpan<byte> JoinLines(ReadOnlySpan<byte> record) => Reader!.JoinLines(record);
+
     /// <summary>Calls the mapper.</summary>
     public abstract void Map(ReadOnlySpan<byte> record);
 

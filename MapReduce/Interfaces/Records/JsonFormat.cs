@@ -1,5 +1,8 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 
 namespace Quorleans.MapReduce;
 
@@ -9,6 +12,10 @@ internal sealed class JsonFormat(bool isByLine) : IFieldFormat
 {
     private static readonly SearchValues<byte> Marks = SearchValues.Create("\"{}"u8);
     private static readonly SearchValues<byte> Between = SearchValues.Create(" \t\r\n,[]"u8);
+    private static readonly SearchValues<byte> AfterWord = SearchValues.Create(" \t\r\n,[]{"u8);
+
+    // The reader uses no recursion, so the length of a record is limit enough.
+    private static readonly JsonReaderOptions Options = new() { MaxDepth = int.MaxValue };
 
     public long Alignment => isByLine ? 1 : 0;
 
@@ -16,26 +23,56 @@ internal sealed class JsonFormat(bool isByLine) : IFieldFormat
 
     public InputContent Content => InputContent.Text;
 
-    public bool IsBlank(ReadOnlySpan<byte> record) => record.Trim(" \t"u8).IsEmpty;
+    public bool IsBlank(ReadOnlySpan<byte> record) => record.TrimStart(" \t\r"u8).IsEmpty;
 
     public bool TryRead(ReadOnlySpan<byte> buffer, int owned, bool isLast, out int recordBytes, out int consumedBytes) =>
         isByLine ? RecordFormats.Lines.TryRead(buffer, owned, isLast, out recordBytes, out consumedBytes) : TryReadObject(buffer, isLast, out recordBytes, out consumedBytes);
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public string? Check(ReadOnlySpan<byte> record, FieldNames? names, out bool isShort)
+    {
+        isShort = false;
+        if (!isByLine && record[0] != '{') return "the record is no JSON object";
+        try
+        {
+            Utf8JsonReader json = new(record, Options);
+            json.Read();
+            json.Skip();
+            return IsBlank(record[(int)json.BytesConsumed..])
+                ? null
+                : "more follows the JSON value in its line; --format json reads several objects in a line";
+        }
+        catch (JsonException e)
+        {
+            return NoJson(e, record);
+        }
+    }
+
+    public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record, ArrayBufferWriter<byte> buffer) => JsonText.Unescape(record, buffer);
+
+    public ReadOnlySpan<byte> JoinLines(ReadOnlySpan<byte> record, ArrayBufferWriter<byte> buffer) => JsonText.JoinLines(record, buffer);
 
     public void Split(ReadOnlySpan<byte> record, FieldNames? names, Row row)
     {
         row.Begin(null);
         try
         {
-            Utf8JsonReader json = new(record);
+            Utf8JsonReader json = new(record, Options);
             json.Read();
             if (json.TokenType != JsonTokenType.StartObject) throw new FormatException($"the record is no JSON object, but begins with {json.TokenType}");
             while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
             {
-                string name = json.GetString()!;
+                // Most records have the names of the record before, whose strings are used again.
+                string name = row.FormerName is { } former && !json.ValueIsEscaped && Ascii.Equals(json.ValueSpan, former)
+                    ? former
+                    : json.GetString()!;
                 json.Read();
                 int start = (int)json.TokenStartIndex;
                 switch (json.TokenType)
                 {
+                    case JsonTokenType.String when !json.ValueIsEscaped && Utf8.IsValid(json.ValueSpan):
+                        row.Add(name, json.ValueSpan);
+                        break;
                     case JsonTokenType.String:
                         byte[] text = ArrayPool<byte>.Shared.Rent(Math.Max(1, json.ValueSpan.Length));
                         row.Add(name, text.AsSpan(0, json.CopyString(text)));
@@ -53,8 +90,21 @@ internal sealed class JsonFormat(bool isByLine) : IFieldFormat
         }
         catch (JsonException e)
         {
-            throw new FormatException($"the record is no JSON: {e.Message}", e);
+            throw new FormatException(NoJson(e, record), e);
         }
+        catch (InvalidOperationException e)
+        {
+            throw new FormatException($"a string of the record is no valid text: {e.Message}", e);
+        }
+    }
+
+    // The parser counts lines from 0 and from the record's beginning, which would contradict the line of the file.
+    private string NoJson(JsonException e, ReadOnlySpan<byte> record)
+    {
+        string why = e.Message.Split(" LineNumber:")[0].TrimEnd('.');
+        string where = e.LineNumber > 0 ? $" in its line {e.LineNumber + 1}" : "";
+        bool mayContinue = isByLine && record.TrimEnd(" \t"u8) is [.., (byte)'{' or (byte)'[' or (byte)','];
+        return $"the record is no JSON{where}: {why}{(mayContinue ? "; --format json reads objects that span several lines" : "")}";
     }
 
     // Characters between objects belong to the object before them; before the first object they are an empty record, which is skipped.
@@ -64,8 +114,15 @@ internal sealed class JsonFormat(bool isByLine) : IFieldFormat
         consumedBytes = Skip(buffer, 0);
         if (consumedBytes > 0) return true;
 
-        // Anything except an object is a record up to the end of the line. Splitting it into fields then reports the error.
-        if (buffer[0] != '{') return RecordFormats.Lines.TryRead(buffer, buffer.Length, isLast, out recordBytes, out consumedBytes);
+        // A string or a word is a malformed record of its own, so that the objects after it are still read.
+        if (buffer[0] != '{')
+        {
+            recordBytes = buffer[0] == '"' ? EndOfString(buffer, 1) : buffer.IndexOfAny(AfterWord);
+            if (recordBytes < 0 && !isLast) return false;
+            consumedBytes = recordBytes = recordBytes < 0 ? buffer.Length : recordBytes;
+            return true;
+        }
+
         int depth = 0;
         for (int at = 0; ;)
         {

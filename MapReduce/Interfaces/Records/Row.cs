@@ -12,7 +12,8 @@ public sealed class Row
     private readonly List<int> _ends = [];
     private byte[] _bytes = new byte[256];
     private int _used;
-    private readonly List<string> _ownNames = [];
+    private List<string> _ownNames = [];
+    private List<string> _formerNames = [];
     private FieldNames? _names;
 
     /// <summary>The number of fields.</summary>
@@ -21,6 +22,9 @@ public sealed class Row
     /// <summary>The names of the fields; those of columns in a header may be more or fewer than this record's fields.</summary>
     public IReadOnlyList<string> Names => _names is null ? _ownNames : _names.All;
 
+    /// <summary>The name that the next field had in the record before, if it had one.</summary>
+    internal string? FormerName => _ownNames.Count < _formerNames.Count ? _formerNames[_ownNames.Count] : null;
+
     /// <summary>A field's text.</summary>
     /// <param name="index">Its number, from 0.</param>
     public string this[int index] => Encoding.UTF8.GetString(Utf8(index));
@@ -28,6 +32,7 @@ public sealed class Row
     /// <summary>A field's text.</summary>
     /// <param name="name">Its name.</param>
     /// <exception cref="KeyNotFoundException">The record has no such field.</exception>
+    /// <exception cref="FormatException">Several fields have the name.</exception>
     public string this[string name] => IndexOf(name) is >= 0 and int index
         ? this[index]
         : throw new KeyNotFoundException($"the record has no field \"{name}\"; it has {(Names.Count == 0 ? "no names" : string.Join(", ", Names))}");
@@ -40,10 +45,13 @@ public sealed class Row
         return _bytes.AsSpan(start, _ends[index] - start);
     }
 
-    /// <summary>The number of the field with a name; -1 if there is none.</summary>
+    /// <summary>The number of the field with a name, exact or in another case; -1 if there is none.</summary>
+    /// <exception cref="FormatException">Several fields have the name.</exception>
     public int IndexOf(string name)
     {
-        int index = _names?.IndexOf(name) ?? _ownNames.IndexOf(name);
+        int index = _names?.IndexOf(name) ?? IndexOfOwn(name, StringComparison.Ordinal);
+        if (index == -1 && _names is null) index = IndexOfOwn(name, StringComparison.OrdinalIgnoreCase);
+        if (index == FieldNames.Several) throw new FormatException($"several fields have the name \"{name}\"; select one by its number");
         return index < Count ? index : -1;
     }
 
@@ -53,11 +61,25 @@ public sealed class Row
         ? number
         : throw new FormatException($"the field {name} is no number: \"{this[name]}\"");
 
+    /// <summary>The index of a column that a user gave by its name or by its number from 1; -1 if the record has no such field.</summary>
+    /// <exception cref="FormatException">Several fields have the name.</exception>
+    internal int IndexOfColumn(string column)
+    {
+        int index = IndexOf(column);
+        if (index >= 0 || _names?.IndexOf(column) >= 0) return index;
+        return NumberOfColumn(column) is int number && number <= Count ? number - 1 : -1;
+    }
+
+    /// <summary>The number of a column that a user gave by its number from 1; null for a name.</summary>
+    internal static int? NumberOfColumn(string column) =>
+        int.TryParse(column, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number > 0 ? number : null;
+
     internal void Begin(FieldNames? names)
     {
         _names = names;
         _ends.Clear();
         _used = 0;
+        (_ownNames, _formerNames) = (_formerNames, _ownNames);
         _ownNames.Clear();
     }
 
@@ -83,4 +105,12 @@ public sealed class Row
     }
 
     internal void End() => _ends.Add(_used);
+
+    private int IndexOfOwn(string name, StringComparison comparison)
+    {
+        int found = -1;
+        for (int i = 0; i < _ownNames.Count; i++)
+            if (string.Equals(_ownNames[i], name, comparison)) found = found == -1 ? i : FieldNames.Several;
+        return found;
+    }
 }

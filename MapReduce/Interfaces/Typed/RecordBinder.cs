@@ -59,7 +59,7 @@ internal sealed class ObjectBinder<T> : RecordBinder<T>
         string[] plain = [.. names.Select(Plain)];
         for (int i = 0; i < Parameters.Length; i++)
         {
-            columns[i] = Array.IndexOf(plain, Plain(Parameters[i].Name!));
+            columns[i] = FindColumn(Parameters[i].Name!, names, plain);
 
             // Fields without names are taken in their order.
             if (names.Count == 0) columns[i] = i;
@@ -70,12 +70,29 @@ internal sealed class ObjectBinder<T> : RecordBinder<T>
         return columns;
     }
 
+    // Of "id" and "_id", the one that is spelt like the parameter wins.
+    private static int FindColumn(string parameter, IReadOnlyList<string> names, string[] plain)
+    {
+        string wanted = Plain(parameter);
+        int[] alike = [.. Enumerable.Range(0, plain.Length).Where(i => plain[i] == wanted)];
+        if (alike.Length < 2) return alike is [int only] ? only : -1;
+        if (Array.FindAll(alike, i => names[i].Equals(parameter, StringComparison.OrdinalIgnoreCase)) is [int same]) return same;
+        string all = string.Join(", ", alike.Select(i => names[i]));
+        throw new FormatException($"several fields fit {parameter} of {typeof(T).Name}: {all}; rename one, or read {nameof(Row)}s");
+    }
+
     private static object? ValueOf(ParameterInfo parameter, string text)
     {
         Type type = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
         if (type == typeof(string)) return text;
-        if (text.Length == 0 && parameter.HasDefaultValue) return parameter.DefaultValue;
-        if (text.Length == 0 && IsNullable(parameter.ParameterType)) return null;
+        bool isEmpty = type == typeof(char) ? text.Length == 0 : string.IsNullOrWhiteSpace(text);
+        if (isEmpty && parameter.HasDefaultValue) return parameter.DefaultValue;
+        if (isEmpty && IsNullable(parameter.ParameterType)) return null;
+
+        // The converters would return the year 1 for an empty date, and 2 January for 01.02.2026.
+        if (isEmpty) throw new FormatException($"the field {parameter.Name} is no {type.Name}: it is empty; make the parameter nullable");
+        if (IsDate(type) && text.Trim().Split('.') is [{ Length: 1 or 2 }, { Length: 1 or 2 }, _, ..])
+            throw new FormatException($"the date \"{text}\" in the field {parameter.Name} may begin with the day; read it as a string");
         try
         {
             return TypeDescriptor.GetConverter(type).ConvertFromString(null, CultureInfo.InvariantCulture, text);
@@ -85,6 +102,8 @@ internal sealed class ObjectBinder<T> : RecordBinder<T>
             throw new FormatException($"the field {parameter.Name} is no {type.Name}: \"{text}\"", e);
         }
     }
+
+    private static bool IsDate(Type type) => type == typeof(DateOnly) || type == typeof(DateTime) || type == typeof(DateTimeOffset);
 
     private static bool IsNullable(Type type) => !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
 

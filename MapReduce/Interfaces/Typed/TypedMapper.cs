@@ -22,6 +22,8 @@ internal sealed class TypedMapper<TInput, TKey, TValue>(IMapper<TInput, TKey, TV
 
     public ReadOnlySpan<byte> Header => _context!.Header;
 
+    public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record) => _context!.Unescape(record);
+
     public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
     {
         _context = context;

@@ -44,7 +44,7 @@ public abstract record JobSettings
     /// <summary>The longest record in bytes.</summary>
     public int MaxRecordBytes { get; init; } = 64 << 20;
 
-    /// <summary>The maximum number of records on which the job's mappers may fail. They are skipped.</summary>
+    /// <summary>The maximum number of malformed records and records on which the job's mappers fail. They are skipped.</summary>
     public long MaxBadRecords { get; init; }
 
     /// <summary>Whether the output is durable before it appears.</summary>

@@ -48,6 +48,8 @@ internal sealed record StepPlan
                 writer.Write7BitEncodedInt(bound.Length);
                 writer.Write(bound);
             }
+
+            WriteMarks(writer);
         }
 
         SealedFile.Write(path, bytes.GetBuffer().AsSpan(0, (int)bytes.Length), durable);
@@ -73,7 +75,7 @@ internal sealed record StepPlan
             bool isRanged = reader.ReadBoolean();
             byte[][] bounds = new byte[reader.Read7BitEncodedInt()][];
             for (int i = 0; i < bounds.Length; i++) bounds[i] = reader.ReadBytes(reader.Read7BitEncodedInt());
-            return plan with { Bounds = isRanged ? bounds : null };
+            return plan with { Bounds = isRanged ? bounds : null, Splits = ReadMarks(reader, plan.Splits) };
         }
         catch (InvalidDataException e)
         {
@@ -103,6 +105,29 @@ internal sealed record StepPlan
             }
         }
     }
+
+    // The marks come last. Earlier programs stop reading before them, so plans work in both directions during a rolling upgrade.
+    private void WriteMarks(BinaryWriter writer)
+    {
+        FileRange[] files = FilesOf(Splits);
+        if (Array.Exists(files, static file => file.Mark is null)) return;
+        foreach (InputMark mark in files.Select(static file => file.Mark!.Value))
+        {
+            writer.Write7BitEncodedInt64(mark.Bytes);
+            writer.Write(mark.Checksum);
+        }
+    }
+
+    private static IReadOnlyList<InputSplit> ReadMarks(BinaryReader reader, IReadOnlyList<InputSplit> splits)
+    {
+        if (reader.BaseStream.Position == reader.BaseStream.Length) return splits;
+        Dictionary<string, InputMark> marks = new(StringComparer.Ordinal);
+        foreach (FileRange file in FilesOf(splits)) marks.Add(file.Path, new InputMark(reader.Read7BitEncodedInt64(), reader.ReadUInt32()));
+        return [.. splits.Select(split => new InputSplit([.. split.Ranges.Select(range => range with { Mark = marks[range.Path] })]))];
+    }
+
+    private static FileRange[] FilesOf(IReadOnlyList<InputSplit> splits) =>
+        [.. splits.SelectMany(static split => split.Ranges).DistinctBy(static range => range.Path, StringComparer.Ordinal)];
 
     private static InputSplit[] ReadSplits(BinaryReader reader)
     {

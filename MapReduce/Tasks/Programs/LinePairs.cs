@@ -1,8 +1,21 @@
+using Quorleans.MapReduce.Engine;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Lines of the form <c>key TAB value</c>.</summary>
 internal static class LinePairs
 {
+    /// <summary>
+    /// A record as a line for a program. Line breaks inside of values stay, because a program that parses CSV or counts bytes needs them.
+    /// The counter tells the user of any other program that it took one record for several.
+    /// </summary>
+    public static ReadOnlySpan<byte> LineOf(ReadOnlySpan<byte> record, IUtf8MapContext context)
+    {
+        if (context is MapContext task) record = task.JoinLines(record);
+        if (record.Contains((byte)'\n')) context.Count("records with line breaks, which a program reads as several lines");
+        return record;
+    }
+
     /// <summary>Emits a line as a pair. Without a TAB all of it is the key.</summary>
     public static void Emit(ReadOnlySpan<byte> line, IUtf8MapContext context)
     {
@@ -23,7 +36,7 @@ internal static class LinePairs
 internal sealed class LineMapper : IUtf8Mapper
 {
     /// <inheritdoc/>
-    public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context) => LinePairs.Emit(record, context);
+    public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context) => LinePairs.Emit(LinePairs.LineOf(record, context), context);
 }
 
 /// <summary>Writes pairs as lines.</summary>

@@ -14,14 +14,29 @@ internal sealed record ProgramCommand(string Role, string Line, string Folder, I
     /// <summary>Starts it with all three standard streams redirected.</summary>
     /// <exception cref="IOException">Its folder does not exist.</exception>
     /// <exception cref="System.ComponentModel.Win32Exception">There is no shell.</exception>
+    /// <exception cref="InvalidOperationException">The shell cannot run the command.</exception>
     public Process Start()
     {
         if (!Directory.Exists(Folder)) throw new DirectoryNotFoundException($"its folder {Folder} does not exist on this machine; start the job from a folder that the nodes share");
-        ProcessStartInfo start = OperatingSystem.IsWindows() ? new ProcessStartInfo("cmd.exe", ["/d", "/c", Line]) : new ProcessStartInfo("/bin/sh", ["-c", Line]);
+        ProcessStartInfo start = ShellFor(Line, OperatingSystem.IsWindows());
         start.WorkingDirectory = Folder;
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         foreach ((string name, string value) in Environment) start.Environment[name] = value;
         return Process.Start(start)!;
+    }
+
+    /// <summary>The shell's program and arguments for a command.</summary>
+    /// <exception cref="InvalidOperationException">The shell cannot run the command.</exception>
+    public static ProcessStartInfo ShellFor(string line, bool isWindows)
+    {
+        if (!isWindows) return new ProcessStartInfo("/bin/sh", ["-c", line]);
+        line = line.Trim();
+        if (line.AsSpan().ContainsAny('\r', '\n'))
+            throw new InvalidOperationException("cmd.exe would run only its first line; join the lines with &&, or put them into a script");
+
+        // A list of arguments would escape quotes with backslashes, which cmd.exe does not know.
+        // With /s it removes the outer quotes and takes the rest as it is.
+        return new ProcessStartInfo("cmd.exe", $"/d /s /c \"{line}\"");
     }
 
     /// <inheritdoc/>

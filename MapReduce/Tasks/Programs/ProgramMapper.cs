@@ -12,7 +12,7 @@ internal sealed class ProgramMapper(ProgramCommand command, bool isAlone) : IUtf
     public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
     {
         ProgramPipe pipe = Pipe(context);
-        pipe.Write(record);
+        pipe.Write(LinePairs.LineOf(record, context));
         pipe.Write("\n"u8);
     }
 

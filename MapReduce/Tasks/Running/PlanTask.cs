@@ -20,8 +20,13 @@ internal static class PlanTask
         if (step == 0) JobOutput.CheckOld(spec, readsStore ? [] : files);
         JobDefinition definition = readsStore ? code.Steps[step] with { Input = StoreRecordFormat.Instance } : code.Steps[step];
         int reducers = definition.Reducers ?? spec.Reducers;
-        IReadOnlyList<InputSplit> splits = InputPlanner.Plan(
-            files, InputReading.Of(definition, step == 0), Math.Max(1, plan.Slots), spec.SplitBytes, spec.MaxRecordBytes, bytes => progress.Set(new AttemptProgress(order.Key, bytes, 0, 0, "")), cancellation);
+        if (readsStore && spec.Format is not (null or "lines"))
+            throw new MapReduceException(JobFailure.Input, $"the format {spec.Format} applies to files, not to kv: inputs; leave it out");
+        if (selected is not null) InputChecks.CheckFiles(definition, files);
+        InputReading reading = InputReading.Of(definition, step == 0) with { MemoryBytes = spec.MemoryBytes };
+        IReadOnlyList<InputSplit> splits =
+            InputPlanner.Plan(files, reading, Math.Max(1, plan.Slots), spec.SplitBytes, spec.MaxRecordBytes, Report, cancellation);
+        InputChecks.CheckColumns(definition, reading, splits, spec.MaxRecordBytes, Report, cancellation);
         if (splits.Count > MostMaps)
             throw new MapReduceException(JobFailure.Input, $"the input has {splits.Count} splits, more than {MostMaps}, the limit; ask for larger splits");
         StepPlan found = new()
@@ -32,7 +37,9 @@ internal static class PlanTask
             InputFiles = files.Count,
             Splits = splits,
             ReadsStore = readsStore,
-            Bounds = definition.TotalOrder && reducers > 1 ? KeySampler.FindBounds(definition, code.Arguments, splits, reducers, spec.MaxRecordBytes, step == 0, cancellation) : null,
+            Bounds = definition.TotalOrder && reducers > 1
+                ? KeySampler.FindBounds(definition, code.Arguments, splits, reducers, spec.MaxRecordBytes, reading, cancellation)
+                : null,
         };
         string path = JobPaths.Plan(spec, step, order.Attempt);
         found.Write(path, spec.Durable);
@@ -41,6 +48,8 @@ internal static class PlanTask
             Key = order.Key,
             Plan = new PlanOutcome(path, code.Steps.Count, found.Name, splits.Count, reducers, files.Count, found.InputBytes, selected?.Skipped),
         };
+
+        void Report(long bytes) => progress.Set(new AttemptProgress(order.Key, bytes, 0, 0, ""));
     }
 
     private static InputSelection Select(JobSpec spec, AllowedPaths allowed)
@@ -50,7 +59,10 @@ internal static class PlanTask
         {
             allowed.CheckInput(file);
             if (InputPipes.IsPipe(file))
-                throw new MapReduceException(JobFailure.Input, $"the input {file} is a pipe, which a cluster cannot read more than once; save it to a file, or run the job with --local");
+            {
+                throw new MapReduceException(JobFailure.Input, $"the input {file} is a pipe or a file of the system, which a cluster "
+                    + "cannot read more than once; save it to a file, or run the job with --local");
+            }
         }
 
         return selected;

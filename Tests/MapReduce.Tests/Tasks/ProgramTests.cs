@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Tasks;
 
@@ -113,6 +114,50 @@ public sealed class ProgramTests : IDisposable
         watcher.EnableRaisingEvents = true;
         Assert.ThrowsAny<OperationCanceledException>(() => Run($"touch {mark}; sleep 1000", null, cancellation.Token));
         Assert.False(Directory.Exists(_folder.Output));
+    }
+
+    [Theory]
+    [InlineData("cat", null, "")]
+    [InlineData(null, "cut -f1", "")]
+    [InlineData("wc -l | tr -d ' '", null, "2")]
+    public void JsonObjectOverSeveralLines_IsOneLineForAProgram(string? mapper, string? reducer, string expected)
+    {
+        _folder.Add("a", "[\r\n  {\r\n    \"n\": \"a  b\\n\"\r\n  },\n  {\n    \"n\": 2\n  }\n]\n");
+        (string, string) program =
+            mapper is null ? (ProgramApplication.ReducerArgument, reducer!) : (ProgramApplication.MapperArgument, mapper);
+        JobReport report = JobFolder.Run(_folder.Request(new ProgramApplication(), program) with { Format = "json", Reducers = 1 })[0];
+        Assert.Equal(expected.Length > 0 ? [expected] : ["{\"n\": \"a  b\\n\"}", "{\"n\": 2}"], _folder.Lines);
+        Assert.Empty(report.Counters);
+    }
+
+    [Fact]
+    public void CsvRowWithALineBreak_ReachesAProgramUnchanged_AndIsReported()
+    {
+        _folder.Add("a", "n,text\n1,\"two\nlines\"\n2,x\n");
+        JobRequest request = _folder.Request(new ProgramApplication(), (ProgramApplication.MapperArgument, "tr '\\n' /"));
+        JobReport report = JobFolder.Run(request with { Format = "csv", Reducers = 1 })[0];
+        Assert.Equal(["1,\"two/lines\"/2,x/"], _folder.Lines);
+        Assert.Equal(1, report.Counters["records with line breaks, which a program reads as several lines"]);
+    }
+
+    // With /s, cmd.exe removes the first and the last quote after /c. It knows no backslash before a quote.
+    [Theory]
+    [InlineData("sort")]
+    [InlineData("python -c \"print('a b')\"")]
+    [InlineData("\"C:\\Program Files\\map.exe\" \"C:\\in put\\\" | findstr \"x\"")]
+    public void Command_ReachesTheShellUnchanged_OnEachSystem(string line)
+    {
+        ProcessStartInfo windows = ProgramCommand.ShellFor(line, isWindows: true), unix = ProgramCommand.ShellFor(line, isWindows: false);
+        Assert.Equal(("cmd.exe", "/d /s /c \"" + line + "\""), (windows.FileName, windows.Arguments));
+        Assert.Empty(windows.ArgumentList);
+        Assert.Equal(["/bin/sh", "-c", line], unix.ArgumentList.Prepend(unix.FileName));
+    }
+
+    [Fact]
+    public void CommandOfSeveralLines_IsRefused_OnWindows()
+    {
+        Exception error = Assert.Throws<InvalidOperationException>(() => ProgramCommand.ShellFor("echo a\r\necho b", isWindows: true));
+        Assert.Contains("only its first line", error.Message, StringComparison.Ordinal);
     }
 
     private JobReport Run(string? mapper, string? reducer, params (string Name, string Value)[] arguments) => Run(mapper, reducer, CancellationToken.None, arguments);
