@@ -15,6 +15,9 @@ internal sealed record SortKey(string Column, bool IsNumber, bool IsReverse, boo
     private const byte Negative = 1, Zero = 2, Positive = 3, NoNumber = 0;
     private const int ExponentBias = 1 << 30;
 
+    // Programs that follow the Swedish, Finnish or Norwegian culture write it for negative numbers.
+    private static ReadOnlySpan<byte> MinusSign => "\u2212"u8;
+
     /// <summary>Reads <c>COLUMN[:number][:reverse][:ignore-case],…</c>.</summary>
     /// <exception cref="JobArgumentException">The text has another form.</exception>
     public static SortKey[] Parse(string text, byte? point)
@@ -113,8 +116,9 @@ internal sealed record SortKey(string Column, bool IsNumber, bool IsReverse, boo
     private bool TryWriteNumber(ReadOnlySpan<byte> text, ArrayBufferWriter<byte> to)
     {
         text = text.Trim(" \t"u8);
-        bool isNegative = text.StartsWith("-"u8);
-        if (isNegative || text.StartsWith("+"u8)) text = text[1..];
+        int minusBytes = text.StartsWith("-"u8) ? 1 : text.StartsWith(MinusSign) ? MinusSign.Length : 0;
+        bool isNegative = minusBytes > 0;
+        text = text[(text.StartsWith("+"u8) ? 1 : minusBytes)..];
         byte point = Point ?? (byte)'.';
         int exponent = 0;
         int e = text.IndexOfAny((byte)'e', (byte)'E');

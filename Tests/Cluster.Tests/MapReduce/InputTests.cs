@@ -44,6 +44,15 @@ public sealed class InputTests(SharedCluster cluster)
         JobSpec sort = folders.Spec("sorted") with { Application = "sort", Format = "csv", Header = 0, Inputs = [Path.Combine(folders.Inputs, "{plain,packed}")], Arguments = [new("by", "1:reverse")] };
         Assert.Equal(JobPhase.Done, (await RunAsync(jobs, sort)).Phase);
         Assert.Equal(["un café à Noël", "un café à Noël", "un café noir", "un café noir", "le garçon naïf", "le garçon naïf"], Directory.EnumerateFiles(sort.Output, "mr-out-*").Order(StringComparer.Ordinal).SelectMany(File.ReadLines));
+
+        // The bad row lies behind the length of the link.
+        string table = Path.Combine(folders.Inputs, "table"), link = Path.Combine(folders.Inputs, "latest");
+        await File.WriteAllTextAsync(table, "id,name\n1,Rod\n2,\"Big Al\n3,Nut\n", TestContext.Current.CancellationToken);
+        File.CreateSymbolicLink(link, "table");
+        JobView malformed = await RunAsync(jobs, folders.Spec("malformed") with { Format = "csv", Inputs = [link] });
+        Assert.Contains($"line 3, the record at byte 14 of {link}: a quoted field", malformed.Error, StringComparison.Ordinal);
+        JobView skipped = await RunAsync(jobs, folders.Spec("skipped") with { Format = "csv", Inputs = [link], MaxBadRecords = 1 });
+        Assert.Equal((JobPhase.Done, 2L, 1L), (skipped.Phase, skipped.Records, skipped.BadRecords));
     }
 
     private static async Task<JobView> RunAsync(IJobs jobs, JobSpec spec)

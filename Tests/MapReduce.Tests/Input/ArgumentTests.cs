@@ -58,6 +58,14 @@ public sealed class ArgumentTests : IDisposable
     }
 
     [Fact]
+    public void NumberWithTheUnicodeMinusSign_IsNegative()
+    {
+        _folder.Add("a", "+1\n\u22122\n-3\n");
+        JobFolder.Run(_folder.Request(new Sort(), ("by", "1:number")));
+        Assert.Equal(["-3", "\u22122", "+1"], _folder.Lines);
+    }
+
+    [Fact]
     public void OptionsWithoutAnEffect_AreRefused()
     {
         _folder.Add("a", "x\n");
