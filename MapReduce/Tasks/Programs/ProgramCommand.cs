@@ -21,6 +21,7 @@ internal sealed record ProgramCommand(string Role, string Line, string Folder, I
         ProcessStartInfo start = ShellFor(Line, OperatingSystem.IsWindows());
         start.WorkingDirectory = Folder;
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        ChildEnvironment.RemoveSecrets(start.Environment);
         foreach ((string name, string value) in Environment) start.Environment[name] = value;
         return Process.Start(start)!;
     }

@@ -86,6 +86,7 @@ internal sealed class WorkerProcess
                 RedirectStandardError = true,
                 WorkingDirectory = Path.GetTempPath(),
             };
+            ChildEnvironment.RemoveSecrets(start.Environment);
             start.Environment[HeapLimitVariable] = key.HeapLimitBytes.ToString("X", CultureInfo.InvariantCulture);
             start.Environment["DOTNET_gcServer"] = "0";
             start.Environment["DOTNET_gcConcurrent"] = "0";

@@ -154,6 +154,25 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Fact]
+    public void Programs_DoNotInheritTheClustersSecret()
+    {
+        const string secret = "Orleans__Quorleans__Secret", other = "QUORLEANS_TEST_SETTING";
+        Environment.SetEnvironmentVariable(secret, "hidden");
+        Environment.SetEnvironmentVariable(other, "shown");
+        try
+        {
+            ProgramCommand command = new("mapper", $"echo ${secret}${other}", Path.GetTempPath(), new Dictionary<string, string>(), null);
+            using Process process = command.Start();
+            Assert.Equal("shown\n", process.StandardOutput.ReadToEnd());
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable(secret, null);
+            Environment.SetEnvironmentVariable(other, null);
+        }
+    }
+
+    [Fact]
     public void CommandOfSeveralLines_IsRefused_OnWindows()
     {
         Exception error = Assert.Throws<InvalidOperationException>(() => ProgramCommand.ShellFor("echo a\r\necho b", isWindows: true));
