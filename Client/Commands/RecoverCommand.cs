@@ -7,6 +7,14 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>recover --keep-survivors NODES --node NODE</c>: lets a node continue after a majority was lost forever.</summary>
 internal sealed class RecoverCommand : ClientCommand
 {
+    private static readonly string[] Consequences =
+    [
+        "Each group that has lost its majority may lose its own latest writes. Then:",
+        "- A transaction over several groups may remain in part. Check data that must agree, such as the two sides of a transfer.",
+        "- Versions and fencing tokens may be given out again. Stop all holders of locks, and reset the highest token in what they guard.",
+        "- Keys with a time to live, leases and locks last longer by the time for which the cluster is down.",
+    ];
+
     private readonly Option<string> _survivors = new("--keep-survivors") { Description = "All surviving nodes, separated by commas. The others must never run again with their old data.", HelpName = "NODE[,...]", Required = true };
     private readonly Option<string> _node = new("--node") { Description = "The node on this machine; it must be stopped.", HelpName = "NODE", Required = true };
     private readonly Option<bool> _yes = new("--yes") { Description = "Change the node. Without this option the command only prints what will be lost." };
@@ -29,18 +37,17 @@ internal sealed class RecoverCommand : ClientCommand
         string[] survivors = parsed.GetRequiredValue(_survivors).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (!survivors.Contains(name)) throw ClientException.Usage($"--keep-survivors does not name {name}, the node of this machine");
         bool yes = parsed.GetValue(_yes);
-        IReadOnlyList<SurvivorRecovery.GroupOutlook> groups;
         try
         {
             // Opening the log reads all of it.
-            groups = await Task.Run(() => SurvivorRecovery.Run(Find(config, name), survivors, yes), cancellationToken);
+            await Task.Run(
+                () => SurvivorRecovery.Run(Find(config, name), survivors, yes, groups => Warn(parsed, groups)), cancellationToken);
         }
         catch (ClusterException e)
         {
             throw new ClientException(e.Message, e);
         }
 
-        foreach (SurvivorRecovery.GroupOutlook group in groups) Write(parsed, group);
         if (Json(parsed)) return yes ? ExitCode.Ok : ExitCode.Error;
         Output.Out.WriteLine(yes
             ? $"{name} continues with {string.Join(", ", survivors)}. Start it after the other survivors have been recovered, too."
@@ -53,6 +60,15 @@ internal sealed class RecoverCommand : ClientCommand
     {
         ClusterConfiguration file = ClusterConfigurationFile.Read(config);
         return file.Nodes.FirstOrDefault(node => node.Name == name) ?? file.With(NodesFile.Read(Path.Combine(file.DataFolder, name))).Find(name);
+    }
+
+    // The consequences are named in any case: a node does not know the groups of which it has no replica.
+    private void Warn(ParseResult parsed, IReadOnlyList<SurvivorRecovery.GroupOutlook> groups)
+    {
+        foreach (SurvivorRecovery.GroupOutlook group in groups) Write(parsed, group);
+        TextWriter text = Json(parsed) ? Output.Error : Output.Out;
+        foreach (string line in Consequences) text.WriteLine(line);
+        text.Flush();
     }
 
     private void Write(ParseResult parsed, SurvivorRecovery.GroupOutlook group)

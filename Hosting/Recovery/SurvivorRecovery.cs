@@ -38,8 +38,10 @@ internal static class SurvivorRecovery
     /// <param name="node">The node.</param>
     /// <param name="survivors">The names of all surviving nodes.</param>
     /// <param name="isChange">Whether to change the node; otherwise nothing is written.</param>
+    /// <param name="examined">Receives the groups before anything is changed.</param>
     /// <exception cref="ClusterException">The node runs, or its directory cannot be used.</exception>
-    public static IReadOnlyList<GroupOutlook> Run(ConfiguredNode node, IReadOnlyList<string> survivors, bool isChange)
+    public static IReadOnlyList<GroupOutlook> Run(
+        ConfiguredNode node, IReadOnlyList<string> survivors, bool isChange, Action<IReadOnlyList<GroupOutlook>>? examined = null)
     {
         ClusterDescription description = ClusterFile.Read(node.Data)
             ?? throw new ClusterException(ClusterError.DataDirectory, $"The data directory '{node.Data}' belongs to no cluster. Run this on the machine of a node that has survived.");
@@ -63,6 +65,8 @@ internal static class SurvivorRecovery
                 groups.Add(outlook);
                 if (left.Length > 0 && !IsDone(group, members, left)) open.Add((group, members, left));
             }
+
+            examined?.Invoke(groups);
 
             // The identity is written last. If it has the cluster's id, and all groups are done, so is the whole change.
             bool isComplete = open.Count == 0 && groups.Any(static group => group.Survivors.Count > 0) && old == description.ClusterId;

@@ -25,7 +25,12 @@ public sealed class RecoverTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(1, look.Status);
         Assert.Contains("n1 n2 n3 → n1", look.Output, StringComparison.Ordinal);
         Assert.Contains("Nothing was changed", look.Output, StringComparison.Ordinal);
-        await SucceedsAsync(cluster, "recover", "--keep-survivors", "n1", "--node", "n1", "--yes");
+        ClientRun json = await cluster.ClientAsync("recover", "--keep-survivors", "n1", "--node", "n1", "--json");
+        Assert.All(json.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries), static line => Assert.Equal('{', line[0]));
+        ClientRun change = await cluster.ClientAsync("recover", "--keep-survivors", "n1", "--node", "n1", "--yes");
+        Assert.True(change.Status == 0, change.Error);
+        foreach (string said in (string[])[look.Output, json.Error, change.Output])
+            Assert.Matches("(?s)transaction over several groups may remain in part.*fencing tokens.*time to live", said);
         await cluster.StartAsync("n1");
         Assert.Equal("v", (await cluster.ClientAsync("get", "k2")).Output.Trim());
         await SucceedsAsync(cluster, "put", "after", "w");
