@@ -30,6 +30,7 @@ public sealed class FormatTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(3)]
     public async Task ADirectoryOfAnEarlierVersion_IsOpened_WithAllThatIsInIt(int version)
     {
         string fixture = Path.Combine(TestData(), $"node-v{version}");
@@ -41,6 +42,7 @@ public sealed class FormatTests : IDisposable
         {
             await HoldsAllAsync(service);
             if (version >= 2) Assert.Equal("ann", Assert.Single(MembersCodec.ReadUsers((await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, true, MembersCodec.ReadUsers()))).Result).Users).Name);
+            if (version >= 3) await OpenTransactions.FinishAsync(service);
             await PutAsync(service, 3, "later", "more");
         }
 
@@ -107,6 +109,7 @@ public sealed class FormatTests : IDisposable
         {
             foreach (MembersCommand command in (MembersCommand[])[new AddNode(new MemberNode("n4", "10.0.0.4", 1, 2, 3, 4)), new RemoveNode("n3"), new TakeTurn("n1", 3000), new PutUser(new ClusterUser("ann", 1, new byte[48]))])
                 Assert.Equal(OutcomeStatus.Ok, (await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, false, MembersCodec.Encode(command)))).Status);
+            await OpenTransactions.BeginAsync(service);
             for (int i = 0; i < Keys; i++) await PutAsync(service, i + 1, Key(i), Value(i));
             NodesFile.Write(fixture, service.Nodes!);
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Tests.Shared;
@@ -11,11 +12,12 @@ namespace Quorleans.Cluster.Tests.Embedded;
 /// </summary>
 public sealed class EarlierDataTests
 {
-    private const int Keys = 200;
+    private const int Keys = 200, Lease = 7;
 
     [Theory]
     [InlineData("ee343fb", 1)]
     [InlineData("version-2", 2)]
+    [InlineData("version-3", 3)]
     public async Task ACluster_OpensTheDataOfAnEarlierProgram_AndRaisesItsVersion(string fixture, int version)
     {
         string data = Path.Combine(Fixtures(), fixture);
@@ -37,6 +39,7 @@ public sealed class EarlierDataTests
         await HoldsAllAsync(running, clerk);
         if (version >= 2) await HoldsVersion2Async(clerk);
         Assert.Equal("more", await clerk.GetStringAsync("later"));
+        if (version >= 3) await HoldsVersion3Async(clerk);
     }
 
     private static async Task HoldsAllAsync(RunningCluster running, OrleansClerk clerk)
@@ -56,6 +59,13 @@ public sealed class EarlierDataTests
         Assert.Equal("ann", await clerk.GetStringAsync("session"));
         Assert.Equal("150", await clerk.GetStringAsync("{bank}c"));
         Assert.Equal(["95", "105"], (await clerk.TransactAsync(Txn.Of(Do.Get("ann"), Do.Get("bob")))).Steps.Select(static step => step.Text));
+    }
+
+    private static async Task HoldsVersion3Async(OrleansClerk clerk)
+    {
+        Assert.Equal("101", await clerk.GetStringAsync("{bank}leased"));
+        await clerk.ExecuteAsync(new TransactionStep(OperationKind.RevokeLease, "{bank}"u8.ToArray(), default) { Number = Lease });
+        Assert.Null(await clerk.GetStringAsync("{bank}leased"));
     }
 
     private static async Task WriteAsync(string target)
@@ -85,6 +95,10 @@ public sealed class EarlierDataTests
         await clerk.PutAsync("session", "ann", TimeSpan.FromDays(3650));
         await clerk.TransactAsync(Txn.If(When.Missing("{bank}c")).Then(Do.Increment("{bank}c", 150)));
         await clerk.TransactAsync(Txn.If(When.Missing("ann"), When.Missing("bob")).Then(Do.Put("ann", "95"), Do.Put("bob", "105")));
+        // Since version 3: a prepared transaction holds its lease. One of the two shards is not the primary.
+        string[] leased = ["{bank}leased", "{ann}leased"];
+        foreach (string key in leased) await clerk.ExecuteAsync(Do.Grant(Encoding.UTF8.GetBytes(key), Lease, TimeSpan.FromDays(3650)));
+        await clerk.TransactAsync(Txn.Of([.. leased.Select(static key => Do.Put(key, "100", Lease)), Do.Increment("{bank}leased")]));
         await controller.MoveAsync(ShardFunction.Default.Of("session"u8), 2);
         await Eventually.Holds("the shard has moved", async () => (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
         await running.Cluster.StopAsync();
