@@ -6,6 +6,7 @@ namespace Quorleans.Raft.Storage;
 /// </summary>
 public sealed class NodeDirectory : IDisposable
 {
+    private const int CannotBeSynced = 22; // EINVAL, from a read-only image such as squashfs
     private readonly FileStream _lock;
 
     private NodeDirectory(string path, FileStream held, LocalDisk disk, NodeIdentity identity, bool isNew)
@@ -69,11 +70,10 @@ public sealed class NodeDirectory : IDisposable
             if (identity is null)
             {
                 RefuseOrphanedLog(disk);
+                // Before the identity is written, because a start that finds the identity does not repeat this.
+                SyncPath(full, system);
                 identity = new NodeIdentity(NodeIdentity.CurrentFormat, clusterId, node, Guid.NewGuid());
                 identity.Write(disk);
-
-                // The directory's own name must be durable, too.
-                if (System.IO.Path.GetDirectoryName(full) is { Length: > 0 } parent) system.SyncDirectory(parent);
             }
             else
             {
@@ -101,6 +101,22 @@ public sealed class NodeDirectory : IDisposable
     {
         NodeLock.Forget(Path);
         _lock.Dispose();
+    }
+
+    /// <summary>Makes the names of a new directory and of all directories above it durable. Any of them may be new, too.</summary>
+    private static void SyncPath(string full, SystemFiles system)
+    {
+        if (System.IO.Path.GetDirectoryName(full) is not { Length: > 0 } parent) return;
+        system.SyncDirectory(parent);
+        try
+        {
+            for (DirectoryInfo? above = Directory.GetParent(parent); above is not null; above = above.Parent)
+                system.SyncDirectory(above.FullName);
+        }
+        catch (DiskException cause) when (system.IsForbidden(cause.Errno) || cause.Errno == CannotBeSynced)
+        {
+            // This process has not created the directory, nor any above it.
+        }
     }
 
     private static void RefuseOrphanedLog(LocalDisk disk)

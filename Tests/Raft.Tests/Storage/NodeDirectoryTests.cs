@@ -15,6 +15,19 @@ public sealed class NodeDirectoryTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
+    public void NamesOfAllNewDirectories_AreDurable_BeforeTheIdentityExists()
+    {
+        string path = Path.Combine(_temporary.File("new"), "data", "n1");
+        List<string> synced = [];
+        using NodeDirectory directory = NodeDirectory.Open(path, "n1", Cluster, new ObservedSyncs(folder =>
+        {
+            if (!File.Exists(Path.Combine(path, NodeIdentity.FileName))) synced.Add(folder);
+        }));
+        string data = Path.GetDirectoryName(path)!, created = Path.GetDirectoryName(data)!;
+        Assert.Equal([data, created, Path.GetDirectoryName(created)!], synced.Take(3));
+    }
+
+    [Fact]
     public void IdentityIsCreatedOnce_AndKept()
     {
         Assert.Null(NodeDirectory.Peek(DataPath));
