@@ -24,6 +24,9 @@ internal sealed class ClientContext
     /// <summary>The clock, whose monotonic times are in histories.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>Makes the name of a written file durable.</summary>
+    public Action<string> SyncName { get; set; } = FileSync.SyncName;
+
     /// <summary>The options that every command takes.</summary>
     public GlobalOptions Options { get; } = new();
 

@@ -6,7 +6,7 @@ namespace Quorleans;
 /// <summary>Makes files durable. On Linux, .NET's own flush hides errors of the disk, so this calls the system directly.</summary>
 internal static partial class FileSync
 {
-    private const int Interrupted = 4, NotSupported = 22;
+    private const int Interrupted = 4, Forbidden = 13, NotSupported = 22;
 
     /// <summary>Makes a file's content durable.</summary>
     /// <param name="file">The file.</param>
@@ -27,10 +27,26 @@ internal static partial class FileSync
     /// <exception cref="IOException">The disk is full or failing.</exception>
     public static void SyncFolder(string path)
     {
-        if (!OperatingSystem.IsLinux()) return;
+        // NTFS journals the changes of names in their order.
+        if (OperatingSystem.IsWindows()) return;
         using SafeFileHandle folder = Open(path, 0);
         if (folder.IsInvalid) throw Failure(Marshal.GetLastPInvokeError());
         Flush(folder);
+    }
+
+    /// <summary>Makes the name of a file durable, after it was created or renamed.</summary>
+    /// <param name="path">The file.</param>
+    /// <exception cref="IOException">The disk is full or failing.</exception>
+    public static void SyncName(string path)
+    {
+        try
+        {
+            SyncFolder(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        }
+        catch (IOException e) when (e.HResult == Forbidden)
+        {
+            // A user who may write a folder but not read it has no way to sync it.
+        }
     }
 
     private static void Flush(SafeFileHandle file)

@@ -1,4 +1,5 @@
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Client.Backup;
 
@@ -13,6 +14,9 @@ internal sealed class StoreFiller(IClerk clerk, string advice)
     private readonly HashSet<string> _openKeys = new(StringComparer.Ordinal);
     private long _openBytes;
     private long _written;
+
+    /// <summary>Whether an item replaces the value of an existing key. Otherwise such a key is an error, and keeps its value.</summary>
+    public bool Replaces { get; init; } = true;
 
     /// <summary>Calls a function that adds the items, and waits until all are written.</summary>
     /// <param name="addAll">The function, which calls <see cref="AddAsync"/>.</param>
@@ -71,12 +75,30 @@ internal sealed class StoreFiller(IClerk clerk, string advice)
     {
         try
         {
-            if (timeToLiveMs is { } milliseconds) await clerk.PutAsync(key, value, TimeSpan.FromMilliseconds(milliseconds), cancellationToken);
+            if (!Replaces) await CreateAsync(key, value, timeToLiveMs, cancellationToken);
+            else if (timeToLiveMs is { } lifeMs) await clerk.PutAsync(key, value, TimeSpan.FromMilliseconds(lifeMs), cancellationToken);
             else await clerk.PutAsync(key, value, cancellationToken);
         }
         catch (ClerkException e)
         {
             throw new ClientException($"{TextEscaper.Quote(key.Span)} could not be written: {e.Message}", e);
         }
+    }
+
+    private async Task CreateAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long? lifeMs, CancellationToken cancellationToken)
+    {
+        bool isCreated;
+        if (lifeMs is { } milliseconds)
+        {
+            Txn put = Txn.If(When.Version(key, CompareOperator.Equal, 0)).Then(Do.Put(key, value, TimeSpan.FromMilliseconds(milliseconds)));
+            isCreated = (await clerk.TransactAsync(put, cancellationToken)).Succeeded;
+        }
+        else
+        {
+            isCreated = (await clerk.CompareAndSetAsync(key, expectedVersion: 0, value, cancellationToken)).Succeeded;
+        }
+
+        if (!isCreated)
+            throw new ClientException($"another client has written {TextEscaper.Quote(key.Span)} meanwhile; its value was kept");
     }
 }

@@ -35,9 +35,6 @@ internal sealed class BackupCommand : ClusterCommand
         });
     }
 
-    /// <summary>Whether a key belongs in a backup. A job's records are useful only in the cluster that runs it.</summary>
-    internal static bool Includes(ReadOnlySpan<byte> key) => !key.StartsWith("$mr/"u8) && !key.StartsWith("$mr-jobs/"u8);
-
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
@@ -92,13 +89,16 @@ internal sealed class BackupCommand : ClusterCommand
         // Names in UTC sort by age.
         string name = Context.Time.GetUtcNow().ToString("yyyy-MM-dd'T'HH-mm-ss'Z'", CultureInfo.InvariantCulture) + Extension;
         await SaveAsync(parsed, cluster, Path.Combine(folder, name), cancellationToken);
-        foreach (string old in Directory.EnumerateFiles(folder, $"????-??-??T??-??-??Z{Extension}").OrderDescending(StringComparer.Ordinal).Skip(keep)) File.Delete(old);
+        // The new backup is durable here. It stays even if a wrong clock has given other backups later names.
+        IEnumerable<string> others = Directory.EnumerateFiles(folder, $"????-??-??T??-??-??Z{Extension}")
+            .Where(file => Path.GetFileName(file) != name);
+        foreach (string old in others.OrderDescending(StringComparer.Ordinal).Skip(keep - 1)) File.Delete(old);
     }
 
     private async Task SaveAsync(ParseResult parsed, ICluster cluster, string path, CancellationToken cancellationToken)
     {
         BackupSummary? summary = null;
-        await CommandFiles.WriteAsync(Output, path, parsed.GetValue(_overwrite), async target =>
+        await CommandFiles.WriteAsync(Context, path, parsed.GetValue(_overwrite), async target =>
         {
             await using IStoreReader store = await cluster.CaptureAsync(TimeSpan.FromSeconds(30), cancellationToken);
             using BackupWriter writer = new(target);
@@ -108,7 +108,7 @@ internal sealed class BackupCommand : ClusterCommand
             {
                 await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in store.ReadAsync(shard.Shard, cancellationToken))
                 {
-                    if (!Includes(key.Span)) continue;
+                    if (!BackupContent.Includes(key.Span)) continue;
                     await writer.AddAsync(key, value, cancellationToken);
                     progress.Report(writer.Digest.Keys, writer.Digest.Bytes, all);
                 }

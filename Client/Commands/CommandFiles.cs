@@ -25,20 +25,22 @@ internal static class CommandFiles
     }
 
     /// <summary>
-    /// Writes a file under another name first and renames it, so that a file of this name is always complete.
+    /// Writes a file under another name first and renames it, so that a file of this name is always complete. Content and name are
+    /// durable when the method returns.
     /// </summary>
-    /// <param name="output">Has standard output.</param>
+    /// <param name="context">Has standard output.</param>
     /// <param name="path">The file, or <c>-</c>.</param>
     /// <param name="overwrite">Whether a file of this name may be replaced.</param>
     /// <param name="write">Writes its content.</param>
     /// <param name="folderAdvice">The end of the error message if the path is a folder.</param>
     /// <exception cref="ClientException">The file already exists, or cannot be written.</exception>
-    public static async Task WriteAsync(ClientOutput output, string path, bool overwrite, Func<Stream, Task> write, string folderAdvice = "")
+    public static async Task WriteAsync(
+        ClientContext context, string path, bool overwrite, Func<Stream, Task> write, string folderAdvice = "")
     {
         if (path == "-")
         {
-            await write(output.Raw);
-            await output.Raw.FlushAsync();
+            await write(context.Output.Raw);
+            await context.Output.Raw.FlushAsync();
             return;
         }
 
@@ -58,9 +60,10 @@ internal static class CommandFiles
 
             Explain(path, "written", () =>
             {
-                File.Move(part, path, overwrite: true);
+                File.Move(part, path, overwrite);
                 return true;
             });
+            context.SyncName(path);
         }
         catch (IOException e)
         {

@@ -69,7 +69,9 @@ internal sealed class DelCommand : ClusterCommand
         catch (Exception e) when (e is ClerkException { Outcome: OperationOutcome.Unknown } or InvalidOperationException or OperationCanceledException)
         {
             string problem = e is OperationCanceledException ? "interrupted; some keys may have been removed" : e.Message.TrimEnd('.');
-            throw new ClientException($"{problem}. Repeat the command to remove the rest", e);
+            bool isReserved = e is ClerkException { Error: ClerkError.KeyReserved };
+            string advice = isReserved ? "Name a range without reserved keys" : "Repeat the command";
+            throw new ClientException($"{problem}. {advice} to remove the rest", e);
         }
 
         if (Json(parsed)) Output.WriteJson(line => line.WriteNumber("deleted", removed));

@@ -19,7 +19,10 @@ internal sealed class ExportCommand : ClusterCommand
 
     public ExportCommand(ClientContext context)
         : base(context, "export", "Write keys and values as JSON lines, for people and other tools.",
-            "Each line is {\"key\": …, \"value\": …}, in the order of the keys. Keys and values that are not UTF-8 are in keyBase64 and valueBase64 instead. ttlMs is the remaining time of an expiring key. The lines are a consistent snapshot of the store.",
+            "Each line is {\"key\": …, \"value\": …}, in the order of the keys. "
+            + "Keys and values that are not UTF-8 are in keyBase64 and valueBase64 instead. "
+            + "ttlMs is the remaining time of an expiring key. The lines are a consistent snapshot of the store. "
+            + "Reserved keys, such as grain states, are exported only with a --prefix that begins with $.",
             "export users.jsonl --prefix user/", "export - | jq .key")
     {
         Add(_file);
@@ -33,24 +36,39 @@ internal sealed class ExportCommand : ClusterCommand
     {
         string path = parsed.GetRequiredValue(_file);
         byte[] prefix = ShellArguments.ToBytes(parsed.GetValue(_prefix) ?? "");
-        long keys = 0;
-        await CommandFiles.WriteAsync(Output, path, parsed.GetValue(_overwrite), async target => keys = await WriteAsync(cluster, prefix, target, cancellationToken));
+        long keys = 0, reserved = 0;
+        await CommandFiles.WriteAsync(Context, path, parsed.GetValue(_overwrite), async target =>
+            (keys, reserved) = await WriteAsync(cluster, prefix, target, cancellationToken));
+        if (reserved > 0)
+        {
+            Output.Error.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"{reserved} reserved keys, such as grain states, are not exported: --prefix '$' exports them, and backup saves them"));
+        }
+
         if (path == "-") return ExitCode.Ok;
         if (Json(parsed)) Output.WriteJson(line => line.WriteNumber("keys", keys));
         else Output.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"ok, {keys} keys exported"));
         return ExitCode.Ok;
     }
 
-    private async Task<long> WriteAsync(ICluster cluster, byte[] prefix, Stream target, CancellationToken cancellationToken)
+    private async Task<(long Keys, long Reserved)> WriteAsync(
+        ICluster cluster, byte[] prefix, Stream target, CancellationToken cancellationToken)
     {
         await using IStoreReader store = await cluster.CaptureAsync(TimeSpan.FromSeconds(30), cancellationToken);
         using ProgressLine progress = new(Output, Context.Time, "exported");
         ArrayBufferWriter<byte> lines = new(1 << 16);
-        long keys = 0, bytes = 0;
+        long keys = 0, bytes = 0, reserved = 0;
         await foreach (ShardItems item in MergeAsync(store, cancellationToken))
         {
             (ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) = (item.Key, item.Value);
-            if (!key.Span.StartsWith(prefix) || SystemKeys.Contains(key.Span)) continue;
+            if (!key.Span.StartsWith(prefix)) continue;
+            // As in a scan, only a prefix selects reserved keys.
+            if (prefix.Length == 0 && SystemKeys.Contains(key.Span))
+            {
+                if (BackupContent.Includes(key.Span)) reserved++;
+                continue;
+            }
+
             long? lifetimeMs = await item.ReadLifetimeAsync();
             WriteLine(lines, key.Span, value.Span, lifetimeMs);
             if (lines.WrittenCount > 1 << 16)
@@ -63,7 +81,7 @@ internal sealed class ExportCommand : ClusterCommand
         }
 
         await target.WriteAsync(lines.WrittenMemory, cancellationToken);
-        return keys;
+        return (keys, reserved);
     }
 
     private static void WriteLine(ArrayBufferWriter<byte> lines, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? timeToLiveMs)

@@ -48,7 +48,8 @@ internal sealed class GetCommand : ClusterCommand
             : await cluster.Clerk.GetAsync(key, cancellationToken);
         if (result.Found && parsed.GetValue(_output) is { } path)
         {
-            await CommandFiles.WriteAsync(Output, path, overwrite: true, target => target.WriteAsync(result.Value, cancellationToken).AsTask());
+            await CommandFiles.WriteAsync(
+                Context, path, overwrite: true, target => target.WriteAsync(result.Value, cancellationToken).AsTask());
             return ExitCode.Ok;
         }
 

@@ -10,7 +10,10 @@ internal sealed class RestoreCommand : ClusterCommand
 {
     private readonly Argument<string> _file = new("FILE") { Description = "The backup; - is standard input." };
     private readonly Option<string?> _prefix = new("--prefix") { Description = "A prefix for each key, to restore a backup beside the current data.", HelpName = "P" };
-    private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Write into a store that already has keys. Keys that are not in the backup remain." };
+    private readonly Option<bool> _overwrite = new("--overwrite")
+    {
+        Description = "Write into a store that already has keys, grain states or reminders. Keys that are not in the backup remain.",
+    };
 
     public RestoreCommand(ClientContext context)
         : base(context, "restore", "Write a backup into a new cluster, of any number of nodes.",
@@ -28,11 +31,15 @@ internal sealed class RestoreCommand : ClusterCommand
     {
         string path = parsed.GetRequiredValue(_file);
         byte[] prefix = ShellArguments.ToBytes(parsed.GetValue(_prefix) ?? "");
+        if (!BackupContent.Includes(prefix))
+            throw ClientException.Usage($"keys with the prefix {TextEscaper.Quote(prefix)} hold the cluster's own records; choose another");
         await using Stream file = CommandFiles.OpenRead(Context, path);
-        await RequireRoomAsync(cluster.Clerk, prefix, parsed.GetValue(_overwrite), cancellationToken);
+        IClerk clerk = cluster.Clerk.ForSystemKeys();
+        bool overwrite = parsed.GetValue(_overwrite);
+        if (!overwrite) await RequireEmptyAsync(clerk, prefix, cancellationToken);
         string name = path == "-" ? "standard input" : path;
         BackupReader reader = new(file, name);
-        StoreFiller store = new(cluster.Clerk.ForSystemKeys(), "Repeat the command with --overwrite to continue");
+        StoreFiller store = new(clerk, "Repeat the command with --overwrite to continue") { Replaces = overwrite };
         await store.FillAsync(
             async () =>
             {
@@ -43,6 +50,8 @@ internal sealed class RestoreCommand : ClusterCommand
                 await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in reader.ReadAsync(cancellationToken))
                 {
                     if (times.TryTake(key.Span, value.Span)) continue;
+                    // Backups of earlier programs contain membership tables, which must not replace those of running silos.
+                    if (prefix.Length == 0 && !BackupContent.Includes(key.Span)) continue;
                     await store.AddAsync(prefix.Length == 0 ? key : (byte[])[.. prefix, .. key.Span], value, times.Take(key.Span), cancellationToken);
                     progress.Report(++keys, bytes += key.Length + value.Length, all);
                 }
@@ -64,12 +73,24 @@ internal sealed class RestoreCommand : ClusterCommand
         return check.Summary!.Bytes;
     }
 
-    private static async Task RequireRoomAsync(IClerk clerk, byte[] prefix, bool overwrite, CancellationToken cancellationToken)
+    /// <summary>Refuses a store that has a key of the kind that backups contain, also a reserved one.</summary>
+    private static async Task RequireEmptyAsync(IClerk clerk, byte[] prefix, CancellationToken cancellationToken)
     {
-        if (overwrite) return;
-        ScanPage page = await clerk.ScanAsync(new ScanRequest { Prefix = prefix, Limit = 1 }, cancellationToken);
-        if (page.Items.Count == 0) return;
+        ScanRequest request = new() { Prefix = prefix, Limit = 1 };
+        while (true)
+        {
+            ScanPage page = await clerk.ScanAsync(request, cancellationToken);
+            if (page.Items is [{ Key: var key }, ..])
+                request = request with { From = BackupContent.Skip(key.Span) ?? throw NotEmpty(prefix, key.Span), Continuation = null };
+            else if (page.Continuation is { } token) request = request with { Continuation = token };
+            else return;
+        }
+    }
+
+    private static ClientException NotEmpty(byte[] prefix, ReadOnlySpan<byte> first)
+    {
         string where = prefix.Length == 0 ? "the store is not empty" : $"there are keys with the prefix {TextEscaper.Quote(prefix)}";
-        throw ClientException.Usage($"{where}; the first is {TextEscaper.Quote(page.Items[0].Key.Span)}. --prefix P restores the backup beside them, --overwrite over them");
+        return ClientException.Usage(
+            $"{where}; the first is {TextEscaper.Quote(first)}. --prefix P restores the backup beside them, --overwrite over them");
     }
 }

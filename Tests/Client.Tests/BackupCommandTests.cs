@@ -56,6 +56,67 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task OlderBackups_AreDeleted_OnlyAfterTheNewNameIsDurable()
+    {
+        string old = Path.Combine(_folder, "1990-01-01T00-00-00Z.qbackup");
+        await File.WriteAllTextAsync(old, "");
+        _client.Context.SyncName = _ => throw new IOException("Input/output error");
+        Assert.Equal(1, await _client.RunAsync("backup", "--folder", _folder, "--keep", "1"));
+        Assert.Contains("cannot be written: Input/output error", _client.Error, StringComparison.Ordinal);
+        Assert.True(File.Exists(old));
+
+        List<(bool HasNew, bool HasOld)> syncs = [];
+        _client.Context.SyncName = path => syncs.Add((File.Exists(path), File.Exists(old)));
+        Assert.Equal(0, await _client.RunAsync("backup", "--folder", _folder, "--keep", "1", "--overwrite"));
+        Assert.Equal((true, true), Assert.Single(syncs));
+        Assert.False(File.Exists(old));
+    }
+
+    [Fact]
+    public async Task NewBackup_IsKept_WhenOthersHaveLaterNames()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_folder, "9990-01-01T00-00-00Z.qbackup"), "");
+        Assert.Equal(0, await _client.RunAsync("backup", "--folder", _folder, "--keep", "1"));
+        Assert.NotEqual(0, new FileInfo(Assert.Single(Directory.GetFiles(_folder))).Length);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Restore_KeepsAKey_ThatIsWrittenAfterTheCheck(bool expires)
+    {
+        (_client.Store["a"], _client.Store["$ttl/a"]) = ("monday", expires ? "5000" : null);
+        Assert.Equal(0, await _client.RunAsync("backup", File1));
+        using ClientHarness other = new();
+        other.Store.Interloper = (_, key) => other.Store["a"] = key == "a" ? "friday" : null;
+        Assert.Equal(1, await other.RunAsync("restore", File1));
+        Assert.Contains("another client has written \"a\" meanwhile; its value was kept", other.Error, StringComparison.Ordinal);
+        Assert.Equal("friday", other.Store["a"]);
+
+        using ClientHarness empty = new();
+        Assert.Equal(0, await empty.RunAsync("restore", File1));
+        Assert.Equal(("monday", expires ? 5000 : (long?)null), (empty.Store["a"], empty.Store.TimeToLiveMs("a")));
+    }
+
+    [Fact]
+    public async Task MembershipTables_AreNeitherSavedNorRestored()
+    {
+        await using (FileStream file = File.Create(File1))
+        {
+            using BackupWriter earlier = new(file);
+            await earlier.AddAsync("$members/{a}/table"u8.ToArray(), "dead"u8.ToArray(), TestContext.Current.CancellationToken);
+            await earlier.FinishAsync(TestContext.Current.CancellationToken);
+        }
+
+        _client.Store["$members/{a}/table"] = "running";
+        Assert.Equal(0, await _client.RunAsync("restore", File1, "--overwrite"));
+        Assert.Equal("running", _client.Store["$members/{a}/table"]);
+        Assert.Equal(ExitCode.Usage, await _client.RunAsync("restore", File1, "--prefix", "$members/"));
+        Assert.Equal(0, await _client.RunAsync("backup", File1, "--overwrite"));
+        Assert.Contains("ok, 0 keys saved", _client.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Restore_WritesNothing_WhenTheFileIsDamagedOrTheStoreIsNotEmpty()
     {
         _client.Store["a"] = "1";

@@ -133,6 +133,8 @@ internal sealed class MergedOutput : IDisposable
             }
 
             File.Move(whole, Target, _overwrite);
+            // The parts are deleted next.
+            FileSync.SyncName(Target);
         }
         catch
         {

@@ -1,0 +1,19 @@
+namespace Quorleans.Client.Backup;
+
+/// <summary>The keys that a backup saves: those of applications, and reserved keys such as grain states and reminders.</summary>
+internal static class BackupContent
+{
+    // Records of jobs and rows of Orleans' membership table describe running processes. In another cluster they would name dead ones.
+    private static readonly byte[][] Omitted = ["$mr/"u8.ToArray(), "$mr-jobs/"u8.ToArray(), "$members/"u8.ToArray()];
+
+    /// <summary>Whether a key belongs in a backup.</summary>
+    public static bool Includes(ReadOnlySpan<byte> key) => Skip(key) is null;
+
+    /// <summary>Returns the first position after a key and all omitted keys with its prefix; null if a backup includes the key.</summary>
+    public static byte[]? Skip(ReadOnlySpan<byte> key)
+    {
+        foreach (byte[] prefix in Omitted)
+            if (key.StartsWith(prefix)) return [.. prefix.AsSpan(..^1), (byte)(prefix[^1] + 1)];
+        return null;
+    }
+}
