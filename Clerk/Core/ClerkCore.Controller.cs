@@ -13,6 +13,7 @@ public sealed partial class ClerkCore
 
     private byte[] _mapQuery = [];
     private long _mapQueryFor = -2;
+    private long _lastAttemptBeforeMap;
     private bool _mapWanted;
     private int _askPauseMs;
     private long _askAtMs = long.MinValue;
@@ -99,6 +100,7 @@ public sealed partial class ClerkCore
     private bool ReadMap(ClerkAttempt attempt, ReadOnlyMemory<byte> answer, long nowMs)
     {
         ValidationError error = ControllerCodec.TryRead(answer.Span, out ControllerAnswer? read);
+        if (read is MapAnswer { Map: { } current }) ForgetMapOfOtherCluster(attempt, current);
         long before = _map?.Revision ?? -1;
         if (error.IsError) _mapProblem = error.Message;
         else if (read is not MapAnswer told) _mapProblem = "its answer does not match the query";
@@ -112,9 +114,21 @@ public sealed partial class ClerkCore
         _mapWanted = false;
         _mapOldAtMs = nowMs + _mapRefreshMs;
         bool isNews = _map!.Revision > before;
+        if (isNews) _lastAttemptBeforeMap = _lastAttempt;
         _askPauseMs = isNews ? _minBackOffMs : Math.Min(Math.Max(1, _askPauseMs) * 2, MaxAskPauseMs);
         _askAtMs = nowMs + _askPauseMs;
         return true;
+    }
+
+    /// <summary>
+    /// Queries are linearizable, so a lower revision can only be the late answer to an earlier query. If a later query returns one, the
+    /// cluster was replaced, for example by a restored one, and its revisions and epochs began again.
+    /// </summary>
+    private void ForgetMapOfOtherCluster(ClerkAttempt query, ShardMap answer)
+    {
+        if (_map is null || answer.Revision >= _map.Revision || query.Id <= _lastAttemptBeforeMap) return;
+        _map = null;
+        foreach (ShardState shard in _shards) shard.MoveTo(shard.Group, epoch: 0);
     }
 
     private byte[] MapQueryPayload()

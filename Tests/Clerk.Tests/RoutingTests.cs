@@ -121,6 +121,25 @@ public sealed class RoutingTests
     }
 
     [Fact]
+    public void MapWithALowerRevision_IsFollowed_WhenTheClusterWasReplaced()
+    {
+        CoreDriver driver = TwoGroups();
+        driver.Pass(100_000);
+        ClerkOperation put = driver.Put("a");
+        driver.Step();
+        Tell(driver, Map(1, [(1, 1), (1, 1)], (1, 1, ["n1", "n2"])));
+        Assert.Equal(1, driver.Core.ConfigurationNumber);
+        foreach (ClerkAttempt old in driver.Sent.Where(static sent => sent.Target.StartsWith("g2", StringComparison.Ordinal)).ToArray())
+        {
+            driver.Sent.Remove(old);
+            driver.Reply(old, OutcomeStatus.Unavailable);
+        }
+
+        driver.Ok(Batch(driver, "g1/n1"));
+        Assert.True(put is { IsDone: true, Error: null });
+    }
+
+    [Fact]
     public void ARefusalWithNews_SendsTheOperationOnAtOnce_AndOldNewsDoesNot()
     {
         CoreDriver driver = TwoGroups();
