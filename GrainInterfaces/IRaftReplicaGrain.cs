@@ -85,7 +85,7 @@ public interface IRaftReplicaGrain : IGrainWithStringKey
     /// <summary>Executes the prepared operations of transactions in a capture, before the first read, because another group's capture has committed them.</summary>
     /// <param name="ticket">From <see cref="Capture"/>.</param>
     /// <param name="transactions">Some of <see cref="CaptureReply.Prepared"/>.</param>
-    /// <returns>Whether the capture exists.</returns>
+    /// <returns>False if the capture is gone, or the group does not execute the transactions within 6 s.</returns>
     [AlwaysInterleave, ResponseTimeout(CallTimeout.Text), Alias("CommitCapture")]
     Task<bool> CommitCapture(long ticket, byte[][] transactions);
 

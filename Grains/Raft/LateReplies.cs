@@ -15,7 +15,6 @@ internal sealed class LateReplies(TimeProvider time)
     private readonly Lock _lock = new();
     private readonly Dictionary<long, (Task<SubmitReply> Reply, string? User)> _replies = [];
     private readonly Queue<(long Ticket, long At)> _order = new();
-    private long _last = Random.Shared.NextInt64(); // random, so that tickets from before a restart do not match
 
     /// <summary>Keeps an answer.</summary>
     /// <param name="reply">The answer.</param>
@@ -28,10 +27,10 @@ internal sealed class LateReplies(TimeProvider time)
             while (_order.TryPeek(out (long Ticket, long At) oldest)
                 && (_order.Count >= Maximum || time.GetElapsedTime(oldest.At) > KeptFor || !_replies.ContainsKey(oldest.Ticket) || Bytes() > MaximumBytes))
                 _replies.Remove(_order.Dequeue().Ticket);
-            _last = unchecked(_last + 1);
-            _replies.Add(_last, (reply, user));
-            _order.Enqueue((_last, time.GetTimestamp()));
-            return _last;
+            long ticket = Tickets.Next();
+            while (!_replies.TryAdd(ticket, (reply, user))) ticket = Tickets.Next();
+            _order.Enqueue((ticket, time.GetTimestamp()));
+            return ticket;
         }
     }
 
@@ -44,7 +43,7 @@ internal sealed class LateReplies(TimeProvider time)
         return bytes;
     }
 
-    /// <summary>Returns an answer, once; null if the ticket is unknown, or belongs to another user. Tickets are consecutive, so a user can guess those of others.</summary>
+    /// <summary>Returns an answer, once; null if the ticket is unknown, or belongs to another user.</summary>
     /// <param name="ticket">The ticket.</param>
     /// <param name="user">The user who requests the answer.</param>
     public Task<SubmitReply>? Take(long ticket, string? user)

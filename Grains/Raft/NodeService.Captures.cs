@@ -1,22 +1,23 @@
-using System.Collections.Concurrent;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft.Node;
+using Captures = Quorleans.KeyValue.Store.CaptureTable<System.Threading.Tasks.TaskCompletionSource>;
 
 namespace Quorleans.Grains.Raft;
 
 // Snapshots of all items, for backups that are read while the store continues to serve.
 public sealed partial class NodeService
 {
-    private const int PageBytes = 1 << 20;
-    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(1), KeptFor = TimeSpan.FromMinutes(1);
+    private const int PageBytes = 1 << 20, LongestCommitPauseMs = 50;
 
     // An empty batch of reads. Its answer proves that this replica is the leader, and has applied every write that was acknowledged before.
     private static readonly byte[] NoReads = [KeyValueCodec.ReadBatch, KeyValueCodec.FirstVersion, 0];
-    private readonly ConcurrentDictionary<string, WriteHold> _holds = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<long, KeptCapture> _captures = new();
-    private long _tickets;
+    private readonly Lock _capturing = new();
+    private readonly Captures _captures = new(Tickets.Next);
+
+    // Lets writes skip the lock while no group is held.
+    private volatile bool _hasHolds;
 
     /// <summary>Delays new writes of a group that this node leads.</summary>
     /// <param name="group">The group's name.</param>
@@ -24,11 +25,16 @@ public sealed partial class NodeService
     {
         ReplicaState? state = Raft is { } raft ? await raft.GetStateAsync(group).ConfigureAwait(false) : null;
         if (state is not { IsLeader: true } || FindStore(group) is null) return new HoldReply(0, state?.Leader);
-        WriteHold hold = new(Interlocked.Increment(ref _tickets), state.Term.Value);
-        // Another backup has a hold on the group. This one tries again later.
-        if (!_holds.TryAdd(group, hold)) return new HoldReply(0, Node);
-        _ = Task.Delay(LongestHold).ContinueWith(_ => Release(group, hold), TaskScheduler.Default);
-        return new HoldReply(hold.Ticket, Node);
+        long ticket;
+        lock (_capturing)
+        {
+            ticket = _captures.Hold(group, state.Term.Value, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            _hasHolds = true;
+        }
+
+        // Without a ticket, another backup has a hold on the group. This one tries again later.
+        if (ticket != 0) _ = Task.Delay(Captures.LongestHoldMs).ContinueWith(_ => Release(group, ticket), TaskScheduler.Default);
+        return new HoldReply(ticket, Node);
     }
 
     /// <summary>Captures a group's items and ends the hold.</summary>
@@ -37,18 +43,20 @@ public sealed partial class NodeService
     public async Task<CaptureReply> CaptureAsync(string group, long ticket)
     {
         CaptureReply none = new(0, []);
-        if (!_holds.TryGetValue(group, out WriteHold? hold) || hold.Ticket != ticket || Raft is not { } raft) return none;
+        lock (_capturing)
+            if (!_captures.IsHeld(group, ticket)) return none;
         try
         {
+            if (Raft is not { } raft) return none;
             if ((await raft.QueryAsync(group, incarnation: 0, NoReads).ConfigureAwait(false)).Status != OutcomeStatus.Ok) return none;
-            ItemCapture items = await raft.LookAsync(group, static (machine, _, _) => ((KeyValueStateMachine)machine).CaptureItems()).ConfigureAwait(false);
-            // After a change of the term, another leader may have accepted writes.
-            if ((await raft.GetStateAsync(group).ConfigureAwait(false))?.Term.Value != hold.Term || hold.Released.Task.IsCompleted) return none;
-            KeptCapture kept = new(items);
-            long key = Interlocked.Increment(ref _tickets);
-            _captures[key] = kept;
-            kept.Expiry = new Timer(_ => EndCapture(key), null, KeptFor, Timeout.InfiniteTimeSpan);
-            return new CaptureReply(key, [.. items.Shards.Select(static shard => new ShardReport { Shard = shard.Shard.Value, Phase = shard.Phase.ToString(), Epoch = shard.Epoch, Keys = shard.Keys, Bytes = shard.Bytes })])
+            ItemCapture items = await raft.LookAsync(group, static (machine, _, _) => ((KeyValueStateMachine)machine).CaptureItems())
+                .ConfigureAwait(false);
+            if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return none;
+            long kept;
+            lock (_capturing) kept = _captures.Keep(group, ticket, state.Term.Value, items, Environment.TickCount64);
+            if (kept == 0) return none;
+            _ = ExpireCaptureAsync(kept);
+            return new CaptureReply(kept, [.. items.Shards.Select(ReportCaptured)])
             {
                 Prepared = items.Prepared, Committed = items.Committed,
             };
@@ -59,7 +67,7 @@ public sealed partial class NodeService
         }
         finally
         {
-            Release(group, hold);
+            Release(group, ticket);
         }
     }
 
@@ -69,9 +77,8 @@ public sealed partial class NodeService
     /// <param name="after">The last key that was read.</param>
     public Task<CapturePage> ReadCaptureAsync(long ticket, int shard, byte[] after) => Task.Run(() =>
     {
-        if (!_captures.TryGetValue(ticket, out KeptCapture? kept)) return new CapturePage(null, false);
-        kept.Expiry?.Change(KeptFor, Timeout.InfiniteTimeSpan);
-        byte[] items = kept.Items.Read(shard, after, PageBytes, out bool isEnd);
+        if (UseCapture(ticket) is not (_, var kept)) return new CapturePage(null, false);
+        byte[] items = kept.Read(shard, after, PageBytes, out bool isEnd);
         return new CapturePage(items, isEnd);
     });
 
@@ -79,54 +86,78 @@ public sealed partial class NodeService
     /// <param name="request">The range.</param>
     public Task<CaptureRangePage> ReadCaptureAsync(CaptureRange request) => Task.Run(() =>
     {
-        if (!_captures.TryGetValue(request.Ticket, out KeptCapture? kept)) return new CaptureRangePage(null, 0, false);
-        kept.Expiry?.Change(KeptFor, Timeout.InfiniteTimeSpan);
+        if (UseCapture(request.Ticket) is not (_, var kept)) return new CaptureRangePage(null, 0, false);
         KeyRange range = new(request.From, request.To);
-        if (request.Content == CaptureContent.Count) return new CaptureRangePage([], kept.Items.Count(request.Shards, range), true);
-        byte[] items = kept.Items.Read(request.Shards, range, request.IsReverse, request.Content == CaptureContent.Items, PageBytes, out bool isEnd);
+        if (request.Content == CaptureContent.Count) return new CaptureRangePage([], kept.Count(request.Shards, range), true);
+        bool hasValues = request.Content == CaptureContent.Items;
+        byte[] items = kept.Read(request.Shards, range, request.IsReverse, hasValues, PageBytes, out bool isEnd);
         return new CaptureRangePage(items, 0, isEnd);
     });
 
-    /// <summary>Executes prepared operations in a capture.</summary>
+    /// <summary>Executes prepared operations in a capture. Waits until the group has executed them, which gives their versions.</summary>
     /// <param name="ticket">The ticket of the capture.</param>
     /// <param name="transactions">The transactions, which another group has committed.</param>
-    public Task<bool> CommitCaptureAsync(long ticket, byte[][] transactions) => Task.Run(() =>
+    /// <returns>False if the capture is gone, or this replica does not execute the transactions in time.</returns>
+    public async Task<bool> CommitCaptureAsync(long ticket, byte[][] transactions)
     {
-        if (!_captures.TryGetValue(ticket, out KeptCapture? kept)) return false;
-        // The call may be repeated.
-        lock (kept) kept.Items.Commit(transactions);
-        return true;
-    });
+        long endMs = Environment.TickCount64 + Captures.LongestCommitMs;
+        try
+        {
+            for (int pauseMs = 1; UseCapture(ticket) is var (group, items) && Raft is { } raft; pauseMs *= 2)
+            {
+                CaptureProgress progress = await raft
+                    .LookAsync(group, (machine, _, _) => ((KeyValueStateMachine)machine).Complete(items, transactions))
+                    .ConfigureAwait(false);
+                if (progress != CaptureProgress.Waiting || Environment.TickCount64 >= endMs) return progress == CaptureProgress.Complete;
+                pauseMs = Math.Min(pauseMs, LongestCommitPauseMs);
+                await Task.Delay(pauseMs).ConfigureAwait(false);
+            }
+        }
+        catch (RaftRefusedException)
+        {
+            // The replica has stopped, so the client must capture another one.
+        }
+
+        return false;
+    }
 
     /// <summary>Drops a capture.</summary>
     /// <param name="ticket">The ticket of the capture.</param>
     public void EndCapture(long ticket)
     {
-        if (_captures.TryRemove(ticket, out KeptCapture? kept)) kept.Expiry?.Dispose();
+        lock (_capturing) _captures.Drop(ticket);
     }
 
-    private Task? HoldOf(string group, SubmitRequest request) =>
-        !_holds.IsEmpty && !request.IsQuery && _holds.TryGetValue(group, out WriteHold? hold) ? hold.Released.Task : null;
+    private static ShardReport ReportCaptured(ShardStatus shard) =>
+        new() { Shard = shard.Shard.Value, Phase = shard.Phase.ToString(), Epoch = shard.Epoch, Keys = shard.Keys, Bytes = shard.Bytes };
 
-    private void Release(string group, WriteHold hold)
+    private (string Group, ItemCapture Items)? UseCapture(long ticket)
     {
-        _holds.TryRemove(new KeyValuePair<string, WriteHold>(group, hold));
-        hold.Released.TrySetResult();
+        lock (_capturing)
+            return _captures.TryUse(ticket, Environment.TickCount64, out string? group, out ItemCapture? items) ? (group, items) : null;
     }
 
-    private sealed class WriteHold(long ticket, long term)
+    private async Task ExpireCaptureAsync(long ticket)
     {
-        public long Ticket { get; } = ticket;
-
-        public long Term { get; } = term;
-
-        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        for (long leftMs = Captures.KeptForMs; leftMs > 0;)
+        {
+            await Task.Delay((int)leftMs).ConfigureAwait(false);
+            lock (_capturing) leftMs = _captures.Expire(ticket, Environment.TickCount64);
+        }
     }
 
-    private sealed class KeptCapture(ItemCapture items)
+    private Task? HoldOf(string group, SubmitRequest request)
     {
-        public ItemCapture Items { get; } = items;
+        if (!_hasHolds || request.IsQuery) return null;
+        lock (_capturing) return _captures.WaitersOf(group)?.Task;
+    }
 
-        public Timer? Expiry { get; set; }
+    private void Release(string group, long ticket)
+    {
+        lock (_capturing)
+        {
+            _captures.Release(group, ticket)?.TrySetResult();
+            _hasHolds = _captures.Holds > 0;
+        }
     }
 }

@@ -113,6 +113,7 @@ internal sealed partial class Shard
             CommitPhase.Resolve => Resolve(step),
             _ => Done(Transactions?.Remove(TransactionTable.Committed, step.Id) == true ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         };
+        TellCaptures(step, result);
         if (Transactions is { IsEmpty: true }) Transactions = null;
         return result;
     }

@@ -42,6 +42,14 @@ public sealed class CaptureFailureTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Capture_IsRepeated_WhenAShardHasMovedTwiceSinceTheMapWasRead()
+    {
+        ServeMap(groups: 1);
+        _replicas.CapturedEpoch = 3;
+        Assert.Contains("shard 0 is changing hands", await FailAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ARemovalOfARange_FailsWithAClerkException()
     {
         _replicas.MeetController = static _ => Task.FromResult(new SubmitReply(OutcomeStatus.Invalid, default));

@@ -37,6 +37,9 @@ internal sealed class FakeReplicas(FakeReplicas? cluster = null) : IGrainFactory
     /// <summary>The shards that a capture contains.</summary>
     public int CapturedShards { get; set; } = 64;
 
+    /// <summary>The epoch of the shards in a capture.</summary>
+    public long CapturedEpoch { get; set; } = 1;
+
     /// <summary>The captures that nobody has ended.</summary>
     public ConcurrentDictionary<long, string> Captures { get; } = new();
 
@@ -162,7 +165,8 @@ internal sealed class FakeReplicas(FakeReplicas? cluster = null) : IGrainFactory
         {
             long ticket = Interlocked.Increment(ref all._index);
             all.Captures[ticket] = key;
-            return Task.FromResult(new CaptureReply(ticket, [.. Enumerable.Range(0, all.CapturedShards).Select(static shard => new ShardReport { Shard = shard, Phase = "Serving", Epoch = 1 })]));
+            return Task.FromResult(new CaptureReply(ticket, [.. Enumerable.Range(0, all.CapturedShards)
+                .Select(shard => new ShardReport { Shard = shard, Phase = "Serving", Epoch = all.CapturedEpoch })]));
         }
 
         public Task<CapturePage> ReadCapture(long ticket, int shard, byte[] after) => throw new NotSupportedException();

@@ -31,6 +31,16 @@ public sealed class NodeServicesTests
     }
 
     [Fact]
+    public void LateAnswer_IsNotFound_ByTheTicketsNextToOnesOwn()
+    {
+        LateReplies late = new(TimeProvider.System);
+        Task<SubmitReply> reply = new TaskCompletionSource<SubmitReply>().Task;
+        long[] tickets = [late.Keep(reply, user: null), late.Keep(reply, user: null), late.Keep(reply, user: null)];
+        Assert.NotNull((object?)late.Take(tickets[1], user: null));
+        for (long distance = -100; distance <= 100; distance++) Assert.Null((object?)late.Take(tickets[1] + distance, user: null));
+    }
+
+    [Fact]
     public async Task LateAnswer_IsGivenOnlyToTheUserWhoseBatchItIs()
     {
         using NodeFolder folder = new();

@@ -98,7 +98,7 @@ public sealed partial class StoreCapture
     {
         CaptureRange request = new(part.Ticket, [.. part.Shards.Select(static shard => shard.Shard)], range.From.ToArray(), range.To.ToArray(), content, isReverse);
         CaptureRangePage page = await AskAsync(part, replica => replica.ReadCaptureRange(request), cancellationToken).ConfigureAwait(false);
-        return page.Items is not null ? page : throw new InvalidOperationException($"Node {part.Node} has dropped the capture of {part.Group}. Begin again.");
+        return page.Items is not null ? page : throw Dropped(part);
     }
 
     private static (ScanItem Item, int Next) ReadScanItem(byte[] items, int at)

@@ -83,7 +83,7 @@ public sealed partial class StoreCapture : IAsyncDisposable
         while (true)
         {
             CapturePage page = await AskAsync(part, replica => replica.ReadCapture(part.Ticket, shard, after), cancellationToken).ConfigureAwait(false);
-            if (page.Items is not { } items) throw new InvalidOperationException($"Node {part.Node} has dropped the capture of {part.Group}. Begin again.");
+            if (page.Items is not { } items) throw Dropped(part);
             for (int at = 0; at < items.Length;)
             {
                 (ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, at) = ReadItem(items, at);
@@ -157,7 +157,7 @@ public sealed partial class StoreCapture : IAsyncDisposable
 
     private static async Task<(StoreCapture? Capture, string Problem)> TryOpenAsync(HedgedCalls calls, ShardMap map, TimeProvider time, CancellationToken cancellationToken)
     {
-        GroupPlace[] groups = [.. map.Groups.Where(group => map.Shards.Any(shard => shard.Owner == group.Gid || shard.MoveTo == group.Gid))];
+        GroupPlace[] groups = [.. CaptureParts.GroupsOf(map)];
         // Find all leaders before the first hold, because a search can take long while a node hangs.
         string?[] leaders = await Task.WhenAll(groups.Select(group => FindLeaderAsync(calls, group, cancellationToken))).ConfigureAwait(false);
         int missing = Array.IndexOf(leaders, null);
@@ -169,42 +169,41 @@ public sealed partial class StoreCapture : IAsyncDisposable
         missing = Array.IndexOf(parts, null);
         (StoreCapture? capture, string problem) = missing >= 0
             ? (null, $"{GroupNames.Of(groups[missing].Gid)} has a new leader, or another client captures it")
-            : await CompleteAsync(calls, parts!, map.Shards.Length, time, cancellationToken).ConfigureAwait(false);
+            : await CompleteAsync(calls, parts!, map, time, cancellationToken).ConfigureAwait(false);
         if (capture is null) await DropAsync(calls, parts.OfType<Part>()).ConfigureAwait(false);
         return (capture, problem);
     }
 
-    private static async Task<(StoreCapture? Capture, string Problem)> CompleteAsync(HedgedCalls calls, Part[] parts, int shards, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task<(StoreCapture? Capture, string Problem)> CompleteAsync(
+        HedgedCalls calls, Part[] parts, ShardMap map, TimeProvider time, CancellationToken cancellationToken)
     {
-        // A shard that is moving may be missing, or in two captures. One of these may lack a transaction that the other has.
-        int[] copies = new int[shards];
-        foreach (ShardReport shard in parts.SelectMany(static part => part.Shards)) copies[shard.Shard]++;
-        int moving = Array.FindIndex(copies, static count => count != 1);
+        IEnumerable<ShardReport> shards = parts.SelectMany(static part => part.Shards);
+        int moving = CaptureParts.FindMoving(map, shards.Select(static shard => (shard.Shard, shard.Epoch)));
         if (moving >= 0) return (null, $"shard {moving} is changing hands");
-        return await CommitAsync(calls, parts, cancellationToken).ConfigureAwait(false) ? (new StoreCapture(calls, parts, time), "") : (null, "a node has dropped its part");
+        byte[][] committed = [.. parts.SelectMany(static part => part.Committed)];
+        bool[] done = await Task.WhenAll(parts.Select(part => CommitAsync(calls, part, committed, cancellationToken)))
+            .ConfigureAwait(false);
+        return Array.IndexOf(done, false) is >= 0 and int late
+            ? (null, $"node {parts[late].Node} has not executed a committed transaction of {parts[late].Group}, or has dropped its part")
+            : (new StoreCapture(calls, parts, time), "");
     }
 
-    /// <summary>
-    /// Completes transactions over several shards. If the primary's capture has committed one, the operations that other captures have only prepared belong to the capture, too: the others were prepared before the decision was sent.
-    /// </summary>
-    private static async Task<bool> CommitAsync(HedgedCalls calls, Part[] parts, CancellationToken cancellationToken)
+    /// <summary>Adds the committed transactions that a part has only prepared.</summary>
+    private static async Task<bool> CommitAsync(HedgedCalls calls, Part part, byte[][] committed, CancellationToken cancellationToken)
     {
-        HashSet<string> committed = [.. parts.SelectMany(static part => part.Committed).Select(Convert.ToHexString)];
-        foreach (Part part in parts)
+        byte[][] late = CaptureParts.FindCommitted(part.Prepared, committed);
+        try
         {
-            byte[][] late = [.. part.Prepared.Where(id => committed.Contains(Convert.ToHexString(id)))];
-            if (late.Length == 0) continue;
-            try
-            {
-                if (!await calls.CallAsync(part.Node, route => Replica(route, part.Group, part.Node).CommitCapture(part.Ticket, late), CallTimeout, CallTimeout, cancellationToken).ConfigureAwait(false)) return false;
-            }
-            catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
-            {
-                return false;
-            }
+            return late.Length == 0
+                || await calls.CallAsync(part.Node, SendAsync, CallTimeout, CallTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e)
+            when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
+        {
+            return false;
         }
 
-        return true;
+        Task<bool> SendAsync(IGrainFactory route) => Replica(route, part.Group, part.Node).CommitCapture(part.Ticket, late);
     }
 
     // Asks all nodes at once, because some may hang.
@@ -252,6 +251,10 @@ public sealed partial class StoreCapture : IAsyncDisposable
         if (reader.Failed || key == 0) throw new InvalidDataException("A captured page is malformed.");
         return (items.AsMemory(keyEnd - key, key), items.AsMemory(end - value, value), end);
     }
+
+    private static InvalidOperationException Dropped(Part part) => new(
+        $"Node {part.Node} has dropped the capture of {part.Group}: the node was restarted, or the capture was not read for a minute. "
+        + "Begin again.");
 
     private static IRaftReplicaGrain Replica(IGrainFactory route, string group, string node) => route.GetGrain<IRaftReplicaGrain>($"{group}/{node}");
 

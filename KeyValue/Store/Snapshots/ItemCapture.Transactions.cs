@@ -3,13 +3,18 @@ namespace Quorleans.KeyValue.Store;
 // Transactions over several shards that were in progress at the capture.
 public sealed partial class ItemCapture
 {
+    private readonly List<AwaitedCommit> _awaited = [];
+
     /// <summary>The encoded ids of transactions that are prepared here. The captures of their primaries tell whether they are committed.</summary>
     public IReadOnlyList<byte[]> Prepared => IdsOf(TransactionTable.Prepared);
 
     /// <summary>The encoded ids of transactions that are committed here, and may not have been executed on other shards.</summary>
     public IReadOnlyList<byte[]> Committed => IdsOf(TransactionTable.Committed);
 
-    /// <summary>Executes the operations of transactions that are committed in another group's capture. Call it before the first read.</summary>
+    /// <summary>
+    /// Executes the operations of transactions that are committed in another group's capture. Call it before the first read. The values
+    /// are those of the store, but the versions of the written keys may differ from the store's.
+    /// </summary>
     /// <param name="transactions">Encoded ids.</param>
     public void Commit(IReadOnlyList<byte[]> transactions)
     {
@@ -21,16 +26,36 @@ public sealed partial class ItemCapture
         }
     }
 
-    private List<byte[]> IdsOf(byte kind)
+    /// <summary>See <see cref="KeyValueStateMachine.Complete"/>.</summary>
+    internal CaptureProgress Complete(StoreState live, IReadOnlyList<byte[]> transactions)
     {
-        List<byte[]> ids = [];
-        foreach (Shard shard in _state.Shards)
+        HashSet<string> wanted = new(StringComparer.Ordinal);
+        foreach (byte[] id in transactions) wanted.Add(Convert.ToHexString(id));
+        CaptureProgress progress = CaptureProgress.Complete;
+        foreach (AwaitedCommit commit in _awaited)
         {
-            if (shard.Transactions is not { } transactions || !_state.Serves(shard.Id.Value)) continue;
-            for (CowTree<byte[]>.Cursor cursor = transactions.Seek([kind], inclusive: true); !cursor.IsEnd && cursor.Key.Span[0] == kind; cursor.MoveNext())
-                ids.Add(cursor.Key.Span[1..].ToArray());
+            if (!wanted.Contains(Convert.ToHexString(commit.Id))) continue;
+            int shard = commit.Shard.Value;
+            if (commit.Results is { } results) _state.Shards[shard].CommitCaptured(commit.Id, results, _limits);
+            else if (live.Serves(shard) && live.Shards[shard].Delivers(commit)) progress = CaptureProgress.Waiting;
+            else return CaptureProgress.Lost;
         }
 
-        return ids;
+        return progress;
+    }
+
+    private List<byte[]> IdsOf(byte kind) => RecordsOf(_state, kind).ConvertAll(static record => record.Id);
+
+    private static List<(Shard Shard, byte[] Id)> RecordsOf(StoreState state, byte kind)
+    {
+        List<(Shard, byte[])> records = [];
+        foreach (Shard shard in state.Shards)
+        {
+            if (shard.Transactions is not { } transactions || !state.Serves(shard.Id.Value)) continue;
+            CowTree<byte[]>.Cursor cursor = transactions.Seek([kind], inclusive: true);
+            for (; !cursor.IsEnd && cursor.Key.Span[0] == kind; cursor.MoveNext()) records.Add((shard, cursor.Key.Span[1..].ToArray()));
+        }
+
+        return records;
     }
 }

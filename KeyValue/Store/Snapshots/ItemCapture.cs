@@ -8,10 +8,11 @@ public sealed partial class ItemCapture
     private readonly StoreState _state;
     private readonly KeyValueLimits _limits;
 
-    internal ItemCapture(StoreState state, ShardStatus[] shards, KeyValueLimits limits)
+    internal ItemCapture(StoreState live, ShardStatus[] shards, KeyValueLimits limits)
     {
-        (_state, _limits) = (state, limits);
-        Shards = Array.FindAll(shards, shard => state.Serves(shard.Shard.Value));
+        (_state, _limits) = (live.Clone(), limits);
+        Shards = Array.FindAll(shards, shard => live.Serves(shard.Shard.Value));
+        foreach ((Shard shard, byte[] id) in RecordsOf(live, TransactionTable.Prepared)) _awaited.Add(shard.AwaitCommit(id));
     }
 
     /// <summary>The shards that were served.</summary>
@@ -59,8 +60,9 @@ public sealed partial class ItemCapture
         for (CowTree<Expiry>.Cursor cursor = expiry.Seek(start, inclusive: after.IsEmpty); !cursor.IsEnd; cursor.MoveNext())
         {
             ReadOnlySpan<byte> key = cursor.Key.Span[1..];
-            long left = expiry.Left(key) ?? 0;
-            if (left <= 0) continue;
+            if (shard.Read(key, out _) == 0) continue;
+            // A locked key outlives its end. Without a time to live, a restore would keep it forever.
+            long left = Math.Max(1, expiry.Left(key) ?? 0);
             if (writer.Length > 0 && writer.Length + key.Length + 32 > mostBytes) return false;
             writer.Bytes([.. TimesToLive.Prefix, .. key]);
             writer.Bytes(System.Text.Encoding.ASCII.GetBytes(left.ToString(System.Globalization.CultureInfo.InvariantCulture)));

@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Quorleans.Clerk;
 using Quorleans.Cluster.Tests.Embedded;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.Sharding;
 
@@ -49,6 +51,70 @@ public sealed class CaptureTests
         await Task.WhenAll(writers);
         Assert.True(highest > 10, $"A count of {highest} is no load.");
     }
+
+    [Fact]
+    public async Task Reads_Fail_WhenTheNodeWasRestartedAndHasTakenAnotherCapture()
+    {
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        await using RunningCluster running = await RunningCluster.StartAsync(static options => options with { Nodes = 1 });
+        OrleansClerk reader = await running.ConnectAsync();
+        await reader.TransactAsync(Txn.Of(Do.Put("ann", "100"), Do.Put("bob", "100")), cancel);
+        await using StoreCapture old = await reader.CaptureAsync(cancel);
+        Assert.True((await old.GetAsync("ann"u8.ToArray(), cancel)).Found);
+
+        await running.Cluster.RestartAsync(cancel);
+        await running.LeaderAsync();
+        OrleansClerk other = await running.ConnectAsync();
+        await other.TransactAsync(Txn.Of(Do.Increment("ann", -50), Do.Increment("bob", 50)), cancel);
+        await using StoreCapture newer = await other.CaptureAsync(cancel);
+        await Eventually.Holds("the reader has reconnected", async () =>
+            await Record.ExceptionAsync(() => reader.GetAsync("ann", cancel)) is null);
+
+        // A backup reads whole shards, and the other commands read ranges.
+        Func<Task>[] reads = [() => old.GetAsync("bob"u8.ToArray(), cancel), () => old.ReadAsync(0, cancel).CountAsync(cancel).AsTask()];
+        foreach (Func<Task> read in reads)
+        {
+            await Eventually.Holds("the node answers that the capture is gone", async () =>
+                (await Assert.ThrowsAsync<InvalidOperationException>(read)).Message.Contains("was restarted", StringComparison.Ordinal));
+        }
+
+        await old.DisposeAsync();
+        Assert.Equal("150"u8.ToArray(), (await newer.GetAsync("bob"u8.ToArray(), cancel)).Value.ToArray());
+    }
+
+    [Fact]
+    public async Task CapturedValues_HaveTheVersionsThatTheirWritesReturned()
+    {
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        await using RunningCluster running = await RunningCluster.StartAsync(static options => options with { Nodes = 1 });
+        OrleansClerk clerk = await running.ConnectAsync();
+        (string low, string high) = (TagOf(1), TagOf(60));
+        ConcurrentDictionary<string, long> written = [];
+        using CancellationTokenSource stop = new();
+        Task[] writers = [.. Enumerable.Range(0, 9).Select(async writer =>
+        {
+            for (int count = 0; count == 0 || !stop.IsCancellationRequested; count++)
+            {
+                (string key, string value) = ($"{low}{writer}", $"{writer}-{count}");
+                written[value] = writer % 3 == 0
+                    ? await clerk.PutAsync(key, value, cancel)
+                    : (await clerk.TransactAsync(Txn.Of(Do.Put(key, value), Do.Put($"{high}{writer}", value)), cancel)).Steps[0].Version;
+            }
+        })];
+        List<ScanItem> seen = [];
+        for (int i = 0; i < 3 * Captures || seen.Count == 0; i++)
+        {
+            await using StoreCapture capture = await clerk.CaptureAsync(cancel);
+            seen.AddRange(await capture.ScanAsync(new CaptureScan { Prefix = Encoding.UTF8.GetBytes(low) }, cancel).ToListAsync(cancel));
+        }
+
+        await stop.CancelAsync();
+        await Task.WhenAll(writers);
+        Assert.DoesNotContain(seen, item => written[Encoding.UTF8.GetString(item.Value.Span)] is > 0 and var told && told != item.Version);
+    }
+
+    private static string TagOf(int shard) => Enumerable.Range(0, 100_000).Select(static i => $"{{t{i}}}")
+        .First(tag => ShardFunction.Default.Of(Encoding.UTF8.GetBytes(tag)).Value == shard);
 
     private static async Task PayAsync(OrleansClerk clerk, Random random, CancellationToken stop)
     {
