@@ -72,6 +72,30 @@ public sealed class NormalRunTests
     }
 
     [Fact]
+    public void Captures_ShowOneMomentWithItsVersions_OverRestartsMovesAndTransactions()
+    {
+        IEnumerable<ulong> seeds = Enumerable.Range(1, Depth.Of(100)).Select(seed => (ulong)seed);
+        IEnumerable<SimulationOptions> runs = SeedFile.Read(ShardedSimulator.CaptureProfile).Concat(seeds)
+            .Select(seed => new SimulationOptions { Seed = seed, Profile = ShardedSimulator.CaptureProfile });
+        Campaign campaign = new(runs, Math.Max(1, Math.Min(4, Environment.ProcessorCount)), limit: null);
+        campaign.Run(TestContext.Current.CancellationToken);
+        if (campaign.Failed is { } failed)
+        {
+            string again = $"dotnet run -c Release --project Tests/Simulation -- {failed.Options.CommandLine()} --trace";
+            Assert.Fail($"{failed.Violation}\nTo see it again: {again}");
+        }
+
+        RequireMarks(campaign.Totals, [
+            "capture: of several groups", "capture: read after a restart of its node", "capture: a version that a caller knows",
+            "capture: a committed transaction, Waiting", "capture: a committed transaction, Complete",
+        ]);
+    }
+
+    [Fact]
+    public void SameCaptureSeed_GivesTheSameTrace() =>
+        Assert.Equal(Trace(3, ShardedSimulator.CaptureProfile), Trace(3, ShardedSimulator.CaptureProfile));
+
+    [Fact]
     public void Marks_AreManyAndDistinct()
     {
         Assert.True(Marks.Required.Count >= 100);

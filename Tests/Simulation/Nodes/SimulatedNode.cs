@@ -4,6 +4,7 @@ using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
+using Replica = Quorleans.Raft.Node.Replica;
 
 namespace Quorleans.Simulation;
 
@@ -62,6 +63,9 @@ public sealed class SimulatedNode : SimulatedProcess
 
     /// <summary>The delay in milliseconds of each batch of writes to a group; null for none. It ends with the node's process.</summary>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
+
+    /// <summary>Returns the list in which writes to a group wait while a capture holds them; otherwise null.</summary>
+    internal Func<string, List<Action>?>? WaitersOf { get; set; }
 
     /// <summary>Called when a replica, or the whole node, stopped for good by itself: an invariant was broken, or the disk failed.</summary>
     public Action<SimulatedNode, Exception>? Failed { get; set; }
@@ -191,6 +195,14 @@ public sealed class SimulatedNode : SimulatedProcess
     }
 
     private void Take(string group, bool isQuery, ReadOnlyMemory<byte> payload, Action<ClerkReply> answer, bool onFollower, long incarnation)
+    {
+        if (!isQuery && WaitersOf?.Invoke(group) is { } held)
+            held.Add(() => Pass(group, isQuery, payload, answer, onFollower, incarnation));
+        else Pass(group, isQuery, payload, answer, onFollower, incarnation);
+    }
+
+    private void Pass(
+        string group, bool isQuery, ReadOnlyMemory<byte> payload, Action<ClerkReply> answer, bool onFollower, long incarnation)
     {
         if (Raft is not { } raft) return;
         int life = Life;

@@ -15,6 +15,9 @@ internal sealed class ShardedSimulator
     /// <summary>The profile with transactions over several shards.</summary>
     internal const string TransactionProfile = "transactions";
 
+    /// <summary>The profile with transactions, and clients that capture the store.</summary>
+    internal const string CaptureProfile = "captures";
+
     private readonly SimulationOptions _options;
     private readonly Swarm _swarm;
     private readonly ShardedSwarm _sharded;
@@ -25,11 +28,13 @@ internal sealed class ShardedSimulator
     private readonly Workload _workload;
     private readonly FaultInjector _faults;
     private readonly SimulatedWatches? _watches;
+    private readonly SimulatedCaptures? _captures;
     private readonly Marks _marks = new();
 
     internal ShardedSimulator(SimulationOptions options)
     {
         _options = options;
+        if (options.Profile == CaptureProfile) options = options with { Profile = TransactionProfile };
         _sharded = ShardedSwarm.Of(options);
         Swarm swarm = Swarm.Of(options);
         // Faults that remove a node's data for good are left to the other profiles. Here the quorum of every group would have to survive them.
@@ -76,6 +81,7 @@ internal sealed class ShardedSimulator
             _workload.AddMixed(_checker.Serial);
         }
 
+        if (_options.Profile == CaptureProfile) _captures = new SimulatedCaptures(options.Seed, _cluster, _workload, _marks, _checker.Fail);
         _faults = new FaultInjector(_swarm, _cluster.Base, network, clerks, _workload, _checker.Find(_cluster.Base.Group)!, _marks) { Groups = () => _checker.Living };
         _checker.Facts.Froze = move =>
         {
@@ -87,7 +93,7 @@ internal sealed class ShardedSimulator
     }
 
     /// <summary>Whether a profile is of the sharded world.</summary>
-    internal static bool Runs(string profile) => profile is Profile or WatchProfile or TransactionProfile;
+    internal static bool Runs(string profile) => profile is Profile or WatchProfile or TransactionProfile or CaptureProfile;
 
     private ClerkOptions ClerkOptionsOf(ClerkOptions clerk, IReadOnlyList<string> nodes) => new()
     {
@@ -103,9 +109,11 @@ internal sealed class ShardedSimulator
             _workload.Start();
             _mover.Start();
             _watches?.Start(_swarm.Clients + 2);
+            _captures?.Start(_swarm.Clients + 2);
             _faults.Start();
             _world.RunUntil(_swarm.SafetyUs);
             CheckThatItLives();
+            if (_captures is not null) _workload.CheckCapturedVersions(_checker.Fail);
             Simulator.CheckHistory(_workload, _checker.Fail);
         }
         catch (ViolatedException)
@@ -133,8 +141,11 @@ internal sealed class ShardedSimulator
         _mover.Stop();
         _watches?.Calm();
         _workload.CountAnew();
+        _captures?.CountAnew();
         long limitUs = _world.NowUs + 30_000_000 + (60 * _swarm.ElectionUs);
         while (_workload.LeastSucceeded() < 2) Wait(limitUs, "every caller succeeds again");
+        while (_captures is { HasOpened: false }) Wait(limitUs, "the store can be captured again");
+        _captures?.Stop();
         _workload.Stop();
         while (!_workload.IsIdle || !_mover.IsIdle) Wait(limitUs, "every operation ends");
         while (_checker.Serial is { HasEnds: true }) Wait(limitUs, "the last keys and leases expire");

@@ -28,7 +28,11 @@ public sealed record SimulationOptions
     public Action<string>? Trace { get; init; }
 
     /// <summary>The names of all profiles.</summary>
-    public static IReadOnlyList<string> Profiles { get; } = ["full", "network", "process", "disk", "leader", "client", "membership", "calm", ShardedSimulator.Profile, ShardedSimulator.WatchProfile, ShardedSimulator.TransactionProfile];
+    public static IReadOnlyList<string> Profiles { get; } =
+    [
+        "full", "network", "process", "disk", "leader", "client", "membership", "calm",
+        ShardedSimulator.Profile, ShardedSimulator.WatchProfile, ShardedSimulator.TransactionProfile, ShardedSimulator.CaptureProfile,
+    ];
 
     /// <summary>The options as a command line.</summary>
     public string CommandLine()

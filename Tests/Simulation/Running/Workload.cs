@@ -93,6 +93,7 @@ internal sealed partial class Workload
         foreach ((Call call, long end) in _done)
             if (call.Serial is null && Recorded(call, end) is { } operation) history.Add(operation);
         history.AddRange(Ends());
+        history.AddRange(CapturedReads());
         return history;
     }
 

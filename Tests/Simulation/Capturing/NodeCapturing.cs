@@ -1,0 +1,87 @@
+using Quorleans.KeyValue;
+using Quorleans.KeyValue.Store;
+using Quorleans.Raft.Node;
+using Table = Quorleans.KeyValue.Store.CaptureTable<System.Collections.Generic.List<System.Action>>;
+
+namespace Quorleans.Simulation;
+
+/// <summary>
+/// Takes and keeps captures between the start and the stop of a simulated node, as <c>NodeService</c> does in a real one. All decisions are
+/// those of the real <see cref="CaptureTable{TWaiters}"/> and of the store.
+/// </summary>
+internal sealed class NodeCapturing(World world, SimulatedNode node, SimulationRandom random, Marks marks)
+{
+    private const long CommitPauseUs = 5_000;
+    private static readonly byte[] NoReads = [KeyValueCodec.ReadBatch, KeyValueCodec.FirstVersion, 0];
+    private readonly Table _table = new(() => (long)random.Next());
+
+    internal int Life { get; } = node.Life;
+
+    private long NowMs => world.NowUs / 1000;
+
+    /// <summary>The writes that wait for the end of a group's hold; null if the group is not held.</summary>
+    internal List<Action>? WaitersOf(string group) => _table.WaitersOf(group);
+
+    internal async Task<bool> LeadsAsync(string group) => await StateAsync(group).ConfigureAwait(false) is { IsLeader: true };
+
+    internal async Task<long> HoldAsync(string group)
+    {
+        if (await StateAsync(group).ConfigureAwait(false) is not { IsLeader: true } state || node.Life != Life) return 0;
+        long ticket = _table.Hold(group, state.Term.Value, []);
+        if (ticket != 0) node.After(node.Elapsing(Table.LongestHoldMs * 1000L), () => Release(group, ticket));
+        return ticket;
+    }
+
+    internal async Task<CapturedPart?> CaptureAsync(string group, long hold)
+    {
+        if (!_table.IsHeld(group, hold) || node.Raft is not { } raft) return null;
+        try
+        {
+            if ((await raft.QueryAsync(group, incarnation: 0, NoReads).ConfigureAwait(false)).Status != OutcomeStatus.Ok) return null;
+            ItemCapture items = await raft.LookAsync(group, static (machine, _, _) => StoreOf(machine).CaptureItems())
+                .ConfigureAwait(false);
+            if (await StateAsync(group).ConfigureAwait(false) is not { } state) return null;
+            long ticket = _table.Keep(group, hold, state.Term.Value, items, NowMs);
+            return ticket == 0 ? null : new CapturedPart(group, node, Life, ticket, items.Shards, items.Prepared, items.Committed);
+        }
+        finally
+        {
+            Release(group, hold);
+        }
+    }
+
+    internal async Task<bool> CommitAsync(long ticket, byte[][] transactions)
+    {
+        long endMs = NowMs + Table.LongestCommitMs;
+        while (_table.TryUse(ticket, NowMs, out string? group, out ItemCapture? items) && node.Raft is { } raft)
+        {
+            CaptureProgress progress = await raft.LookAsync(group, (machine, _, _) => StoreOf(machine).Complete(items, transactions))
+                .ConfigureAwait(false);
+            marks.Reached($"capture: a committed transaction, {progress}");
+            if (progress != CaptureProgress.Waiting || NowMs >= endMs) return progress == CaptureProgress.Complete;
+            TaskCompletionSource pause = new();
+            node.After(CommitPauseUs, pause.SetResult);
+            await pause.Task.ConfigureAwait(false);
+        }
+
+        return false;
+    }
+
+    /// <summary>Reads a key, encoded as by <see cref="ItemCapture"/>. Returns null if the capture is gone.</summary>
+    internal byte[]? Read(long ticket, int shard, byte[] key) => _table.TryUse(ticket, NowMs, out _, out ItemCapture? items)
+        ? items.Read([shard], KeyRange.OfKey(key), isReverse: false, hasValues: true, mostBytes: 1 << 20, out _)
+        : null;
+
+    internal void Drop(long ticket) => _table.Drop(ticket);
+
+    private static KeyValueStateMachine StoreOf(Raft.IStateMachine machine) => (KeyValueStateMachine)((IWrappedMachine)machine).Inner;
+
+    private async Task<ReplicaState?> StateAsync(string group) =>
+        node.Raft is { } raft ? await raft.GetStateAsync(group).ConfigureAwait(false) : null;
+
+    private void Release(string group, long ticket)
+    {
+        if (node.Life != Life) return;
+        foreach (Action write in _table.Release(group, ticket) ?? []) node.After(World.StepUs, write);
+    }
+}
