@@ -1,5 +1,4 @@
 using System.Text;
-using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
