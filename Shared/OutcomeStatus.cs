@@ -22,6 +22,6 @@ public enum OutcomeStatus
     /// <summary>The replica cannot serve: stopped, corrupt, not a member, of another cluster or incarnation. Nothing was logged.</summary>
     Unavailable = 5,
 
-    /// <summary>The disk has no space for the log. Nothing was logged.</summary>
+    /// <summary>The disk has no space for the log, or the memory budget is used up; the error says which. Nothing was logged.</summary>
     DiskFull = 6,
 }

@@ -49,6 +49,22 @@ public interface IStateMachine
     /// <param name="payload">A command that <see cref="Validate"/> has checked.</param>
     bool IsUrgent(ReadOnlyMemory<byte> payload) => FreesSpace(payload);
 
+    /// <summary>
+    /// An estimate of the state's memory in bytes, for the node's memory budget. It is read often and may differ between replicas.
+    /// </summary>
+    long MemoryBytes => 0;
+
+    /// <summary>An estimate of the memory that only undisposed views of earlier states keep in use, in bytes.</summary>
+    long PinnedBytes => 0;
+
+    /// <summary>Estimates what a command would add to <see cref="MemoryBytes"/>. A full node refuses commands that add something.</summary>
+    /// <param name="payload">A command that <see cref="Validate"/> has checked.</param>
+    MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload) => default;
+
+    /// <summary>Estimates the most that a log adds to <see cref="MemoryBytes"/>. A node whose heap is too small does not start.</summary>
+    /// <param name="entries">The entries after the current state, in order.</param>
+    long GrowthOfLog(IReadOnlyList<LogEntry> entries) => 0;
+
     /// <summary>Checks a client's request before it is logged. May be called on any thread, concurrently with all other methods.</summary>
     /// <param name="payload">A command for <see cref="Apply"/>, or a request for <see cref="Query"/>.</param>
     /// <param name="isQuery">Whether it is a request for <see cref="Query"/>.</param>

@@ -170,7 +170,7 @@ public static class MessageCodec
 
                 break;
             case MessageKind.AppendEntriesReply:
-                writer.Flags(m.Accepted, false);
+                writer.Flags(m.Accepted, m.IsMemoryFull); // every earlier program ignores the second flag
                 writer.Number(m.Index.Value);
                 writer.Number(m.Match.Value);
                 writer.Number(m.ConflictIndex.Value);
@@ -250,9 +250,10 @@ public static class MessageCodec
             }
 
             case MessageKind.AppendEntriesReply:
+                (bool matches, bool isFull) = reader.Flags();
                 return new RaftMessage
                 {
-                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = reader.Flags().First,
+                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = matches, IsMemoryFull = isFull,
                     Index = new LogIndex(reader.Number()), Match = new LogIndex(reader.Number()), ConflictIndex = new LogIndex(reader.Number()),
                     ConflictTerm = new Term(reader.Number()), ReadRound = reader.Number(),
                 };

@@ -73,6 +73,15 @@ public sealed partial class RaftCore
         CompactConfigurations(Log.BaseIndex);
     }
 
+    /// <summary>Drops more of the entries that the last snapshot covers.</summary>
+    /// <param name="compactTo">The last entry to drop.</param>
+    internal void CompactLog(LogIndex compactTo)
+    {
+        if (Snapshot is null || compactTo <= Log.BaseIndex) return;
+        Log.CompactTo(LogIndex.Min(Snapshot.Index, compactTo));
+        CompactConfigurations(Log.BaseIndex);
+    }
+
     /// <summary>Records that the driver has stored a chunk and needs the one at <paramref name="nextOffset"/>.</summary>
     /// <param name="request">The chunk, from <see cref="RaftOutput.Chunks"/>.</param>
     /// <param name="nextOffset">The offset of the next chunk; 0 to start again.</param>

@@ -43,6 +43,9 @@ public sealed class RaftMessage
     /// <summary>Replies: whether the vote was granted, the entries matched, the chunk was stored, or the read index was confirmed.</summary>
     public bool Accepted { get; init; }
 
+    /// <summary>AppendEntriesReply: whether the follower's node has used up its memory budget. Only the drivers use it.</summary>
+    internal bool IsMemoryFull { get; init; }
+
     /// <summary>
     /// RequestVote: the last index of the candidate's log. AppendEntries: the index before the entries, repeated in a refusing
     /// AppendEntriesReply. ReadIndexReply: the read index.
@@ -104,6 +107,13 @@ public sealed class RaftMessage
     public RaftMessage WithoutEntries() => new()
     {
         Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Index = Index, IndexTerm = IndexTerm, Commit = Commit, ReadRound = ReadRound, Time = Time,
+    };
+
+    /// <summary>A copy of an AppendEntriesReply with <see cref="IsMemoryFull"/>.</summary>
+    internal RaftMessage WithFullMemory() => new()
+    {
+        Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Context = Context, Accepted = Accepted, IsMemoryFull = true,
+        Index = Index, Match = Match, ConflictIndex = ConflictIndex, ConflictTerm = ConflictTerm, ReadRound = ReadRound,
     };
 
     /// <summary>A copy of a request with the receiving driver's number for it.</summary>

@@ -71,7 +71,7 @@ internal sealed class ReplicaCall<T>(ReplicaPort port, Func<Replica, T> call, Ta
 /// <summary>A peer's answer to a request of this replica.</summary>
 internal sealed class ReplyReceived(ReplicaPort port, RaftMessage reply) : ReplicaEvent(port)
 {
-    internal override void Run(Replica replica) => replica.Core.Step(reply);
+    internal override void Run(Replica replica) => replica.OnReply(reply);
 
     internal override void Abandon(string reason) { }
 }

@@ -15,12 +15,14 @@ internal sealed partial class NodeLoop
     private readonly List<(long Batch, Replica Replica)> _retired = [];
 
     /// <summary>Loads the replicas from the log. Called at start, before the loop runs.</summary>
-    internal void Recover(IDisk disk, LogRecovery recovery)
+    internal void Recover(IDisk disk, LogRecovery recovery, RecoveryMemory memory)
     {
         // A crash may have occurred between a group's record in the log and its entry in the ledger.
         foreach (RecoveredGroup group in recovery.Groups)
             if (_ledger.MayBecome(group.Id, group.Self)) _ledger.Note(EntryOf(group.Id, group.Self, removed: false));
         Snapshots.DeleteUnreferenced(recovery.Groups.Where(group => group.SnapshotFile is not null && !WasRemoved(group)).Select(group => group.SnapshotFile!));
+        memory.RequireRoomForFiles(recovery.Groups.Where(group => !WasRemoved(group)));
+        List<(IStateMachine, IReadOnlyList<LogEntry>)> replays = [];
         foreach (RecoveredGroup group in recovery.Groups)
         {
             if (WasRemoved(group))
@@ -30,24 +32,35 @@ internal sealed partial class NodeLoop
             }
 
             IStateMachine machine = _machines(group.Id);
-            long snapshotBytes = group.SnapshotFile is null ? 0 : Install(disk, group.SnapshotFile, machine);
+            long snapshotBytes = group.SnapshotFile is null ? 0 : Install(disk, group.SnapshotFile, machine, memory);
             RaftRestore restore = new()
             {
                 HardState = group.HardState, InitialMembership = group.Initial, Snapshot = group.Snapshot, Entries = group.Entries,
             };
             AddReplica(group.Id, group.Self, restore, group.Log, machine, group.SnapshotFile, snapshotBytes);
+            replays.Add((machine, group.Entries));
         }
+
+        if (Memory.HasBudget) memory.RequireRoomForReplay(Memory.UsedBytes, replays);
     }
 
     /// <summary>Loads a snapshot.</summary>
     /// <returns>The length of its file.</returns>
-    private long Install(IDisk disk, string snapshot, IStateMachine machine)
+    private long Install(IDisk disk, string snapshot, IStateMachine machine, RecoveryMemory memory)
     {
         try
         {
             using SnapshotReader file = Snapshots.Open(snapshot);
             using Stream body = file.OpenBody();
-            machine.Install(machine.Load(body, CancellationToken.None));
+            try
+            {
+                machine.Install(machine.Load(body, CancellationToken.None));
+            }
+            finally
+            {
+                memory.OnRead(body.Position);
+            }
+
             return file.Length;
         }
         catch (SnapshotCorruptException e) when (e.NewerFormat > 0)
@@ -72,6 +85,7 @@ internal sealed partial class NodeLoop
         Replica replica = new(this, new RaftCore(Options.Raft, id, self, restore, Options.NextSeed()), log, machine, snapshotFile, snapshotBytes, _admission);
         if (!_ports.TryAdd(id.Name, replica)) throw new InvalidOperationException($"Group {id.Name} has a replica here already.");
         SetReplicas([.. _replicas, replica]);
+        replica.Measure();
     }
 
     /// <summary>
@@ -208,6 +222,7 @@ internal sealed partial class NodeLoop
     {
         Replica replica = Open(port);
         Log.RemoveGroup(replica.LogGroup);
+        replica.ReleaseMemory();
         _retired.Add((Log.PendingSequence, replica));
         SetReplicas([.. _replicas.Where(other => other != replica)]);
         return _ports.TryRemove(replica.Group.Name, out _);

@@ -48,6 +48,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         (Options, _inbox, _ports, _admission, _traffic, _transport) = (options, inbox, ports, admission, traffic, transport);
         (_scheduler, _logger, _machines, Log, _ledger) = (scheduler, logger, machines, log, ledger);
         Snapshots = new SnapshotStore(disk);
+        Memory = new NodeMemory(options);
         if (options.MaxGather > TimeSpan.Zero) _gatherTimer = options.Time.CreateTimer(OnGathered, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         log.Completed = _ => OnLogCompleted();
     }
@@ -194,6 +195,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         _unfinished.Clear();
         for (int i = 0; i < MaximumEventsPerTurn && (i == 0 || !IsTurnOver) && _inbox.TryTake(out NodeEvent? next); i++) next.Run(this);
 
+        WatchMemory();
         if (ticks > 0) Tick(ticks);
         for (int i = 0; i < _dirty.Count; i++)
             if (_dirty[i].IsBehind) Tick(_dirty[i], stalled: false, full: false);
@@ -313,7 +315,10 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     private void Fail(Replica replica, Exception reason)
     {
         LogReplicaFailed(_logger, replica.Core.Group, Options.Node, reason, replica.Describe());
-        replica.Fail($"Replica {replica.Core.Group} on {Options.Node} stopped: {reason.Message}");
+        string cause = reason is OutOfMemoryException
+            ? $"the process ran out of memory, of which the store used {NodeMemory.Mebibytes(Memory.UsedBytes)}. Restart it with more."
+            : reason.Message;
+        replica.Fail($"Replica {replica.Core.Group} on {Options.Node} stopped: {cause}");
     }
 
     internal void OnRoleChanged(Replica replica) => RoleChanged?.Invoke(replica.Describe());

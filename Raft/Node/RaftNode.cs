@@ -33,6 +33,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         (Options, _inbox, _ports, _scheduler, _logger, _ledger) = (options, inbox, ports, scheduler, logger, ledger);
         (Load, Traffic, Statistics) = (new LoadStatistics(admission), traffic, loop.Log.Statistics);
         (_stop, _close, _ended, Failed) = (loop.Stop, loop.Dispose, loop.Ended, loop.Failed);
+        Memory = loop.Memory;
         _portsByName = ports.GetAlternateLookup<ReadOnlySpan<char>>();
         loop.RoleChanged = state => _roleChanged?.Invoke(state);
     }
@@ -48,6 +49,9 @@ public sealed partial class RaftNode : IAsyncDisposable
 
     /// <summary>Counts clients' pending and refused batches.</summary>
     public LoadStatistics Load { get; }
+
+    /// <summary>The memory budget and its use.</summary>
+    public NodeMemory Memory { get; }
 
     /// <summary>Called on the node's loop when a replica's role, term or leader has changed. Must be quick.</summary>
     public Action<ReplicaState>? RoleChanged
@@ -79,7 +83,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// <param name="logger">Receives reports of failures.</param>
     /// <param name="scheduler">Runs the node's work; null for <see cref="NodeThreads"/>. The node disposes it.</param>
     /// <returns>The node, running.</returns>
-    /// <exception cref="NodeDirectoryException">The log or a snapshot was written by a newer program; nothing was changed.</exception>
+    /// <exception cref="NodeDirectoryException">The files were written by a newer program, or do not fit into memory.</exception>
     /// <exception cref="LogCorruptException">The log is damaged at or before an acknowledged entry. The node does not start.</exception>
     /// <exception cref="DiskException">The disk failed.</exception>
     public static RaftNode Start(RaftNodeOptions options, IDisk disk, IRaftTransport transport, Func<GroupId, IStateMachine> machines, ILogger logger, INodeScheduler? scheduler = null)
@@ -89,6 +93,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         scheduler ??= new NodeThreads(options.Node);
         options = options.FitTo(disk.TotalBytes);
         WriteAheadLog? log = null;
+        RecoveryMemory memory = new(options, disk);
         try
         {
             log = WriteAheadLog.Open(disk, new WalOptions { NodeId = options.NodeId, Time = options.Time, SegmentBytes = options.LogSegmentBytes }, scheduler, out LogRecovery recovery);
@@ -102,16 +107,17 @@ public sealed partial class RaftNode : IAsyncDisposable
             ReplicaLedger ledger = ReplicaLedger.Read(disk);
             NodeLoop loop = new(options, inbox, ports, admission, traffic, transport, scheduler, logger, machines, disk, log, ledger);
             inbox.Loop = loop;
-            loop.Recover(disk, recovery);
+            loop.Recover(disk, recovery, memory);
             RaftNode node = new(options, loop, inbox, ports, admission, traffic, scheduler, logger, ledger);
             TimeSpan tick = TimeSpan.FromMilliseconds(options.Raft.TickMilliseconds);
             if (!loop.TryStartClock()) node._timer = options.Time.CreateTimer(_ => inbox.Tick(), null, tick, tick);
             return node;
         }
-        catch
+        catch (Exception e)
         {
             log?.Dispose();
             scheduler.DisposeAsync().AsTask().GetAwaiter().GetResult(); // it has no work yet
+            if (e is OutOfMemoryException shortage) throw memory.Explain(shortage);
             throw;
         }
     }

@@ -48,6 +48,18 @@ public sealed record RaftNodeOptions
     /// <summary>The maximum bytes of these batches. Default: 256 MiB.</summary>
     public long MaxSubmissionBytes { get; init; } = 256 << 20;
 
+    /// <summary>
+    /// The memory for the state machines and logs of all replicas, in bytes. At three quarters of it the node refuses commands that add
+    /// data (<see cref="IStateMachine.GrowthOf"/>) with <see cref="OutcomeStatus.DiskFull"/>. Default: no limit.
+    /// </summary>
+    public long MemoryBudgetBytes { get; init; } = long.MaxValue;
+
+    /// <summary>
+    /// The most memory that the node can get, in bytes. With a <see cref="MemoryBudgetBytes"/>, the node neither opens nor receives data
+    /// that cannot fit. Default: the limit of the process's heap.
+    /// </summary>
+    public long HeapBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
     /// <summary>The maximum size of a snapshot's chunk in one message, in bytes; at most 1 MiB. Default: 512 KiB.</summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;
 

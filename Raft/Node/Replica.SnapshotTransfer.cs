@@ -101,6 +101,7 @@ internal sealed partial class Replica
         string? file = null;
         try
         {
+            if (_node.Memory.HasBudget) RequireMemoryFor(chunk.TotalBytes);
             _receiver ??= _node.Snapshots.Receive(Group, snapshot, chunk.TotalBytes);
             long next = _receiver.Write(chunk.Offset, chunk.Data.Span);
             if (next < chunk.TotalBytes) return new ChunkWritten(this, chunk, next);

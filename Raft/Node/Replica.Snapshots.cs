@@ -59,6 +59,7 @@ internal sealed partial class Replica
         {
             long bytes = LogGroup.LiveBytes, spare = _node.Log.AvailableBytes - _snapshotBytes;
             if (bytes > BytesBeforeSnapshot || _isDamaged) return true;
+            if (_isShortOfMemory) return true;
             if (_snapshots.Count > 1) return false; // the last snapshot has not freed its space yet
             if (spare > 0 && bytes > Math.Max(_node.Options.LogSegmentBytes, spare / 2)) return true;
             // Overwritten data is worth a snapshot only if there is much of it. After deletions the snapshot itself becomes smaller.
@@ -79,6 +80,7 @@ internal sealed partial class Replica
         if (_snapshotBusy || !NeedsSnapshot || _node.Ticks < _nextSnapshotTick || !_node.MayBeginSnapshot) return;
         bool isRepair = _isDamaged;
         (_hasDeleted, _isDamaged) = (false, false);
+        _isShortOfMemory = false;
         if (!isRepair && Core.Applied <= (Core.Snapshot?.Index ?? LogIndex.Zero)) return;
         _snapshotBegan = _node.Ticks;
         SnapshotMetadata snapshot = Core.DescribeSnapshot();

@@ -65,6 +65,7 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
+        if (!TryAdmit(proposal, isUrgent, out long claim)) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
         {
@@ -84,6 +85,7 @@ internal sealed partial class Replica : ReplicaPort
                 (proposal.Index, proposal.Term, proposal.TakenAt) = (result.Index, result.Term, _node.Ticks);
                 _proposals.Enqueue(proposal);
                 _taken++;
+                Claim(result.Index, claim);
                 break;
             case ProposeStatus.Busy:
                 RefuseAsBusy(proposal, Writes, RaftNode.TooMuchPending);
@@ -102,6 +104,7 @@ internal sealed partial class Replica : ReplicaPort
         RaftMessage message = request.Message;
         // Without its entries the request is a heartbeat: this member continues to follow the leader, and acknowledges no new entries. The leader
         // sends the entries again after a pause (Progress.TookFewer).
+        if (message.Entries.Length > 0 && !HasMemoryFor(message)) message = message.WithoutEntries();
         if (message.Entries.Length > 0 && (LogIsTooLong || !TryClaimRoom(message.Entries))) message = message.WithoutEntries();
         long context = ++_context;
         _requests.Add(context, request);
@@ -162,6 +165,7 @@ internal sealed partial class Replica : ReplicaPort
         CleanSnapshots();
         ReleaseChunk();
         EstimateWait();
+        Measure();
         Core.OnStorageStalled(isDiskStalled);
         Core.OnStorageFull(isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead));
         for (int i = 0; i < ticks; i++) Core.Tick();
@@ -199,7 +203,7 @@ internal sealed partial class Replica : ReplicaPort
         {
             if (message.Context != 0)
             {
-                if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(message);
+                if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(WithMemoryState(message));
             }
             else if (message.Kind == MessageKind.InstallSnapshot)
             {
@@ -218,6 +222,7 @@ internal sealed partial class Replica : ReplicaPort
         foreach (RaftMessage chunk in _output.Chunks) ReceiveChunk(chunk);
         if (_output.ApplyTo >= _output.ApplyFrom) _applyTo = _output.ApplyTo;
         Apply();
+        Measure();
         AdvanceChange();
         if (_output.RoleChanged) OnRoleChanged();
         foreach (ReadState read in _output.Reads) EndRead(read);
@@ -307,6 +312,7 @@ internal sealed partial class Replica : ReplicaPort
         AbandonReads(reason);
         _requests.RefuseAll(reason);
         _change?.Abandon(reason);
+        Report(_memory with { Claimed = 0 });
         _tokens.Clear();
     }
 

@@ -38,6 +38,18 @@ public class WrappedMachine(IStateMachine inner) : IWrappedMachine
     public bool IsUrgent(ReadOnlyMemory<byte> payload) => inner.IsUrgent(payload);
 
     /// <inheritdoc/>
+    public long MemoryBytes => inner.MemoryBytes;
+
+    /// <inheritdoc/>
+    public long PinnedBytes => inner.PinnedBytes;
+
+    /// <inheritdoc/>
+    public MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload) => inner.GrowthOf(payload);
+
+    /// <inheritdoc/>
+    public long GrowthOfLog(IReadOnlyList<LogEntry> entries) => inner.GrowthOfLog(entries);
+
+    /// <inheritdoc/>
     public string? Validate(ReadOnlyMemory<byte> payload, bool isQuery) => inner.Validate(payload, isQuery);
 
     /// <inheritdoc/>

@@ -26,6 +26,9 @@ public enum NodeDirectoryError
 
     /// <summary>Any other disk failure, or the path is not a directory.</summary>
     Unusable = 8,
+
+    /// <summary>Its data does not fit into the process's memory. The message says how much is needed.</summary>
+    NotEnoughMemory = 9,
 }
 
 /// <summary>A data directory was refused and not changed. The message names the path and the remedy.</summary>

@@ -85,6 +85,10 @@ public sealed class SnapshotStore
     /// <param name="file">Its name.</param>
     public void Delete(string file) => _disk.Delete(file);
 
+    /// <summary>Whether a file is a complete snapshot, by its name.</summary>
+    internal static bool IsSnapshot(string file) =>
+        file.StartsWith(Prefix, StringComparison.Ordinal) && file.EndsWith(Suffix, StringComparison.Ordinal);
+
     /// <summary>Deletes all snapshots and incomplete files to which the log does not refer. Call it at start, before a snapshot is opened.</summary>
     /// <param name="referenced">The names in <see cref="LogRecovery.Groups"/>.</param>
     public void DeleteUnreferenced(IEnumerable<string> referenced)

@@ -34,7 +34,7 @@ internal sealed class ListMachine : IStateMachine
         lock (this)
         {
             if (DeletesAll && FreesSpace(entry.Payload)) _items.Clear();
-            _items.Add(entry.Payload.ToArray());
+            if (!IsOverwrite(entry.Payload)) _items.Add(entry.Payload.ToArray());
         }
 
         return BitConverter.GetBytes(_items.Count);
@@ -45,6 +45,17 @@ internal sealed class ListMachine : IStateMachine
     public string? Validate(ReadOnlyMemory<byte> payload, bool isQuery) => payload.Length > 1_000_000 ? "too long" : null;
 
     public bool FreesSpace(ReadOnlyMemory<byte> payload) => payload.Span is [Deletion];
+
+    public long MemoryBytes => Items.Sum(static item => (long)item.Length);
+
+    public MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload) => new(FreesSpace(payload) || IsOverwrite(payload) ? 0 : payload.Length);
+
+    public long GrowthOfLog(IReadOnlyList<LogEntry> entries) => entries.Sum(entry => GrowthOf(entry.Payload).Bytes);
+
+    /// <summary>A command that leaves the state as large as it is.</summary>
+    internal static byte[] Overwrite(int bytes) => [.. "overwrite"u8, .. new byte[bytes]];
+
+    private static bool IsOverwrite(ReadOnlyMemory<byte> payload) => payload.Span.StartsWith("overwrite"u8);
 
     public ISnapshotView Capture() => new View(Items);
 
