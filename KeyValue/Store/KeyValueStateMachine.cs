@@ -174,7 +174,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
     }
 
     /// <inheritdoc/>
-    public ISnapshotView Capture() => new StoreSnapshotView(_state.Clone(), _shardFunction.Name, Self);
+    public ISnapshotView Capture() => new StoreSnapshotView(_state.Clone(), _shardFunction.Name, Self, Pin());
 
     /// <inheritdoc/>
     public object Load(Stream source, CancellationToken cancellationToken) =>

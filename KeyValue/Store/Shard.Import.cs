@@ -95,6 +95,7 @@ internal sealed partial class Shard
         session.Add(_sessions.Owner, result);
         Digest += StrongHash.OfResult(client, result);
         Results++;
+        _bodyBytes += result.BodyBytes;
         return true;
     }
 }

@@ -97,6 +97,7 @@ internal sealed partial class Shard
     {
         Digest -= StrongHash.OfItem(key, item.Value, item.Version);
         Bytes -= item.Length;
+        ForgetMemory(key, item);
     }
 
     /// <summary>Gives a change its revision and records it for watches. Every change of a key calls this method after the change.</summary>
@@ -117,6 +118,7 @@ internal sealed partial class Shard
             bool isNew = item.Version == 0;
             item.Version = revision;
             Bytes += item.Length + (isNew ? key.Length : 0);
+            _spareBytes += SpareBytesOf(item);
             Digest += StrongHash.OfItem(key, item.Value, revision);
         }
 

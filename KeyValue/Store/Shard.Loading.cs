@@ -10,7 +10,7 @@ internal sealed partial class Shard
         private readonly CowTree<Item>.Builder _data = new(ItemPages.Tidy);
         private readonly SessionTable _sessions = new();
         private ClientId _client;
-        private long _bytes;
+        private long _bytes, _bodyBytes;
         private int _results;
         private UInt128 _digest;
 
@@ -48,13 +48,14 @@ internal sealed partial class Shard
             session.Add(_sessions.Owner, result);
             _digest += StrongHash.OfResult(_client, result);
             _results++;
+            _bodyBytes += result.BodyBytes;
             return null;
         }
 
         /// <summary>Returns the shard.</summary>
         public Shard Build() => new(id, _data.Build(), _sessions)
         {
-            Revision = revision, _removedAt = revision, Bytes = _bytes, Digest = _digest, Results = _results,
+            Revision = revision, _removedAt = revision, Bytes = _bytes, Digest = _digest, Results = _results, _bodyBytes = _bodyBytes,
         };
     }
 }

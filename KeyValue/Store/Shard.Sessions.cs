@@ -90,6 +90,7 @@ internal sealed partial class Shard
         if (later) Digest += session.Hash(client);
         Digest += StrongHash.OfResult(client, result);
         Results++;
+        _bodyBytes += result.BodyBytes;
         return result;
     }
 
@@ -155,7 +156,9 @@ internal sealed partial class Shard
         Digest -= session.Hash(client);
         int acknowledged = session.RaiseFloor(floor);
         foreach (ref readonly CachedResult result in session.Results[..acknowledged]) Digest -= StrongHash.OfResult(client, result);
+        _bodyBytes -= session.BodyBytes;
         session.DropFirst(acknowledged);
+        _bodyBytes += session.BodyBytes;
         Results -= acknowledged;
         Digest += session.Hash(client);
     }
@@ -164,7 +167,9 @@ internal sealed partial class Shard
     {
         ref Session session = ref _sessions.FindForUpdate(client);
         int before = session.Count;
+        _bodyBytes -= session.BodyBytes;
         Digest -= session.DropExpired(client, cutoffMs);
+        _bodyBytes += session.BodyBytes;
         Results -= before - session.Count;
     }
 
@@ -173,6 +178,7 @@ internal sealed partial class Shard
         Digest -= session.Hash(client);
         foreach (ref readonly CachedResult result in session.Results) Digest -= StrongHash.OfResult(client, result);
         Results -= session.Count;
+        _bodyBytes -= session.BodyBytes;
         _sessions.Remove(client);
     }
 }

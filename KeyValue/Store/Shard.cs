@@ -62,6 +62,7 @@ internal sealed partial class Shard : IStoredKeys
         return new Shard(Id, _data.Clone(), _sessions.Clone())
         {
             Revision = Revision, Bytes = Bytes, Digest = Digest, Results = Results, _sharedRevision = Revision, _removedAt = _removedAt, _expiry = _expiry?.Clone(), Transactions = Transactions?.Clone(),
+            _spareBytes = _spareBytes, _bodyBytes = _bodyBytes,
         };
     }
 

@@ -67,6 +67,12 @@ internal sealed class ExpiryTable
     /// <summary>The number of records.</summary>
     public int Count => _records.Count;
 
+    /// <summary>An estimate of the table's memory in bytes.</summary>
+    public long MemoryBytes => _records.MemoryBytes + _index.MemoryBytes;
+
+    /// <summary>An estimate of the memory that the end of a key adds, in bytes.</summary>
+    public static long BytesOf(int keyLength) => CowTree<Expiry>.SlotBytes + CowTree<byte>.SlotBytes + (2 * keyLength) + 11;
+
     /// <summary>The sum of the records' hashes, and a hash of the own time.</summary>
     public UInt128 Digest => _sum + StrongHash.OfExpiry([], new Expiry(NowMs, 0));
 

@@ -18,6 +18,11 @@ public sealed partial class ItemCapture
     /// <summary>The shards that were served.</summary>
     public IReadOnlyList<ShardStatus> Shards { get; }
 
+    internal StatePin? Pin { get; init; }
+
+    /// <summary>Records that the capture is dropped. Until then, the values that it pins count in the node's memory budget.</summary>
+    public void Release() => Pin?.Release();
+
     /// <summary>
     /// Reads items of a shard in key order, each as <c>bytes key  bytes value</c> (see <see cref="KeyValueCodec"/>). Times to live come first: the
     /// key of such an item is <see cref="TimesToLive.Prefix"/> followed by the expiring key, and its value is the remaining milliseconds in decimal

@@ -27,7 +27,8 @@ namespace Quorleans.KeyValue.Store;
 /// <param name="state">The state, which must not change.</param>
 /// <param name="shardFunctionName">The cluster's shard function.</param>
 /// <param name="self">The group.</param>
-internal sealed class StoreSnapshotView(StoreState state, string shardFunctionName, GroupRef self) : ISnapshotView
+/// <param name="pin">Counts the memory that the clone keeps in use, until the view is disposed.</param>
+internal sealed class StoreSnapshotView(StoreState state, string shardFunctionName, GroupRef self, StatePin pin) : ISnapshotView
 {
     public const byte Version = 5;
     public const byte WithoutEnds = 4;
@@ -42,7 +43,11 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
     public static ReadOnlySpan<byte> Magic => "QKVS"u8;
 
     /// <inheritdoc/>
-    public void Dispose() => _state = null;
+    public void Dispose()
+    {
+        _state = null;
+        pin.Release();
+    }
 
     /// <inheritdoc/>
     public void WriteTo(Stream destination, CancellationToken cancellationToken)

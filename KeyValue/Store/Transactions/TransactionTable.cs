@@ -57,6 +57,9 @@ internal sealed partial class TransactionTable
     /// <summary>The size of the records' contents in bytes.</summary>
     public long Bytes => _open.Bytes + _holds.Bytes + _results.Bytes;
 
+    /// <summary>An estimate of the table's memory in bytes.</summary>
+    public long MemoryBytes => Bytes + _records.MemoryBytes + _locks.MemoryBytes;
+
     /// <summary>The sum of the records' hashes.</summary>
     public UInt128 Digest { get; private set; }
 

@@ -43,6 +43,7 @@ internal sealed partial class CowTree<TValue>
 
         if (node.Count >= Node.Fill) node = AddLeaf(parent, node, key);
         Count++;
+        _keyBytes += key.Length;
         return ref node.InsertKey(node.Count, key);
     }
 

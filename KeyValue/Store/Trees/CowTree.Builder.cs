@@ -25,6 +25,7 @@ internal sealed partial class CowTree<TValue>
             _leaf.AppendUnindexed(Slice.Of(key), value, null);
             _last = key;
             _tree.Count++;
+            _tree._keyBytes += key.Length;
             return true;
         }
 

@@ -43,6 +43,7 @@ internal sealed partial class CowTree<TValue>
         }
 
         Count++;
+        _keyBytes += key.Length;
         return ref node.InsertKey(position, Slice.Of(key.ToArray()));
     }
 
@@ -56,6 +57,7 @@ internal sealed partial class CowTree<TValue>
         _root = Own(_root!);
         Remove(_root, key);
         Count--;
+        _keyBytes -= key.Length;
         while (_root is { IsLeaf: false, Count: 1 }) _root = _root.Children![0];
         if (_root.Count == 0) _root = null;
         return true;

@@ -14,7 +14,11 @@ namespace Quorleans.KeyValue.Store;
 /// <typeparam name="TValue">The values. Clones share instances of a class, so the owner must copy them before a change.</typeparam>
 internal sealed partial class CowTree<TValue>
 {
+    /// <summary>The header of an array and its average padding, in bytes.</summary>
+    public const int ArrayBytes = 28;
+
     private object _owner = new();
+    private long _keyBytes;
     private readonly Action<Slice[], TValue[], int>? _tidy;
     private Node? _root;
 
@@ -25,12 +29,18 @@ internal sealed partial class CowTree<TValue>
     /// <summary>The number of keys.</summary>
     public int Count { get; private set; }
 
+    /// <summary>The memory of a key without its bytes: its array's header, and its slot in a leaf that is two thirds full.</summary>
+    public static int SlotBytes => ArrayBytes + ((sizeof(ulong) + Unsafe.SizeOf<Slice>() + Unsafe.SizeOf<TValue>()) * 3 / 2);
+
+    /// <summary>An estimate of the tree's memory in bytes, without the objects that its values refer to.</summary>
+    public long MemoryBytes => _keyBytes + ((long)Count * SlotBytes);
+
     /// <summary>Creates a tree with the same content, in constant time. Later changes of one tree do not affect the other.</summary>
     public CowTree<TValue> Clone()
     {
         // The nodes keep the old owner, which neither tree has any more.
         _owner = new object();
-        return new CowTree<TValue>(_tidy) { _root = _root, Count = Count };
+        return new CowTree<TValue>(_tidy) { _root = _root, Count = Count, _keyBytes = _keyBytes };
     }
 
     /// <summary>Finds a key.</summary>

@@ -1,0 +1,61 @@
+using Quorleans.Raft;
+
+namespace Quorleans.KeyValue.Store;
+
+// The store's memory, for the node's budget.
+public sealed partial class KeyValueStateMachine
+{
+    private readonly List<StatePin> _pins = [];
+
+    /// <inheritdoc/>
+    public long MemoryBytes
+    {
+        get
+        {
+            long bytes = 0;
+            for (int i = 0; i < _state.Shards.Length; i++)
+            {
+                if (_state.Phases[i] is ShardPhase.Absent or ShardPhase.Released) continue;
+                bytes += _state.Shards[i].MemoryBytes;
+                if (_state.Phases[i] == ShardPhase.Importing) bytes += _state.Slots[i].Import?.Shard.MemoryBytes ?? 0;
+            }
+
+            return bytes;
+        }
+    }
+
+    /// <inheritdoc/>
+    public long PinnedBytes
+    {
+        get
+        {
+            // Clones share most of the old values, and the oldest clone has the most.
+            long bytes = 0;
+            foreach (StatePin pin in _pins) bytes = Math.Max(bytes, pin.BytesBeside(_state));
+            return bytes;
+        }
+    }
+
+    /// <inheritdoc/>
+    public MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload)
+    {
+        if (!KeyValueCodec.IsInternal(payload.Span)) return BatchGrowth.Of(payload.Span, _state, _shardFunction);
+        // Only the copy of a shard waits for memory. The later steps of a move are small, and the source may have stopped serving.
+        bool isCopy = payload.Span is [KeyValueCodec.HandoffCommand, _, (byte)HandoffKind.ImportChunk, ..];
+        return new MemoryGrowth(isCopy ? payload.Length : 0);
+    }
+
+    /// <inheritdoc/>
+    public long GrowthOfLog(IReadOnlyList<LogEntry> entries)
+    {
+        ArgumentNullException.ThrowIfNull(entries);
+        return LogGrowth.Of(entries, _state, _shardFunction);
+    }
+
+    private StatePin Pin()
+    {
+        _pins.RemoveAll(static pin => pin.IsReleased);
+        _pins.Add(new StatePin(_state));
+        return _pins[^1];
+    }
+}

@@ -1,0 +1,44 @@
+namespace Quorleans.KeyValue.Store;
+
+/// <summary>Counts the memory that only a snapshot's view or a capture keeps in use: the values changed since its clone.</summary>
+internal sealed class StatePin
+{
+    private volatile Start[]? _starts;
+
+    /// <summary>Pins the current state.</summary>
+    public StatePin(StoreState state)
+    {
+        var starts = new Start[state.Shards.Length];
+        for (int i = 0; i < starts.Length; i++)
+        {
+            Shard shard = state.Shards[i];
+            shard.Pin();
+            starts[i] = new Start(shard, shard.SupersededBytes, shard.MemoryBytes);
+        }
+
+        _starts = starts;
+    }
+
+    /// <summary>Whether the clone was dropped.</summary>
+    public bool IsReleased => _starts is null;
+
+    /// <summary>Records that the clone was dropped. Thread-safe.</summary>
+    public void Release() => _starts = null;
+
+    /// <summary>The pinned memory in bytes.</summary>
+    /// <param name="state">The current state. A shard that has moved away, or that a snapshot has replaced, is pinned as a whole.</param>
+    public long BytesBeside(StoreState state)
+    {
+        Start[] starts = _starts ?? [];
+        long bytes = 0;
+        for (int i = 0; i < starts.Length; i++)
+        {
+            (Shard shard, long superseded, long size) = starts[i];
+            bytes += shard == state.Shards[i] ? Math.Min(size, shard.SupersededBytes - superseded) : size;
+        }
+
+        return bytes;
+    }
+
+    private readonly record struct Start(Shard Shard, long SupersededBytes, long MemoryBytes);
+}
