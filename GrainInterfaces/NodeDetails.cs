@@ -60,4 +60,13 @@ public sealed record NodeDetails
 
     /// <summary>The shards whose replicas differed at this node's last comparison, one sentence for each.</summary>
     [Id(16)] public IReadOnlyList<string> Findings { get; init; } = [];
+
+    /// <summary>The node's memory budget in bytes; 0 when unknown.</summary>
+    [Id(17)] public long MemoryBudgetBytes { get; init; }
+
+    /// <summary>The memory of its replicas' data in bytes.</summary>
+    [Id(18)] public long DataBytes { get; init; }
+
+    /// <summary>The value of <see cref="DataBytes"/> from which it refuses writes that add data; 0 when unknown.</summary>
+    [Id(19)] public long DataLimitBytes { get; init; }
 }

@@ -74,6 +74,7 @@ internal static class Server
             Replicas = options.Replicas,
             SiloPort = options.SiloPort,
             GatewayPort = options.GatewayPort,
+            MemoryBudgetBytes = options.MemoryBudgetBytes,
             MapReduce = options.MapReduce,
             ConfigureNode = options.Configure,
             ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),

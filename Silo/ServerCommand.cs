@@ -15,17 +15,22 @@ internal static class ServerCommand
     private static readonly Option<int?> GatewayPort = Number("--gateway-port", "First node's port for clients; the next nodes' follow [default: 30001]", "PORT");
     private static readonly Option<int?> SiloPort = Number("--silo-port", "First node's port for other silos; the next nodes' follow [default: 11111]", "PORT");
     private static readonly Option<int?> HighestVersion = Number("--highest-version", "The highest cluster version after an upgrade, so that the earlier program can return [default: the newest]", "N");
+    private static readonly Option<long?> Budget = Number<long>(
+        "--memory-budget", "The memory for the data and logs of all embedded nodes [default: half of the heap's limit]", "BYTES");
     private static readonly Option<bool> Insecure = new("--insecure") { Description = "Create a cluster whose ports other machines reach without TLS" };
     private static readonly Option<bool> NoDashboard = new("--no-dashboard") { Description = "Leave out the Orleans dashboard" };
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "Log information, not only warnings" };
 
-    private static Option<int?> Number(string name, string description, string helpName) => new(name)
+    private static Option<int?> Number(string name, string description, string helpName) => Number<int>(name, description, helpName);
+
+    private static Option<T?> Number<T>(string name, string description, string helpName)
+        where T : struct, System.Numerics.INumber<T> => new(name)
     {
         Description = description,
         HelpName = helpName,
         CustomParser = argument =>
         {
-            if (int.TryParse(argument.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out int number)) return number;
+            if (T.TryParse(argument.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out T number)) return number;
             argument.AddError($"{name} takes a number, not '{argument.Tokens[0].Value}'.");
             return null;
         },
@@ -40,7 +45,7 @@ internal static class ServerCommand
     {
         var root = new RootCommand("Quorleans: a replicated key/value store in an embedded Orleans cluster, or one node of a cluster of processes.\n\n" + ExitStatus.Explanation)
         {
-            Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, HighestVersion, Insecure, NoDashboard, Verbose,
+            Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, Budget, HighestVersion, Insecure, NoDashboard, Verbose,
         };
         root.Validators.Add(static result =>
         {
@@ -58,6 +63,7 @@ internal static class ServerCommand
             Http = parsed.GetValue(Http) ?? options.Http,
             GatewayPort = parsed.GetValue(GatewayPort) ?? options.GatewayPort,
             SiloPort = parsed.GetValue(SiloPort) ?? options.SiloPort,
+            MemoryBudgetBytes = parsed.GetValue(Budget) ?? options.MemoryBudgetBytes,
             HighestVersion = parsed.GetValue(HighestVersion) ?? options.HighestVersion,
             Insecure = options.Insecure || parsed.GetValue(Insecure),
             Dashboard = options.Dashboard && !parsed.GetValue(NoDashboard),

@@ -39,6 +39,9 @@ internal sealed record ServerOptions
     /// <summary>The highest cluster version that the nodes agree to; null: the newest one that this program supports.</summary>
     public int? HighestVersion { get; init; }
 
+    /// <summary>The memory for the data and logs of all nodes of the embedded cluster, in bytes; null: half of the heap's limit.</summary>
+    public long? MemoryBudgetBytes { get; init; }
+
     /// <summary>Whether a new cluster of processes may have ports without TLS that other machines reach.</summary>
     public bool Insecure { get; init; }
 
@@ -61,6 +64,8 @@ internal sealed record ServerOptions
         if (MapReduce.Slots is < 1 or > 1024) return Say($"MapReduce:Slots is {MapReduce.Slots}; it must be 1 to 1024");
         if (HighestVersion is < KeyValue.ClusterFormats.First or > KeyValue.ClusterFormats.Newest)
             return Say($"--highest-version is {HighestVersion}; it must be {KeyValue.ClusterFormats.First} to {KeyValue.ClusterFormats.Newest}");
+        if (Config is not null && MemoryBudgetBytes is not null)
+            return "--memory-budget belongs to an embedded cluster; with --config, set \"memoryBudgetBytes\" in that file";
         if (Config is not null) return string.IsNullOrWhiteSpace(Node) ? "--config needs --node, the name of this process's node" : null;
         if (Node is not null) return "--node needs --config, the cluster's configuration file";
         int nodes = Nodes ?? 3;

@@ -42,6 +42,10 @@ public sealed partial class ClerkCore
                 Requeue(attempt, problem, nowMs, ClerkError.Busy);
                 if (awaited) BackOff(attempt, reply.RetryAfterMs, nowMs);
                 return;
+            case OutcomeStatus.DiskFull when attempt.Kind == AttemptKind.Write && MemoryRefusal.Is(reply.Error):
+                // Only the replica knows which writes add data. It accepts the others when they come alone.
+                SendSeparately(attempt, ClerkError.MemoryFull, reply.Error!, nowMs);
+                return;
             case OutcomeStatus.DiskFull when attempt.Kind == AttemptKind.Write:
                 foreach (ClerkOperation operation in attempt.Operations)
                 {
@@ -58,7 +62,7 @@ public sealed partial class ClerkCore
                 FailAll(ClerkError.Invalid, reply.Error ?? "The cluster refuses this user.");
                 return;
             case OutcomeStatus.Invalid when attempt.Count > 0:
-                SendSeparately(attempt, reply.Error ?? "The replica refused the batch as invalid.", nowMs);
+                SendSeparately(attempt, ClerkError.Invalid, reply.Error ?? "The replica refused the batch as invalid.", nowMs);
                 return;
             default:
                 locator.Denied(replica, reply.LeaderHint, problem, nowMs);
@@ -203,11 +207,11 @@ public sealed partial class ClerkCore
         }
     }
 
-    private void SendSeparately(ClerkAttempt attempt, string error, long nowMs)
+    private void SendSeparately(ClerkAttempt attempt, ClerkError refusal, string error, long nowMs)
     {
         if (attempt.Operations.Length == 1)
         {
-            if (IsCarriedBy(attempt.Operations[0], attempt)) Fail(attempt.Operations[0], ClerkError.Invalid, error);
+            if (IsCarriedBy(attempt.Operations[0], attempt)) Fail(attempt.Operations[0], refusal, error);
             return;
         }
 

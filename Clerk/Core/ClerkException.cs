@@ -63,6 +63,12 @@ public enum ClerkError
 
     /// <summary>The lease has ended, or was never granted in the key's shard.</summary>
     LeaseNotFound,
+
+    /// <summary>
+    /// A node of the key's group has used up its memory budget, and the write would add data. Reads, deletions and overwrites that are not
+    /// larger still work.
+    /// </summary>
+    MemoryFull,
 }
 
 /// <summary>An operation failed. <see cref="Outcome"/> tells whether it may have taken effect.</summary>

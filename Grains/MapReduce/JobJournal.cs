@@ -157,7 +157,8 @@ public sealed partial class JobJournal(IClerk clerk, string writer, TimeProvider
                 Problem = null;
                 return result;
             }
-            catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull)
+            catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull
+                or ClerkError.MemoryFull)
             {
                 Problem = $"The journal of jobs cannot be written or read: {e.Message}";
                 LogStoreFails(logger, e);

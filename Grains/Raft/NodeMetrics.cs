@@ -35,6 +35,11 @@ internal sealed class NodeMetrics : IDisposable
         s_meter.CreateObservableGauge("quorleans.raft.submissions", static () => Measure(static node => node._raft.Load.Submissions), description: "Clients' batches that wait for the node or for their outcome.");
         s_meter.CreateObservableGauge("quorleans.raft.submission_bytes", static () => Measure(static node => node._raft.Load.SubmissionBytes), "By", "The bytes of these batches.");
         Count("quorleans.raft.busy", null, "Clients' batches that were refused as busy.", static node => node._raft.Load.Refused);
+        Size("quorleans.memory.data", "The memory of the replicas' data.", static memory => memory.DataBytes);
+        Size("quorleans.memory.data_limit", "The memory of data at which writes are refused.", static memory => memory.DataLimitBytes);
+        Size("quorleans.memory.used", "The memory of data, logs and pinned values.", static memory => memory.UsedBytes);
+        Size("quorleans.memory.budget", "The node's memory budget.", static memory => memory.BudgetBytes);
+        Count("quorleans.memory.refused", null, "Batches refused because memory was full.", static node => node._raft.Memory.Refused);
         Count("quorleans.raft.leader_changes", null, "Changes of role, term or leader seen here.", static node => Volatile.Read(ref node._leaderChanges));
     }
 
@@ -51,6 +56,9 @@ internal sealed class NodeMetrics : IDisposable
     public void Dispose() => s_nodes.TryRemove(this, out _);
 
     private static void Count(string name, string? unit, string description, Func<NodeMetrics, long> read) => s_meter.CreateObservableCounter(name, () => Measure(read), unit, description);
+
+    private static void Size(string name, string description, Func<NodeMemory, long> read) =>
+        s_meter.CreateObservableGauge(name, () => Measure(node => read(node._raft.Memory)), "By", description);
 
     private static IEnumerable<Measurement<T>> Measure<T>(Func<NodeMetrics, T> read)
         where T : struct => s_nodes.Keys.Select(node => new Measurement<T>(read(node), node._name));

@@ -105,7 +105,10 @@ public sealed partial class NodeService : IAsyncDisposable
 
     private async Task StartAsync(NodeServiceOptions options, IRaftTransport transport)
     {
-        Handoff = options.Handoff;
+        // Buffers beside the memory budget shrink with a small one.
+        long buffers = Math.Max(options.MemoryBudgetBytes / 4, 2L * _cluster.Limits.MaxBatchBytes);
+        HandoffLimits moves = options.Handoff.Limits;
+        Handoff = options.Handoff with { Limits = moves with { BufferBytes = Math.Min(moves.BufferBytes, buffers / 2) } };
         SpokenVersion = Math.Min(options.HighestVersion, ClusterFormats.Newest);
         VersionSettle = options.VersionSettle;
         _watches = CreateWatches(options);
@@ -113,7 +116,9 @@ public sealed partial class NodeService : IAsyncDisposable
         {
             ClusterId = _cluster.ClusterId, Node = Node, NodeId = _directory.Identity.NodeId, Raft = options.Raft,
             SnapshotThresholdBytes = options.SnapshotThresholdBytes, LogSegmentBytes = options.LogSegmentBytes, MaxGather = options.MaxGather, Time = options.Time,
+            MemoryBudgetBytes = options.MemoryBudgetBytes, HeapBytes = options.HeapBytes,
         };
+        raft = raft with { MaxSubmissionBytes = Math.Min(raft.MaxSubmissionBytes, buffers) };
         try
         {
             IDisk disk = options.ChangeDisk?.Invoke(_directory.Disk) ?? _directory.Disk;

@@ -8,6 +8,8 @@ namespace Quorleans.Grains.Raft;
 /// <summary>Options of a node.</summary>
 public sealed record NodeServiceOptions
 {
+    private readonly long? _watchWindowBytes;
+
     /// <summary>The node's name, such as <c>n1</c>.</summary>
     public required string Node { get; init; }
 
@@ -52,9 +54,25 @@ public sealed record NodeServiceOptions
 
     /// <summary>
     /// The memory for recent changes in bytes. Watches continue from these changes after an interruption. The oldest ones are dropped first. Default:
-    /// 32 MiB.
+    /// 32 MiB, or an eighth of <see cref="MemoryBudgetBytes"/> if that is less.
     /// </summary>
-    public long WatchWindowBytes { get; init; } = 32 << 20;
+    public long WatchWindowBytes
+    {
+        get => _watchWindowBytes ?? Math.Min(32 << 20, MemoryBudgetBytes / 8);
+        init => _watchWindowBytes = value;
+    }
+
+    /// <summary>
+    /// The memory for the node's data and logs in bytes; see <see cref="Quorleans.Raft.Node.RaftNodeOptions.MemoryBudgetBytes"/>. Hosts set
+    /// it from their own option. Default: half of the heap's limit.
+    /// </summary>
+    public long MemoryBudgetBytes { get; init; } = ProcessHeapBytes / 2;
+
+    /// <summary>The limit of the process's heap: the configured one, three quarters of a container's, or the machine's memory.</summary>
+    internal static long ProcessHeapBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>The part of the heap that the node can get at most.</summary>
+    internal long HeapBytes { get; init; } = ProcessHeapBytes;
 
     /// <summary>The node's clock.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;

@@ -32,6 +32,7 @@ internal sealed partial class GroupDriver : IAsyncDisposable
     private readonly TransactionTidier _tidier;
     private readonly Task _running;
     private Task<bool>? _waiting;
+    private long _nextFullReportMs;
 
     public GroupDriver(GroupRef self, RaftNode raft, ShardingService sharding, GroupCaller caller, HandoffDriverOptions options, TimeProvider time, ILogger logger, ShardFunction shards)
     {
@@ -130,7 +131,16 @@ internal sealed partial class GroupDriver : IAsyncDisposable
 
     private async Task ProposeAsync(HandoffEffect effect)
     {
-        await _raft.ProposeAsync(_name, Self.Incarnation, effect.Payload, new LogTime(effect.NotBeforeMs), isUrgent: true).ConfigureAwait(false);
+        Outcome outcome = await _raft.ProposeAsync(_name, Self.Incarnation, effect.Payload, new LogTime(effect.NotBeforeMs), isUrgent: true)
+            .ConfigureAwait(false);
+        // The step is repeated until there is room, so it is reported at most once a minute.
+        if (outcome.Status == OutcomeStatus.DiskFull && NowMs >= Volatile.Read(ref _nextFullReportMs))
+        {
+            Volatile.Write(ref _nextFullReportMs, NowMs + 60_000);
+            string text = $"The {effect.Move} waits for room. {outcome.Error}";
+            LogAlarm(_logger, text);
+        }
+
         // The next step reads the result from the group's state.
         LookAgain();
     }

@@ -45,6 +45,7 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         if (details.Problem is { } problem) alarms.Add(new ClusterAlarm("node-failed", true, $"Node {node.Name} serves nothing: {problem}", "Look at its disk, then start it again or replace it."));
         if (details is { DiskFreeBytes: >= 0 and var free, DiskBytes: > 0 and var size } && free < LeastFreeBytes && free < size * LeastFreeShare)
             alarms.Add(new ClusterAlarm("disk-space", free < LeastFreeBytes / 10, Say($"Node {node.Name} has {free >> 20} MiB left on the disk of {details.DataDirectory}."), "Delete keys or other files, or give the node a larger disk."));
+        if (MemoryAlarm.Of(details) is { } memory) alarms.Add(memory);
         foreach (string finding in details.Findings)
             alarms.Add(new ClusterAlarm("replicas-differ", true, finding, "Keep the data directories for analysis. Then replace the replica that differs from the others: remove-replica GROUP NODE, then add-replica GROUP NODE"));
         if (details.SyncP99Us > SlowSyncUs)

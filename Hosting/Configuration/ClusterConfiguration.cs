@@ -31,6 +31,9 @@ public sealed record ClusterConfiguration
     /// <summary>The largest value in bytes. It is fixed when the cluster is created. Default: 1 MiB; at most 16 MiB.</summary>
     public int MaxValueBytes { get; init; } = KeyValueLimits.Default.MaxValueBytes;
 
+    /// <summary>The memory budget of each node's process in bytes; null: a part of the heap's limit.</summary>
+    public long? MemoryBudgetBytes { get; init; }
+
     /// <summary>The limits of a new cluster, and of its clients.</summary>
     internal KeyValueLimits Limits
     {
@@ -130,6 +133,9 @@ public sealed record ConfiguredNode
 
     /// <summary>Its data directory on its machine.</summary>
     public required string Data { get; init; }
+
+    /// <summary>Its memory budget in bytes; null: <see cref="ClusterConfiguration.MemoryBudgetBytes"/>.</summary>
+    public long? MemoryBudgetBytes { get; init; }
 
     /// <summary>Whether the configuration file names the data directory, and not only the node.</summary>
     internal bool NamesData { get; init; }

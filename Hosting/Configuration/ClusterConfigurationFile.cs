@@ -14,6 +14,7 @@ namespace Quorleans.Hosting;
 ///   "members": ["n1", "n2", "n3"],       // keep the membership table: 1, 3 or 5 nodes. Default: the first three; the first one, when there are fewer
 ///   "replicas": ["n1", "n2", "n3"],      // where the first groups begin. Default: the first three, or all
 ///   "maxValueBytes": 1048576,            // the largest value, up to 16 MiB; fixed when the cluster is created
+///   "memoryBudgetBytes": 1073741824,     // for each node's data and logs; a node may have its own. Default: half of the heap's limit
 ///   "tls": { "authority": "certs/ca.crt", "certificate": "certs/{name}.crt", "key": "certs/{name}.key" },   // these are the defaults of {}. Without "tls" no port has TLS
 ///   "users": true,                       // clients need a name and a password, too; with "tls" only. Default: false
 ///   "nodes": [
@@ -112,8 +113,16 @@ public static class ClusterConfigurationFile
             Certificate = HomeFolder.Expand(files.Certificate ?? "certs/{name}.crt", folder),
             Key = HomeFolder.Expand(files.Key ?? "certs/{name}.key", folder),
         };
-        return new ClusterConfiguration { Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue, Tls = tls, HasUsers = text.Users ?? false, Source = source };
+        return new ClusterConfiguration
+        {
+            Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue,
+            Tls = tls, HasUsers = text.Users ?? false, Source = source, MemoryBudgetBytes = CheckBudget(text.MemoryBudgetBytes, source),
+        };
     }
+
+    private static long? CheckBudget(long? bytes, string source) => bytes < MemoryBudget.LeastBytes
+        ? throw Wrong(source, Say($"has {bytes} as \"memoryBudgetBytes\"; it must be {MemoryBudget.LeastBytes} or more"))
+        : bytes;
 
     private static ConfiguredNode Check(NodeText node, int index, string data, string folder, string source)
     {
@@ -133,6 +142,7 @@ public static class ClusterConfigurationFile
             Http = Port(node.Http, "http"),
             Peer = Port(node.Peer, "peer"),
             Data = node.Data is null ? Path.Combine(data, name) : HomeFolder.Expand(node.Data, folder),
+            MemoryBudgetBytes = CheckBudget(node.MemoryBudgetBytes, source),
         };
 
         int Port(int? port, string what) => port switch
@@ -201,9 +211,12 @@ public static class ClusterConfigurationFile
 
     private static ClusterException Wrong(string source, string what) => new(ClusterError.Configuration, source.Length == 0 ? $"The configuration {what}." : $"The configuration '{source}' {what}.");
 
-    private sealed record ConfigurationText(string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes, TlsText? Tls, bool? Users, int? MaxValueBytes);
+    private sealed record ConfigurationText(
+        string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes,
+        TlsText? Tls, bool? Users, int? MaxValueBytes, long? MemoryBudgetBytes);
 
     private sealed record TlsText(string? Authority, string? Certificate, string? Key);
 
-    private sealed record NodeText(string? Name, string? Address, int? Silo, int? Gateway, int? Http, int? Peer, string? Data);
+    private sealed record NodeText(
+        string? Name, string? Address, int? Silo, int? Gateway, int? Http, int? Peer, string? Data, long? MemoryBudgetBytes);
 }

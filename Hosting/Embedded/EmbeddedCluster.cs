@@ -65,7 +65,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <summary>The nodes. They have no peer ports.</summary>
     internal ClusterConfiguration Configuration => new()
     {
-        Cluster = "", Members = [], Replicas = [], Credentials = null,
+        Cluster = "", Members = [], Replicas = [], Credentials = null, MemoryBudgetBytes = Options.MemoryBudgetBytes,
         Nodes = [.. _nodes.Select(static node => new ConfiguredNode { Name = node.Options.Name, Silo = node.Options.SiloPort, Gateway = node.Options.GatewayPort, Http = 0, Peer = 0, Data = node.Options.DataDirectory })],
     };
 

@@ -27,6 +27,12 @@ public sealed record EmbeddedClusterOptions
     /// <summary>Whether a node that Orleans evicted, because it was paused or disconnected, is restarted automatically. Default: true.</summary>
     public bool RestartEvictedNodes { get; init; } = true;
 
+    /// <summary>
+    /// The memory for the data and logs of all nodes together, in bytes, from 16 MiB to the heap's limit. Each node gets an equal part.
+    /// Default: half of the heap's limit.
+    /// </summary>
+    public long? MemoryBudgetBytes { get; init; }
+
     /// <summary>Options for MapReduce jobs. All nodes share the slots.</summary>
     public MapReduceOptions MapReduce { get; init; } = new();
 

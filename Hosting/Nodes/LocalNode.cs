@@ -111,6 +111,9 @@ internal sealed class LocalNode : IAsyncDisposable
     {
         ClusterDescription description = Description = _options.Host?.Description is { } known ? known() : await FindClusterAsync(cancellationToken).ConfigureAwait(false);
         NodeServiceOptions service = new() { Node = Self.Name, DataDirectory = Self.Data };
+        MemoryBudget budget = new(NodeServiceOptions.ProcessHeapBytes, HasApplication: _options.Host is null);
+        if (IsEmbedded) budget = budget with { Nodes = _plan.Configuration.Nodes.Count, Copies = description.Nodes.Count };
+        service = budget.Apply(service, _options.MemoryBudgetBytes ?? Self.MemoryBudgetBytes ?? _plan.Configuration.MemoryBudgetBytes);
         service = _options.ConfigureNode?.Invoke(service) ?? service;
         await Hosted.OpenAsync(service, description, Link, cancellationToken).ConfigureAwait(false);
         if (Service is not { } open) return;

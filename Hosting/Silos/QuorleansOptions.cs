@@ -60,6 +60,12 @@ public sealed class QuorleansOptions
     public int SpareThreads { get; set; } = 16;
 
     /// <summary>
+    /// The memory for the node's data and logs in bytes, from 16 MiB to the heap's limit. At three quarters of it, writes that add data
+    /// fail with <see cref="ClerkError.MemoryFull"/>. Default: that of the <see cref="ClusterFile"/>, or 40 % of the heap's limit.
+    /// </summary>
+    public long? MemoryBudgetBytes { get; set; }
+
+    /// <summary>
     /// Another cluster that stores the data of this application, by its gateways; see <see cref="Connect"/>. Default: null, the application's own silos store it.
     /// </summary>
     public ClerkConnectionOptions? Connection { get; set; }

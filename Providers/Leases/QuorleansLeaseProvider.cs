@@ -86,7 +86,8 @@ internal sealed class QuorleansLeaseProvider(IClerk clerk, string serviceId, Tim
                 {
                     return await TryKeepAsync(key, IsHeld(key, lease), lease, end?.Token ?? default).ConfigureAwait(false) is { } kept ? Success(kept) : Refusal(lease, ResponseCode.InvalidToken);
                 }
-                catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull)
+                catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull
+                    or ClerkError.MemoryFull)
                 {
                     failure = e;
                 }

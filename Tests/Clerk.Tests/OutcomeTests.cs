@@ -28,6 +28,20 @@ public sealed class OutcomeTests
     }
 
     [Fact]
+    public void OnlyTheRefusedWriteFails_WhenMemoryIsFull()
+    {
+        const string error = "Memory is full: node n1 holds too much.";
+        CoreDriver driver = new CoreDriver().FindLeader();
+        ClerkOperation growing = driver.Put("a"), overwrite = driver.Put("b");
+        driver.Step();
+        driver.Reply(driver.TakeSent(AttemptKind.Write), OutcomeStatus.DiskFull, error: error);
+        Assert.Equal([1, 1], driver.Sent.Select(static attempt => attempt.Count));
+        driver.Reply(driver.Sent[0], OutcomeStatus.DiskFull, error: error);
+        Assert.Equal((ClerkError.MemoryFull, OperationOutcome.DidNotHappen, error), (growing.Error, growing.Outcome, growing.ErrorMessage));
+        Assert.False(overwrite.IsDone);
+    }
+
+    [Fact]
     public void ItFailsAtOnce_WhenTheClusterRefusesTheUser()
     {
         CoreDriver driver = new();

@@ -17,6 +17,22 @@ public sealed class SiloStartTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData(20_000_000L)]
+    public async Task MemoryBudget_LeavesMostOfTheHeapToTheApplication_UnlessTheSettingsNameOne(long? setting)
+    {
+        string? text = setting?.ToString(CultureInfo.InvariantCulture);
+        using IHost host = Build(Ports.FindRun(3), static _ => { }, configureSilo: silo =>
+        {
+            if (text is not null) silo.Configuration["Orleans:Quorleans:MemoryBudgetBytes"] = text;
+        });
+        await host.StartAsync(TestContext.Current.CancellationToken);
+        long budget = host.Services.GetRequiredService<SiloNode>().Service.Raft!.Memory.BudgetBytes;
+        await host.StopAsync(TestContext.Current.CancellationToken);
+        Assert.Equal(setting ?? (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 2), budget);
+    }
+
     [Fact]
     public async Task OnlyProcess_WhoseLogIsLost_EndsWithTheReason()
     {

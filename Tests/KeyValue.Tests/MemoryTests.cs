@@ -84,6 +84,22 @@ public sealed class MemoryTests
     }
 
     [Fact]
+    public void Captures_PinNothing_WhenTheyAreRefusedDroppedOrExpired()
+    {
+        Apply(Put(0, "a", Large));
+        long tickets = 0;
+        var table = new CaptureTable<object>(() => ++tickets);
+        long hold = table.Hold("g1", term: 1, new object());
+        Assert.Equal(0, table.Keep("g1", hold, term: 2, _store.Machine.CaptureItems(), nowMs: 0));
+        table.Drop(table.Keep("g1", hold, term: 1, _store.Machine.CaptureItems(), nowMs: 0));
+        long kept = table.Keep("g1", hold, term: 1, _store.Machine.CaptureItems(), nowMs: 0);
+        Apply(Delete(0, "a"));
+        Assert.InRange(_store.Machine.PinnedBytes, 100_000, 100_200);
+        table.Expire(kept, CaptureTable<object>.KeptForMs);
+        Assert.Equal(0, _store.Machine.PinnedBytes);
+    }
+
+    [Fact]
     public void Writes_AddNothing_IfNoValueGrows()
     {
         Apply(Put(0, "a", Large));

@@ -39,7 +39,8 @@ public sealed class LeaderElection(IClerk clerk, string name, TimeSpan timeToLiv
             {
                 term = await CampaignAsync(candidate, cancellationToken).ConfigureAwait(false);
             }
-            catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull or ClerkError.LeaseNotFound)
+            catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull
+                or ClerkError.MemoryFull or ClerkError.LeaseNotFound)
             {
                 await Task.Delay(timeToLive / 3, time ?? TimeProvider.System, cancellationToken).ConfigureAwait(false);
                 continue;

@@ -62,7 +62,12 @@ internal sealed class CaptureTable<TWaiters>(Func<long> random)
     public long Keep(string group, long hold, long term, ItemCapture items, long nowMs)
     {
         // After a change of the term, another leader may have accepted writes.
-        if (!IsHeld(group, hold) || _holds[group].Term != term) return 0;
+        if (!IsHeld(group, hold) || _holds[group].Term != term)
+        {
+            items.Release();
+            return 0;
+        }
+
         long ticket = NewTicket();
         _captures.Add(ticket, (group, items, nowMs));
         return ticket;
@@ -78,7 +83,10 @@ internal sealed class CaptureTable<TWaiters>(Func<long> random)
     }
 
     /// <summary>Drops a capture.</summary>
-    public void Drop(long ticket) => _captures.Remove(ticket);
+    public void Drop(long ticket)
+    {
+        if (_captures.Remove(ticket, out var kept)) kept.Items.Release();
+    }
 
     /// <summary>Drops a capture if it has not been read for <see cref="KeptForMs"/>.</summary>
     /// <returns>The milliseconds after which the host calls again; 0 if the capture is gone.</returns>

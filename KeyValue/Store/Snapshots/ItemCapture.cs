@@ -21,7 +21,7 @@ public sealed partial class ItemCapture
     internal StatePin? Pin { get; init; }
 
     /// <summary>Records that the capture is dropped. Until then, the values that it pins count in the node's memory budget.</summary>
-    public void Release() => Pin?.Release();
+    internal void Release() => Pin?.Release();
 
     /// <summary>
     /// Reads items of a shard in key order, each as <c>bytes key  bytes value</c> (see <see cref="KeyValueCodec"/>). Times to live come first: the

@@ -1,0 +1,20 @@
+using Quorleans.GrainInterfaces;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The alarms of a node's memory budget.</summary>
+internal static class MemoryAlarm
+{
+    private const string Action = "Delete keys, give the node more memory, or move shards to other nodes.";
+
+    /// <summary>The alarm of a node whose data has reached four fifths of its limit; otherwise null.</summary>
+    public static ClusterAlarm? Of(NodeDetails node)
+    {
+        if (node.DataLimitBytes <= 0 || node.DataBytes < node.DataLimitBytes / 5 * 4) return null;
+        (long data, long budget, long limit) = (node.DataBytes >> 20, node.MemoryBudgetBytes >> 20, node.DataLimitBytes >> 20);
+        string use = FormattableString.Invariant($"holds {data} MiB of data, and its memory budget of {budget} MiB allows {limit} MiB");
+        return node.DataBytes >= node.DataLimitBytes
+            ? new ClusterAlarm("memory-full", true, $"Node {node.Node} {use}. Its groups refuse writes that add data.", Action)
+            : new ClusterAlarm("memory-space", false, $"Node {node.Node} {use}.", Action);
+    }
+}
