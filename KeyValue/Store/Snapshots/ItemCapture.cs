@@ -8,14 +8,20 @@ public sealed partial class ItemCapture
     private readonly StoreState _state;
     private readonly KeyValueLimits _limits;
 
-    internal ItemCapture(StoreState state, ShardStatus[] shards, KeyValueLimits limits)
+    internal ItemCapture(StoreState live, ShardStatus[] shards, KeyValueLimits limits)
     {
-        (_state, _limits) = (state, limits);
-        Shards = Array.FindAll(shards, shard => state.Serves(shard.Shard.Value));
+        (_state, _limits) = (live.Clone(), limits);
+        Shards = Array.FindAll(shards, shard => live.Serves(shard.Shard.Value));
+        foreach ((Shard shard, byte[] id) in RecordsOf(live, TransactionTable.Prepared)) _awaited.Add(shard.AwaitCommit(id));
     }
 
     /// <summary>The shards that were served.</summary>
     public IReadOnlyList<ShardStatus> Shards { get; }
+
+    internal StatePin? Pin { get; init; }
+
+    /// <summary>Records that the capture is dropped. Until then, the values that it pins count in the node's memory budget.</summary>
+    internal void Release() => Pin?.Release();
 
     /// <summary>
     /// Reads items of a shard in key order, each as <c>bytes key  bytes value</c> (see <see cref="KeyValueCodec"/>). Times to live come first: the
@@ -59,8 +65,9 @@ public sealed partial class ItemCapture
         for (CowTree<Expiry>.Cursor cursor = expiry.Seek(start, inclusive: after.IsEmpty); !cursor.IsEnd; cursor.MoveNext())
         {
             ReadOnlySpan<byte> key = cursor.Key.Span[1..];
-            long left = expiry.Left(key) ?? 0;
-            if (left <= 0) continue;
+            if (shard.Read(key, out _) == 0) continue;
+            // A locked key outlives its end. Without a time to live, a restore would keep it forever.
+            long left = Math.Max(1, expiry.Left(key) ?? 0);
             if (writer.Length > 0 && writer.Length + key.Length + 32 > mostBytes) return false;
             writer.Bytes([.. TimesToLive.Prefix, .. key]);
             writer.Bytes(System.Text.Encoding.ASCII.GetBytes(left.ToString(System.Globalization.CultureInfo.InvariantCulture)));
