@@ -1,15 +1,21 @@
 namespace Quorleans.GrainInterfaces;
 
-/// <summary>The earlier name of <see cref="NodeUnavailableException"/>, for programs that catch it.</summary>
+/// <summary>The earlier name of <see cref="NodeUnavailableException"/>, for programs that catch or create it.</summary>
 [Obsolete($"Use {nameof(NodeUnavailableException)}.")]
-public abstract class HomeUnavailableException : Exception
+public class HomeUnavailableException : Exception
 {
-    private protected HomeUnavailableException() { }
+    /// <summary>Creates the exception.</summary>
+    public HomeUnavailableException() { }
 
-    private protected HomeUnavailableException(string message) : base(message) { }
+    /// <summary>Creates the exception with a message.</summary>
+    public HomeUnavailableException(string message) : base(message) { }
 
-    private protected HomeUnavailableException(string message, Exception innerException) : base(message, innerException) { }
+    /// <summary>Creates the exception with a message and its cause.</summary>
+    public HomeUnavailableException(string message, Exception innerException) : base(message, innerException) { }
 
-    /// <summary>The name of the node.</summary>
-    public abstract string Node { get; }
+    /// <summary>The name of the node; empty if it is not known.</summary>
+    public virtual string Node => "";
+
+    /// <inheritdoc cref="NodeUnavailableException.NodeIsNotUp"/>
+    public static HomeUnavailableException NodeIsNotUp(string node, string grain) => NodeUnavailableException.NodeIsNotUp(node, grain);
 }

@@ -30,6 +30,6 @@ public sealed class NodeUnavailableException : HomeUnavailableException
     /// <summary>Creates the exception for a node that no active silo hosts.</summary>
     /// <param name="node">The node's name.</param>
     /// <param name="grain">The grain that was called.</param>
-    public static NodeUnavailableException NodeIsNotUp(string node, string grain) =>
+    public static new NodeUnavailableException NodeIsNotUp(string node, string grain) =>
         new($"Node '{node}' is not up, so '{grain}' cannot be called. Start the node, or ask another replica.", node);
 }

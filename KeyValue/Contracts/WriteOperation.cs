@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>One write as the Clerk sends it.</summary>
@@ -32,6 +34,14 @@ public readonly record struct WriteOperation
 
     /// <summary>The operation's number, such as the version that a CompareAndSet expects; 0 if it takes none.</summary>
     public long Number { get; init; }
+
+    /// <summary>The earlier name of <see cref="Number"/>.</summary>
+    [Obsolete($"Use {nameof(Number)}."), EditorBrowsable(EditorBrowsableState.Never)]
+    public long ExpectedVersion
+    {
+        get => Number;
+        init => Number = value;
+    }
 }
 
 /// <summary>One write as it is read from a batch; key and value are slices of the batch.</summary>
@@ -56,6 +66,10 @@ public ref struct WriteOperationView
 
     /// <summary>See <see cref="WriteOperation.Number"/>.</summary>
     public readonly long Number => Read.Number;
+
+    /// <summary>The earlier name of <see cref="Number"/>.</summary>
+    [Obsolete($"Use {nameof(Number)}."), EditorBrowsable(EditorBrowsableState.Never)]
+    public readonly long ExpectedVersion => Number;
 
     /// <summary>The key.</summary>
     public readonly ReadOnlySpan<byte> Key => Read.Key;

@@ -1,7 +1,7 @@
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The progress of a job. Other threads may read it at any time.</summary>
-public sealed class JobProgress
+public sealed partial class JobProgress
 {
     private long _inputBytes;
     private long _mappedBytes;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
@@ -39,6 +40,11 @@ public sealed partial class OutputFolder : IDisposable
 
     /// <summary>For temporary files.</summary>
     public string Work { get; }
+
+    /// <summary>Begins an output. Programs that were compiled against commit ee343fb call this overload.</summary>
+    /// <inheritdoc cref="Begin(string, bool, IReadOnlyList{string})"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static OutputFolder Begin(string path, bool overwrite) => Begin(path, overwrite, inputs: null);
 
     /// <summary>Begins an output.</summary>
     /// <param name="path">The path of the output.</param>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.MapReduce.Jobs;
@@ -26,4 +27,8 @@ public static class JobPaths
 
     /// <summary>The folder in which a generation's coordinator builds the output. Its rename to the output publishes the job.</summary>
     public static string Content(JobSpec spec, int generation) => Path.Combine(Staging(spec), string.Create(CultureInfo.InvariantCulture, $"output-g{generation}"));
+
+    /// <summary>The name of a reduce task's output in a job with up to ten of them, or with <see cref="JobSettings.PlainNames"/>.</summary>
+    [Obsolete("Use OutputNames.Of, which also knows leading zeros and compression."), EditorBrowsable(EditorBrowsableState.Never)]
+    public static string OutputName(int reduce) => string.Create(CultureInfo.InvariantCulture, $"mr-out-{reduce}");
 }
