@@ -19,7 +19,8 @@ internal static class WindowsService
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "Quorleans.Silo" });
         builder.Services.AddWindowsService(static service => service.ServiceName = "Quorleans");
         // The program has already selected the lines of its log. The event log's own filter would drop those below a warning.
-        builder.Logging.AddFilter<EventLogLoggerProvider>(typeof(WindowsService).FullName, LogLevel.Information);
+        if (OperatingSystem.IsWindows())
+            builder.Logging.AddFilter<EventLogLoggerProvider>(typeof(WindowsService).FullName, LogLevel.Information);
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Server.StopTimeout + TimeSpan.FromSeconds(5));
         builder.Services.AddHostedService(services => new Program(args, services.GetRequiredService<ILogger<Program>>()));
         using IHost host = builder.Build();

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
-using Quorleans.Grains.Watching;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Controller;
 using Quorleans.KeyValue.Handoff;

@@ -1,6 +1,5 @@
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
-using Xunit;
 using static Quorleans.KeyValue.Tests.TestStore;
 
 namespace Quorleans.KeyValue.Tests;

@@ -59,7 +59,7 @@ internal sealed class ReadReferences : IReferenceResolver
         // The removal ends a cycle through the parameters of constructors, which no order of reading can close.
         if (!_unread.Remove(id, out int offset)) return null;
         using StateJsonReader reader = Open(offset);
-        return Serializer.Deserialize(reader, typeof(object));
+        return Serializer.Deserialize<object>(reader);
     }
 
     private static Dictionary<string, int> FindDefinitions(ReadOnlySpan<byte> json)

@@ -48,7 +48,7 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
         using StateJsonReader reader = references.Open();
         try
         {
-            object? copy = references.Serializer.Deserialize(reader, typeof(T));
+            object? copy = references.Serializer.Deserialize<T>(reader);
             if (new StateComparison(_model).Compare(input, copy) is not { } difference) return json;
             throw new StateRefusedException($"{NameOf(typeof(T), difference.Path)} {difference.Problem}.");
         }

@@ -4,7 +4,6 @@ using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
-using Replica = Quorleans.Raft.Node.Replica;
 
 namespace Quorleans.Simulation;
 
