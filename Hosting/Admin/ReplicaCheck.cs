@@ -43,7 +43,6 @@ internal static class ReplicaCheck
     /// <returns>The shards that differ, each in a sentence.</returns>
     public static async Task<IReadOnlyList<string>> CompareAsync(IServiceProvider silo, TimeProvider time, CancellationToken cancellationToken)
     {
-        IGrainFactory grains = silo.GetRequiredService<IGrainFactory>();
         ShardingService sharding = silo.GetRequiredService<ShardingService>();
         DigestComparison comparison = new();
         Dictionary<string, long> committed = [];
@@ -54,12 +53,15 @@ internal static class ReplicaCheck
                 foreach (GroupPlace group in map.Groups)
                 {
                     string name = GroupNames.Of(group.Gid);
-                    ReplicaStatus[] states = [.. (await Task.WhenAll(group.Nodes.Select(node => AskAsync(grains, name, node.Name, static replica => replica.GetState(), cancellationToken))).ConfigureAwait(false)).OfType<ReplicaStatus>()];
+                    ReplicaStatus?[] responses = await Task.WhenAll(group.Nodes.Select(node =>
+                        AskAsync(silo, name, node.Name, static replica => replica.GetState(), cancellationToken))).ConfigureAwait(false);
+                    ReplicaStatus[] states = [.. responses.OfType<ReplicaStatus>()];
                     bool isKnown = committed.TryGetValue(name, out long before);
                     if (ReplicaStatus.FindLeader(states) is { } leader) committed[name] = leader.CommitIndex;
                     if (!isKnown) continue;
                     (string Node, ShardReport[]? Shards)[] replicas = await Task.WhenAll(CaughtUp(states, before)
-                        .Select(async node => (node, await AskAsync(grains, name, node, static replica => replica.GetShards(), cancellationToken).ConfigureAwait(false)))).ConfigureAwait(false);
+                        .Select(async node => (node, await AskAsync(silo, name, node, static replica => replica.GetShards(), cancellationToken)
+                            .ConfigureAwait(false)))).ConfigureAwait(false);
                     comparison.Add(name, [.. replicas.Where(static replica => replica.Shards is { Length: > 0 }).Select(static replica => (replica.Node, replica.Shards!))]);
                 }
             }
@@ -70,12 +72,14 @@ internal static class ReplicaCheck
         return comparison.Differences;
     }
 
-    private static async Task<T?> AskAsync<T>(IGrainFactory grains, string group, string node, Func<IRaftReplicaGrain, Task<T>> ask, CancellationToken cancellationToken)
+    private static async Task<T?> AskAsync<T>(
+        IServiceProvider silo, string group, string node, Func<IRaftReplicaGrain, Task<T>> ask, CancellationToken cancellationToken)
         where T : class
     {
         try
         {
-            return await ask(grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}")).WaitAsync(CallTimeout, cancellationToken).ConfigureAwait(false);
+            IRaftReplicaGrain replica = NodeCalls.Reach<IRaftReplicaGrain>(silo, node, $"{group}/{node}");
+            return await ask(replica).WaitAsync(CallTimeout, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
         {

@@ -48,8 +48,9 @@ internal static class NodeCalls
         return new ControllerReport(known ?? node?.LocalMap, false);
     }
 
-    // A call to a node that is not up would make Orleans log an error.
-    private static T Reach<T>(IServiceProvider silo, string node, string key)
+    /// <summary>Returns a grain of a node. A call to a node that is not up would make Orleans log an error.</summary>
+    /// <exception cref="NodeUnavailableException">The node is not up.</exception>
+    public static T Reach<T>(IServiceProvider silo, string node, string key)
         where T : IGrainWithStringKey =>
         silo.GetRequiredService<SiloLocator>().TryFind(node, out _)
             ? silo.GetRequiredService<IGrainFactory>().GetGrain<T>(key)

@@ -1,5 +1,6 @@
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Placement;
 using Quorleans.Grains.Raft;
 
 namespace Quorleans.Hosting;
@@ -9,12 +10,16 @@ namespace Quorleans.Hosting;
 /// Clerk's next attempts would otherwise nest.
 /// </summary>
 /// <param name="silo">Has the node.</param>
-internal sealed class HomeNode(SiloNode silo) : IHomeNode
+/// <param name="silos">Finds the silos of the other nodes.</param>
+internal sealed class HomeNode(SiloNode silo, SiloLocator silos) : IHomeNode
 {
     /// <inheritdoc/>
     public string? Name => silo.OpenService?.Node;
 
     private NodeService Service => silo.OpenService ?? throw new InvalidOperationException("The node is not open.");
+
+    /// <inheritdoc/>
+    public bool IsUp(string node) => silos.TryFind(node, out _);
 
     /// <inheritdoc/>
     public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request) => await Service.SubmitAsync(group, request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

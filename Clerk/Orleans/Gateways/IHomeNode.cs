@@ -10,6 +10,9 @@ internal interface IHomeNode : INodeLink
     /// <summary>Its name; null if it is not open, or the silo has none.</summary>
     string? Name { get; }
 
+    /// <summary>Whether this silo knows an active silo that hosts a node.</summary>
+    bool IsUp(string node);
+
     /// <inheritdoc cref="INodeGrain.Watch"/>
     Task<WatchReply> WatchAsync(long channel, int waitMs, byte[] request);
 }

@@ -30,25 +30,38 @@ internal sealed class Route(string? node, IGrainFactory grains, ConnectionWatch?
     {
         SubmitRequest request = new(incarnation: 0, attempt.IsQuery, attempt.Payload);
         direct ??= DirectTo(attempt.Node, attempt.Payload.Length);
-        return direct is null ? Replica(attempt.Target).Submit(request) : direct.SubmitAsync(attempt.GroupName, request);
+        if (direct is not null) return direct.SubmitAsync(attempt.GroupName, request);
+        return IsDown(attempt.Node) ? FailAsync<SubmitReply>(attempt.Node, attempt.Target) : Replica(attempt.Target).Submit(request);
     }
 
     /// <summary>Submits batches for several groups to a node.</summary>
     public Task<SubmitReplies> SubmitAsync(string name, SubmitRequests request) =>
-        DirectTo(name, request.Batches.Sum(static batch => batch.Payload.Length)) is { } direct ? direct.SubmitAsync(request) : NodeOf(name).Submit(request);
+        DirectTo(name, request.Batches.Sum(static batch => batch.Payload.Length)) is { } direct ? direct.SubmitAsync(request)
+        : IsDown(name) ? FailAsync<SubmitReplies>(name, name) : NodeOf(name).Submit(request);
 
     /// <summary>Waits for an outcome that was not known when a node answered.</summary>
     public Task<SubmitReply> AwaitAsync(string name, long ticket) => DirectTo(name, 0) is { } direct ? direct.AwaitAsync(ticket) : NodeOf(name).Await(ticket);
 
     /// <summary>Asks a node for changes.</summary>
     public Task<WatchReply> WatchAsync(string name, long channel, int waitMs, byte[] request) =>
-        HomeOf(name) is { } here ? here.WatchAsync(channel, waitMs, request) : NodeOf(name).Watch(channel, waitMs, request);
+        HomeOf(name) is { } here ? here.WatchAsync(channel, waitMs, request)
+        : IsDown(name) ? FailAsync<WatchReply>(name, name) : NodeOf(name).Watch(channel, waitMs, request);
 
     /// <summary>Returns the way to a node that needs no grain call; null if there is none now.</summary>
     /// <param name="name">The node.</param>
     /// <param name="bytes">The size of the request.</param>
     /// <remarks>Other nodes are called over this route when their own one is silent. So it must not use their links.</remarks>
     public INodeLink? DirectTo(string name, int bytes) => HomeOf(name) ?? (node is null || node == name ? links?.Find(name, bytes) : null);
+
+    // The failure arrives on another thread, as that of a grain call does. The Clerk's next attempts would otherwise nest.
+    private static async Task<T> FailAsync<T>(string name, string grain)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        throw NodeUnavailableException.NodeIsNotUp(name, grain);
+    }
+
+    // Orleans would fail the call with the same exception, and log it as an error.
+    private bool IsDown(string name) => home?.IsUp(name) == false;
 
     private IHomeNode? HomeOf(string name) => home?.Name == name ? home : null;
 
