@@ -16,20 +16,29 @@ public static class NodePlacementExtensions
     {
         ArgumentNullException.ThrowIfNull(silo);
         silo.Services.AddSingleton(static services => new SiloLocator(services.GetService<SiloNodes>()));
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LocatorStart>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LocatorLifetime>();
         silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
         silo.Services.AddSingleton<PlacementName>();
         silo.Services.AddKeyedSingleton<PlacementStrategy>(PlacementName.OfFirstRelease, NodePlacement.Instance);
         return silo.AddGrainDirectory(NodeGrainDirectory.Name, static (_, _) => new NodeGrainDirectory());
     }
 
-    /// <summary>Passes the silo's membership service to the locator when the silo starts.</summary>
-    private sealed class LocatorStart(SiloLocator silos, IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>
+    /// <summary>Lets the locator find silos while this silo can send calls.</summary>
+    private sealed class LocatorLifetime(SiloLocator silos, IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>
     {
-        public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(SiloLocator), ServiceLifecycleStage.RuntimeGrainServices - 1, _ =>
+        public void Participate(ISiloLifecycle lifecycle)
         {
-            silos.Begin(services.GetRequiredService<IClusterMembershipService>());
-            return Task.CompletedTask;
-        });
+            lifecycle.Subscribe(nameof(SiloLocator), ServiceLifecycleStage.RuntimeGrainServices - 1, _ =>
+            {
+                silos.Begin(services.GetRequiredService<IClusterMembershipService>());
+                return Task.CompletedTask;
+            });
+            // Grains have made their last writes by this stage. Orleans' placement stops in a later one.
+            lifecycle.Subscribe(nameof(SiloLocator), ServiceLifecycleStage.RuntimeServices - 1, static _ => Task.CompletedTask, _ =>
+            {
+                silos.End();
+                return Task.CompletedTask;
+            });
+        }
     }
 }

@@ -6,9 +6,10 @@ namespace Quorleans.Grains.Placement;
 /// <summary>Finds the silo that hosts a node, according to this silo's view of the cluster. Thread-safe.</summary>
 public sealed class SiloLocator
 {
+    private static readonly View Empty = new(null, null, FrozenDictionary<string, SiloAddress>.Empty, false);
     private readonly SiloNodes? _nodes;
     private volatile IClusterMembershipService? _membership;
-    private volatile View _view = new(null, null, FrozenDictionary<string, SiloAddress>.Empty, false);
+    private volatile View _view = Empty;
 
     /// <summary>Creates a locator for silos with the names of their nodes.</summary>
     /// <param name="membership">The cluster's membership.</param>
@@ -45,11 +46,14 @@ public sealed class SiloLocator
     /// <summary>Sets the membership service. Called when the silo starts.</summary>
     internal void Begin(IClusterMembershipService membership) => _membership = membership;
 
+    /// <summary>Makes the locator find no silo. Called before the silo stops sending calls, which Orleans would log as errors.</summary>
+    internal void End() => _membership = null;
+
     // Called for each Raft message. The dictionary is created again only if the membership or the map of nodes has changed.
     private View Look()
     {
+        if (_membership is not { } membership) return Empty;
         View view = _view;
-        if (_membership is not { } membership) return view;
         ClusterMembershipSnapshot snapshot = membership.CurrentSnapshot;
         IReadOnlyDictionary<SiloAddress, string>? nodes = _nodes?.Current;
         if (ReferenceEquals(view.Snapshot, snapshot) && ReferenceEquals(view.Nodes, nodes)) return view;
