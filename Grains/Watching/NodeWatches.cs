@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
@@ -61,6 +62,14 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
     public RaftNode? Raft
     {
         set => Volatile.Write(ref _raft, value);
+    }
+
+    /// <summary>Derives <see cref="History"/> from a cluster's id, which changes with a recovery. 0 would mean unknown.</summary>
+    /// <remarks>Tokens contain the result, so the formula must not change.</remarks>
+    public static long HistoryOf(Guid cluster)
+    {
+        byte[] id = cluster.ToByteArray(bigEndian: true);
+        return (BinaryPrimitives.ReadInt64BigEndian(id) ^ BinaryPrimitives.ReadInt64BigEndian(id.AsSpan(sizeof(long)))) | 1;
     }
 
     /// <summary>Receives the changes of an entry. Called on the node's event loop.</summary>

@@ -2,19 +2,21 @@ using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft.Node;
-using Captures = Quorleans.KeyValue.Store.CaptureTable<System.Threading.Tasks.TaskCompletionSource>;
+using Table = Quorleans.KeyValue.Store.CaptureTable<System.Threading.Tasks.TaskCompletionSource>;
 
 namespace Quorleans.Grains.Raft;
 
-// Snapshots of all items, for backups that are read while the store continues to serve.
-public sealed partial class NodeService
+/// <summary>Takes and serves read snapshots of a node's stores, for backups that are read while the store continues to serve.</summary>
+/// <param name="replicas">The node's replicas.</param>
+/// <param name="machines">Their state machines.</param>
+internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
 {
     private const int PageBytes = 1 << 20, LongestCommitPauseMs = 50;
 
-    // An empty batch of reads. Its answer proves that this replica is the leader, and has applied every write that was acknowledged before.
+    // An empty batch of reads. Its reply proves that this replica is the leader, and has applied every write that was acknowledged before.
     private static readonly byte[] NoReads = [KeyValueCodec.ReadBatch, KeyValueCodec.FirstVersion, 0];
-    private readonly Lock _capturing = new();
-    private readonly Captures _captures = new(Tickets.Next);
+    private readonly Lock _lock = new();
+    private readonly Table _table = new(Tickets.Next);
 
     // Lets writes skip the lock while no group is held.
     private volatile bool _hasHolds;
@@ -23,18 +25,18 @@ public sealed partial class NodeService
     /// <param name="group">The group's name.</param>
     public async Task<HoldReply> HoldWritesAsync(string group)
     {
-        ReplicaState? state = Raft is { } raft ? await raft.GetStateAsync(group).ConfigureAwait(false) : null;
-        if (state is not { IsLeader: true } || FindStore(group) is null) return new HoldReply(0, state?.Leader);
+        ReplicaState? state = replicas.Raft is { } raft ? await raft.GetStateAsync(group).ConfigureAwait(false) : null;
+        if (state is not { IsLeader: true } || machines.FindStore(group) is null) return new HoldReply(0, state?.Leader);
         long ticket;
-        lock (_capturing)
+        lock (_lock)
         {
-            ticket = _captures.Hold(group, state.Term.Value, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            ticket = _table.Hold(group, state.Term.Value, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
             _hasHolds = true;
         }
 
         // Without a ticket, another backup has a hold on the group. This one tries again later.
-        if (ticket != 0) _ = Task.Delay(Captures.LongestHoldMs).ContinueWith(_ => Release(group, ticket), TaskScheduler.Default);
-        return new HoldReply(ticket, Node);
+        if (ticket != 0) _ = Task.Delay(Table.LongestHoldMs).ContinueWith(_ => Release(group, ticket), TaskScheduler.Default);
+        return new HoldReply(ticket, replicas.Node);
     }
 
     /// <summary>Captures a group's items and ends the hold.</summary>
@@ -43,20 +45,20 @@ public sealed partial class NodeService
     public async Task<CaptureReply> CaptureAsync(string group, long ticket)
     {
         CaptureReply none = new(0, []);
-        lock (_capturing)
-            if (!_captures.IsHeld(group, ticket)) return none;
+        lock (_lock)
+            if (!_table.IsHeld(group, ticket)) return none;
         try
         {
-            if (Raft is not { } raft) return none;
+            if (replicas.Raft is not { } raft) return none;
             if ((await raft.QueryAsync(group, incarnation: 0, NoReads).ConfigureAwait(false)).Status != OutcomeStatus.Ok) return none;
             ItemCapture items = await raft.LookAsync(group, static (machine, _, _) => ((KeyValueStateMachine)machine).CaptureItems())
                 .ConfigureAwait(false);
             if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return none;
             long kept;
-            lock (_capturing) kept = _captures.Keep(group, ticket, state.Term.Value, items, Environment.TickCount64);
+            lock (_lock) kept = _table.Keep(group, ticket, state.Term.Value, items, Environment.TickCount64);
             if (kept == 0) return none;
             _ = ExpireCaptureAsync(kept);
-            return new CaptureReply(kept, [.. items.Shards.Select(ReportCaptured)])
+            return new CaptureReply(kept, [.. items.Shards.Select(ReplicaReports.Describe)])
             {
                 Prepared = items.Prepared, Committed = items.Committed,
             };
@@ -75,7 +77,7 @@ public sealed partial class NodeService
     /// <param name="ticket">The ticket of the capture.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="after">The last key that was read.</param>
-    public Task<CapturePage> ReadCaptureAsync(long ticket, int shard, byte[] after) => Task.Run(() =>
+    public Task<CapturePage> ReadAsync(long ticket, int shard, byte[] after) => Task.Run(() =>
     {
         if (UseCapture(ticket) is not (_, var kept)) return new CapturePage(null, false);
         byte[] items = kept.Read(shard, after, PageBytes, out bool isEnd);
@@ -84,7 +86,7 @@ public sealed partial class NodeService
 
     /// <summary>Reads a range of captured keys over several shards, or counts them.</summary>
     /// <param name="request">The range.</param>
-    public Task<CaptureRangePage> ReadCaptureAsync(CaptureRange request) => Task.Run(() =>
+    public Task<CaptureRangePage> ReadAsync(CaptureRange request) => Task.Run(() =>
     {
         if (UseCapture(request.Ticket) is not (_, var kept)) return new CaptureRangePage(null, 0, false);
         KeyRange range = new(request.From, request.To);
@@ -98,12 +100,12 @@ public sealed partial class NodeService
     /// <param name="ticket">The ticket of the capture.</param>
     /// <param name="transactions">The transactions, which another group has committed.</param>
     /// <returns>False if the capture is gone, or this replica does not execute the transactions in time.</returns>
-    public async Task<bool> CommitCaptureAsync(long ticket, byte[][] transactions)
+    public async Task<bool> CommitAsync(long ticket, byte[][] transactions)
     {
-        long endMs = Environment.TickCount64 + Captures.LongestCommitMs;
+        long endMs = Environment.TickCount64 + Table.LongestCommitMs;
         try
         {
-            for (int pauseMs = 1; UseCapture(ticket) is var (group, items) && Raft is { } raft; pauseMs *= 2)
+            for (int pauseMs = 1; UseCapture(ticket) is var (group, items) && replicas.Raft is { } raft; pauseMs *= 2)
             {
                 CaptureProgress progress = await raft
                     .LookAsync(group, (machine, _, _) => ((KeyValueStateMachine)machine).Complete(items, transactions))
@@ -123,41 +125,39 @@ public sealed partial class NodeService
 
     /// <summary>Drops a capture.</summary>
     /// <param name="ticket">The ticket of the capture.</param>
-    public void EndCapture(long ticket)
+    public void End(long ticket)
     {
-        lock (_capturing) _captures.Drop(ticket);
+        lock (_lock) _table.Drop(ticket);
     }
 
-    private static ShardReport ReportCaptured(ShardStatus shard) =>
-        new() { Shard = shard.Shard.Value, Phase = shard.Phase.ToString(), Epoch = shard.Epoch, Keys = shard.Keys, Bytes = shard.Bytes };
+    /// <summary>Returns a task that ends with the hold on a group's writes; null if there is no hold.</summary>
+    public Task? HoldOf(string group)
+    {
+        if (!_hasHolds) return null;
+        lock (_lock) return _table.WaitersOf(group)?.Task;
+    }
 
     private (string Group, ItemCapture Items)? UseCapture(long ticket)
     {
-        lock (_capturing)
-            return _captures.TryUse(ticket, Environment.TickCount64, out string? group, out ItemCapture? items) ? (group, items) : null;
+        lock (_lock)
+            return _table.TryUse(ticket, Environment.TickCount64, out string? group, out ItemCapture? items) ? (group, items) : null;
     }
 
     private async Task ExpireCaptureAsync(long ticket)
     {
-        for (long leftMs = Captures.KeptForMs; leftMs > 0;)
+        for (long leftMs = Table.KeptForMs; leftMs > 0;)
         {
             await Task.Delay((int)leftMs).ConfigureAwait(false);
-            lock (_capturing) leftMs = _captures.Expire(ticket, Environment.TickCount64);
+            lock (_lock) leftMs = _table.Expire(ticket, Environment.TickCount64);
         }
-    }
-
-    private Task? HoldOf(string group, SubmitRequest request)
-    {
-        if (!_hasHolds || request.IsQuery) return null;
-        lock (_capturing) return _captures.WaitersOf(group)?.Task;
     }
 
     private void Release(string group, long ticket)
     {
-        lock (_capturing)
+        lock (_lock)
         {
-            _captures.Release(group, ticket)?.TrySetResult();
-            _hasHolds = _captures.Holds > 0;
+            _table.Release(group, ticket)?.TrySetResult();
+            _hasHolds = _table.Holds > 0;
         }
     }
 }

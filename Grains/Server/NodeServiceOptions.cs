@@ -1,6 +1,7 @@
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Handoff;
 using Quorleans.Raft;
+using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
 
 namespace Quorleans.Grains.Raft;
@@ -19,10 +20,10 @@ public sealed record NodeServiceOptions
     /// <summary>The options of its groups.</summary>
     public RaftOptions Raft { get; init; } = new();
 
-    /// <summary>The size of a log at which a snapshot is taken; see <see cref="Quorleans.Raft.Node.RaftNodeOptions.SnapshotThresholdBytes"/>.</summary>
+    /// <summary>The size of a log at which a snapshot is taken; see <see cref="RaftNodeOptions.SnapshotThresholdBytes"/>.</summary>
     public long SnapshotThresholdBytes { get; init; } = 32 << 20;
 
-    /// <summary>The size of a segment of the log; see <see cref="Quorleans.Raft.Node.RaftNodeOptions.LogSegmentBytes"/>.</summary>
+    /// <summary>The size of a segment of the log; see <see cref="RaftNodeOptions.LogSegmentBytes"/>.</summary>
     public int LogSegmentBytes { get; init; } = 16 << 20;
 
     /// <summary>
@@ -49,7 +50,7 @@ public sealed record NodeServiceOptions
     /// <summary>Replaces the node's disk, for measurements with a slower one; null to use the real one.</summary>
     public Func<IDisk, IDisk>? ChangeDisk { get; init; }
 
-    /// <summary>The maximum delay of a batch on a slow disk; see <see cref="Quorleans.Raft.Node.RaftNodeOptions.MaxGather"/>.</summary>
+    /// <summary>The maximum delay of a batch on a slow disk; see <see cref="RaftNodeOptions.MaxGather"/>.</summary>
     public TimeSpan MaxGather { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
@@ -63,7 +64,7 @@ public sealed record NodeServiceOptions
     }
 
     /// <summary>
-    /// The memory for the node's data and logs in bytes; see <see cref="Quorleans.Raft.Node.RaftNodeOptions.MemoryBudgetBytes"/>. Hosts set
+    /// The memory for the node's data and logs in bytes; see <see cref="RaftNodeOptions.MemoryBudgetBytes"/>. Hosts set
     /// it from their own option. Default: half of the heap's limit.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = ProcessHeapBytes / 2;
@@ -76,4 +77,23 @@ public sealed record NodeServiceOptions
 
     /// <summary>The node's clock.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Returns <see cref="Handoff"/> with buffers that fit the memory budget.</summary>
+    internal HandoffDriverOptions HandoffWithin(KeyValueLimits limits) =>
+        Handoff with { Limits = Handoff.Limits with { BufferBytes = Math.Min(Handoff.Limits.BufferBytes, BufferBytes(limits) / 2) } };
+
+    /// <summary>Returns the options of the node's replicas.</summary>
+    internal RaftNodeOptions ToRaftOptions(ClusterDescription cluster, Guid diskId)
+    {
+        RaftNodeOptions raft = new()
+        {
+            ClusterId = cluster.ClusterId, Node = Node, NodeId = diskId, Raft = Raft, SnapshotThresholdBytes = SnapshotThresholdBytes,
+            LogSegmentBytes = LogSegmentBytes, MaxGather = MaxGather, Time = Time, MemoryBudgetBytes = MemoryBudgetBytes,
+            HeapBytes = HeapBytes,
+        };
+        return raft with { MaxSubmissionBytes = Math.Min(raft.MaxSubmissionBytes, BufferBytes(cluster.Limits)) };
+    }
+
+    // Buffers beside the memory budget shrink with a small one.
+    private long BufferBytes(KeyValueLimits limits) => Math.Max(MemoryBudgetBytes / 4, 2L * limits.MaxBatchBytes);
 }

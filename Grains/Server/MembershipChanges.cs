@@ -4,17 +4,18 @@ using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
 
-// Changes of a group's configuration that clients request.
-public sealed partial class NodeService
+/// <summary>Executes the changes of a group's configuration that clients request.</summary>
+/// <param name="replicas">The node's replicas.</param>
+internal sealed class MembershipChanges(LocalReplicas replicas)
 {
     /// <summary>Changes a group's configuration, if this node leads it.</summary>
     /// <param name="group">The group's name.</param>
     /// <param name="request">The change.</param>
     /// <returns>The result, when it is known.</returns>
-    public async Task<MembershipReply> ChangeMembershipAsync(string group, MembershipRequest request)
+    public async Task<MembershipReply> ChangeAsync(string group, MembershipRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (Raft is not { } raft) return new MembershipReply(MembershipStatus.Unavailable, null, Problem);
+        if (replicas.Raft is not { } raft) return new MembershipReply(MembershipStatus.Unavailable, null, replicas.Problem);
         MembershipChange change = new()
         {
             Expected = new LogIndex(request.Expected),
@@ -39,23 +40,4 @@ public sealed partial class NodeService
         MembershipChangeStatus.NoQuorum => MembershipStatus.NoQuorum,
         _ => MembershipStatus.Unavailable,
     };
-
-    private static MemberStatus[] DescribeMembers(ReplicaState state)
-    {
-        if (state.Members.Count == 0)
-            return [.. state.Membership.All().Select(member => Describe(member, KindOf(state.Membership, member.Id)))];
-        return
-        [
-            .. state.Members.Select(static seen => Describe(seen.Member, seen.Kind) with
-            {
-                IsActive = seen.IsActive, MatchIndex = seen.Match.Value, IsCaughtUp = seen.IsCaughtUp, SnapshotBytes = seen.SnapshotOffset,
-            }),
-        ];
-    }
-
-    private static MemberStatus Describe(Member member, MemberKind kind) =>
-        new() { Id = member.Id.Value, Node = member.Node, NodeId = member.NodeId, Kind = kind.ToString() };
-
-    private static MemberKind KindOf(Membership membership, MemberId id) =>
-        !membership.IsVoter(id) ? MemberKind.Learner : membership.Voters.Any(voter => voter.Id == id) ? MemberKind.Voter : MemberKind.Leaving;
 }

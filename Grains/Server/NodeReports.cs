@@ -1,0 +1,86 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Reflection;
+using Quorleans.GrainInterfaces;
+using Quorleans.Raft;
+using Quorleans.Raft.Node;
+
+namespace Quorleans.Grains.Raft;
+
+/// <summary>Describes a node and its machine for the CLI, the dashboard and alarms.</summary>
+/// <param name="replicas">The node's replicas.</param>
+/// <param name="reports">Describes each replica.</param>
+/// <param name="activity">Counts clients' operations.</param>
+internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports, NodeActivity activity)
+{
+    private static readonly string Version =
+        typeof(NodeReports).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
+
+    /// <summary>Returns the node's status.</summary>
+    /// <param name="security">See <see cref="NodeService.DescribeSecurity"/>.</param>
+    /// <param name="findings">See <see cref="NodeService.Findings"/>.</param>
+    public async Task<NodeDetails> DescribeAsync((DateTimeOffset? Expiry, bool LacksUsers) security, IReadOnlyList<string> findings)
+    {
+        RaftNode? raft = replicas.Raft;
+        using Process process = Process.GetCurrentProcess();
+        (long free, long size) = Space(replicas.Path);
+        List<ReplicaStatus> states = [];
+        foreach (GroupId group in raft?.Groups.Order() ?? Enumerable.Empty<GroupId>())
+            states.Add(await reports.DescribeAsync(group.Name).ConfigureAwait(false));
+        return new NodeDetails
+        {
+            Node = replicas.Node,
+            Version = Version,
+            ClockMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            UpMs = (long)(DateTime.Now - process.StartTime).TotalMilliseconds,
+            DataDirectory = replicas.Path,
+            DiskFreeBytes = free,
+            DiskBytes = size,
+            SyncP99Us = raft?.Statistics.SyncLatency.Quantile(0.99) ?? 0,
+            SyncUs = raft is { Statistics.Syncs: > 0 } ? raft.Statistics.RecentSync.TotalMicroseconds : 0,
+            Reads = activity.Reads,
+            Writes = activity.Writes,
+            LatencyP99Us = activity.LatencyP99Us,
+            MemoryBytes = process.WorkingSet64,
+            MemoryBudgetBytes = raft?.Memory.BudgetBytes ?? 0,
+            DataBytes = raft?.Memory.DataBytes ?? 0,
+            DataLimitBytes = raft?.Memory.DataLimitBytes ?? 0,
+            FileLimit = FileLimit(),
+            CertificateExpiresMs = security.Expiry?.ToUnixTimeMilliseconds(),
+            LacksUsers = security.LacksUsers,
+            Problem = replicas.Problem,
+            Replicas = states,
+            Findings = findings,
+        };
+    }
+
+    private static (long Free, long Size) Space(string path)
+    {
+        try
+        {
+            DriveInfo drive = new(path);
+            return (drive.AvailableFreeSpace, drive.TotalSize);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return (-1, -1);
+        }
+    }
+
+    // Only Linux has the limit in a file. Other systems have higher limits.
+    private static long FileLimit()
+    {
+        const string file = "/proc/self/limits", name = "Max open files";
+        try
+        {
+            if (!File.Exists(file)) return -1;
+            string? line = File.ReadLines(file).FirstOrDefault(static line => line.StartsWith(name, StringComparison.Ordinal));
+            string? number = line?[name.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[0];
+            return long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out long limit) ? limit : -1;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return -1;
+        }
+    }
+}

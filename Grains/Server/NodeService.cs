@@ -1,0 +1,275 @@
+using Microsoft.Extensions.Logging;
+using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Watching;
+using Quorleans.KeyValue;
+using Quorleans.KeyValue.Controller;
+using Quorleans.KeyValue.Handoff;
+using Quorleans.KeyValue.Members;
+using Quorleans.KeyValue.Store;
+using Quorleans.Raft;
+using Quorleans.Raft.Node;
+using Quorleans.Raft.Storage;
+
+namespace Quorleans.Grains.Raft;
+
+/// <summary>
+/// The server of a node, which grains, direct connections and the silo's own Clerk call. It is opened before the silo starts and disposed
+/// after the silo has stopped. No continuation of its methods runs on an activation's scheduler.
+/// </summary>
+/// <remarks>
+/// It forwards each call to the class for that job:
+/// <code>
+/// LocalReplicas        opens the data directory and the log, and creates replicas
+/// StateMachines        creates and finds the replicas' state machines
+/// RaftRequests         requests of other nodes' replicas
+/// Submissions          clients' reads and writes
+/// LateReplies          replies that a client requests with a second call
+/// Captures             read snapshots, for backups and exports
+/// NodeWatches          clients' watches
+/// MembershipChanges    changes of a group's members
+/// LeadershipTransfers  changes of a group's leader
+/// ReplicaReports       the status of a replica
+/// NodeReports          the status of the node and its machine
+/// </code>
+/// </remarks>
+public sealed class NodeService : IAsyncDisposable
+{
+    /// <summary>The first group of every cluster, which owns all shards at the beginning.</summary>
+    public const string StoreGroup = "g1";
+
+    private readonly ClusterDescription _cluster;
+    private readonly LocalReplicas _replicas;
+    private readonly StateMachines _machines;
+    private readonly RaftRequests _raftRequests;
+    private readonly Captures _captures;
+    private readonly NodeWatches _watches;
+    private readonly MembershipChanges _membership;
+    private readonly LeadershipTransfers _leadership;
+    private readonly ReplicaReports _replicaReports;
+    private readonly NodeReports _nodeReports;
+
+    private NodeService(NodeDirectory directory, NodeServiceOptions options, ClusterDescription cluster, ILogger logger)
+    {
+        _cluster = cluster;
+        Shards = ShardFunction.Parse(cluster.ShardFunction);
+        Handoff = options.HandoffWithin(cluster.Limits);
+        SpokenVersion = Math.Min(options.HighestVersion, ClusterFormats.Newest);
+        VersionSettle = options.VersionSettle;
+        _watches = new NodeWatches(Shards.ShardCount, options.WatchWindowBytes, options.Time, shard => NodeOfShard?.Invoke(shard))
+        {
+            History = NodeWatches.HistoryOf(cluster.ClusterId), ClusterVersion = () => _machines!.HighestVersion,
+        };
+        _machines = new StateMachines(cluster, Shards, Handoff.Limits, _watches.Take);
+        _replicas = new LocalReplicas(directory, cluster, logger);
+        _raftRequests = new RaftRequests(_replicas, logger);
+        _captures = new Captures(_replicas, _machines);
+        _membership = new MembershipChanges(_replicas);
+        _leadership = new LeadershipTransfers(_replicas);
+        Submissions = new Submissions(_replicas, _machines, _captures);
+        LateReplies = new LateReplies(Node, TimeProvider.System);
+        _replicaReports = new ReplicaReports(_replicas, _machines, SpokenVersion);
+        _nodeReports = new NodeReports(_replicas, _replicaReports, Submissions.Activity);
+    }
+
+    /// <summary>The node's name.</summary>
+    public string Node => _replicas.Node;
+
+    /// <summary>The random id of its data directory.</summary>
+    public Guid NodeId => _replicas.DiskId;
+
+    /// <summary>The cluster's shard function.</summary>
+    public ShardFunction Shards { get; }
+
+    /// <summary>The initial nodes of the shard controller's group.</summary>
+    public IReadOnlyList<string> ControllerNodes => [.. _cluster.Nodes.Select(static node => node.Name)];
+
+    /// <summary>The options for moves of shards.</summary>
+    public HandoffDriverOptions Handoff { get; }
+
+    /// <summary>The node's replicas; null if it cannot serve for the reason in <see cref="Problem"/>.</summary>
+    public RaftNode? Raft => _replicas.Raft;
+
+    /// <summary>The reason why it cannot serve, and the remedy; null if it serves.</summary>
+    public string? Problem => _replicas.Problem;
+
+    /// <summary>The added and removed nodes, as the local replica of the group <c>members</c> knows them; null if there is none.</summary>
+    public NodesAnswer? Nodes => (_machines.Find(GroupNames.Members) as MembersStateMachine)?.Nodes;
+
+    /// <summary>The highest cluster version that this node accepts.</summary>
+    public int SpokenVersion { get; }
+
+    /// <summary>
+    /// The highest cluster version of the replicas on this node. All nodes support it, so messages between nodes may use its formats. It
+    /// never decreases while the node runs.
+    /// </summary>
+    public int ClusterVersion => Math.Max(_machines.HighestVersion, ClusterFormats.First);
+
+    /// <summary>Returns the delay for a client's write to a group in milliseconds. Null if writes are never delayed.</summary>
+    public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites
+    {
+        get => Submissions.DelayOfWrites;
+        set => Submissions.DelayOfWrites = value;
+    }
+
+    /// <summary>Returns a node that hosts a shard; null if none is known.</summary>
+    public Func<ShardId, string?>? NodeOfShard { get; set; }
+
+    /// <summary>The shards whose replicas differed at the last comparison by this node, one sentence for each.</summary>
+    public IReadOnlyList<string> Findings { get; set; } = [];
+
+    /// <summary>Handles clients' batches.</summary>
+    internal Submissions Submissions { get; }
+
+    /// <summary>Exchanges replies that are not ready for tickets, for clients in other processes.</summary>
+    internal LateReplies LateReplies { get; }
+
+    /// <summary>Whether the data directory had no log before this start.</summary>
+    internal bool IsNew => _replicas.IsNew;
+
+    /// <summary>Whether the cluster has the group <c>members</c>.</summary>
+    internal bool HasMembersGroup => _cluster.Members.Count > 0;
+
+    /// <summary>The map of shards in the local replica of the shard controller, which may be stale; null if there is none.</summary>
+    internal ShardMap? LocalMap => (_machines.Find(GroupNames.Controller) as ControllerStateMachine)?.Map;
+
+    /// <summary>Called when <see cref="LocalMap"/> has changed, on the node's loop. Must be quick.</summary>
+    internal Action? LocalMapChanged
+    {
+        set => _machines.MapChanged = value;
+    }
+
+    /// <summary>The time for which every node must have supported the next version before the cluster is raised to it.</summary>
+    internal TimeSpan VersionSettle { get; }
+
+    /// <summary>Says whether a node was removed from the cluster for good. The cluster's version does not wait for it.</summary>
+    internal Func<string, bool>? IsRemoved { get; set; }
+
+    /// <summary>Returns the values for <see cref="NodeDetails.CertificateExpiresMs"/> and <see cref="NodeDetails.LacksUsers"/>.</summary>
+    internal Func<(DateTimeOffset? CertificateExpiry, bool LacksUsers)> DescribeSecurity { get; set; } = static () => default;
+
+    /// <summary>Opens a node: locks and checks its directory, recovers its log, and starts its replicas.</summary>
+    /// <param name="options">The node's options.</param>
+    /// <param name="cluster">The description of its cluster.</param>
+    /// <param name="transport">Sends its messages.</param>
+    /// <param name="logger">Receives errors, and the line that names the data directory.</param>
+    /// <returns>The node. If its log is corrupt, it starts, serves nothing, and reports the reason.</returns>
+    /// <exception cref="NodeDirectoryException">The directory cannot be used.</exception>
+    /// <exception cref="DiskException">The disk failed.</exception>
+    public static async Task<NodeService> OpenAsync(
+        NodeServiceOptions options, ClusterDescription cluster, IRaftTransport transport, ILogger logger)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(cluster);
+        NodeDirectory directory = NodeDirectory.Open(options.DataDirectory, options.Node, cluster.ClusterId);
+        NodeService? service = null;
+        try
+        {
+            service = new NodeService(directory, options, cluster, logger);
+            await service._replicas.StartAsync(options, transport, service._machines.Create).ConfigureAwait(false);
+            service._watches.Raft = service.Raft;
+            return service;
+        }
+        catch
+        {
+            if (service is null) directory.Dispose();
+            else await service.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <inheritdoc cref="LocalReplicas.CreateGroupAsync"/>
+    public Task CreateGroupAsync(GroupId group, IEnumerable<(string Node, Guid NodeId)> first) => _replicas.CreateGroupAsync(group, first);
+
+    /// <inheritdoc cref="StateMachines.FindStore"/>
+    public KeyValueStateMachine? FindStore(string group) => _machines.FindStore(group);
+
+    /// <inheritdoc cref="RaftRequests.HandleAsync"/>
+    public Task<RaftFrame> HandleAsync(string group, RaftFrame request) => _raftRequests.HandleAsync(group, request);
+
+    /// <inheritdoc cref="RaftRequests.HandleBatchAsync"/>
+    public Task<RaftFrames> HandleBatchAsync(RaftFrames request) => _raftRequests.HandleBatchAsync(request);
+
+    /// <summary>Handles a client's batch.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <param name="request">The batch.</param>
+    public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        Task<SubmitReply>[] replies = await Submissions.SubmitAsync(new SubmitRequests([group], [request])).ConfigureAwait(false);
+        return await replies[0].ConfigureAwait(false);
+    }
+
+    /// <summary>Handles a client's batches for several groups.</summary>
+    /// <param name="request">The batches.</param>
+    public Task<SubmitReplies> SubmitBatchesAsync(SubmitRequests request) => SubmitBatchesAsync(request, user: null);
+
+    /// <summary>Returns the outcome of a batch that was not known when the others in its call were answered.</summary>
+    /// <param name="ticket">Its ticket.</param>
+    public Task<SubmitReply> AwaitReplyAsync(long ticket) => AwaitReplyAsync(ticket, user: null);
+
+    /// <inheritdoc cref="Captures.HoldWritesAsync"/>
+    public Task<HoldReply> HoldWritesAsync(string group) => _captures.HoldWritesAsync(group);
+
+    /// <inheritdoc cref="Captures.CaptureAsync"/>
+    public Task<CaptureReply> CaptureAsync(string group, long ticket) => _captures.CaptureAsync(group, ticket);
+
+    /// <inheritdoc cref="Captures.ReadAsync(long, int, byte[])"/>
+    public Task<CapturePage> ReadCaptureAsync(long ticket, int shard, byte[] after) => _captures.ReadAsync(ticket, shard, after);
+
+    /// <inheritdoc cref="Captures.ReadAsync(CaptureRange)"/>
+    public Task<CaptureRangePage> ReadCaptureAsync(CaptureRange request) => _captures.ReadAsync(request);
+
+    /// <inheritdoc cref="Captures.CommitAsync"/>
+    public Task<bool> CommitCaptureAsync(long ticket, byte[][] transactions) => _captures.CommitAsync(ticket, transactions);
+
+    /// <inheritdoc cref="Captures.End"/>
+    public void EndCapture(long ticket) => _captures.End(ticket);
+
+    /// <summary>Returns changes of shards on this node, and waits until there are some.</summary>
+    /// <param name="channel">The client's number for a series of requests. A new request ends the previous one with that number.</param>
+    /// <param name="waitMs">The time after which the call returns without changes.</param>
+    /// <param name="request">The encoded <see cref="ChangesRequest"/>.</param>
+    public Task<WatchReply> WatchAsync(long channel, int waitMs, byte[] request) =>
+        Problem is { } problem ? Task.FromResult(new WatchReply([], problem)) : _watches.AskAsync(channel, waitMs, request);
+
+    /// <inheritdoc cref="MembershipChanges.ChangeAsync"/>
+    public Task<MembershipReply> ChangeMembershipAsync(string group, MembershipRequest request) => _membership.ChangeAsync(group, request);
+
+    /// <inheritdoc cref="LeadershipTransfers.TransferAsync"/>
+    public Task<string?> TransferLeadershipAsync(string group, string target) => _leadership.TransferAsync(group, target);
+
+    /// <inheritdoc cref="LeadershipTransfers.TransferAllAsync"/>
+    public Task HandOverAsync(Func<string, bool> isUp) => _leadership.TransferAllAsync(isUp);
+
+    /// <inheritdoc cref="ReplicaReports.DescribeAsync"/>
+    public Task<ReplicaStatus> DescribeAsync(string group) => _replicaReports.DescribeAsync(group);
+
+    /// <inheritdoc cref="ReplicaReports.DescribeShardsAsync"/>
+    public Task<ShardReport[]> DescribeShardsAsync(string group) => _replicaReports.DescribeShardsAsync(group);
+
+    /// <summary>Returns the node's status.</summary>
+    public Task<NodeDetails> DescribeNodeAsync() => _nodeReports.DescribeAsync(DescribeSecurity(), Findings);
+
+    /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>
+    public void Kill() => Raft?.Kill($"Node {Node} was stopped abruptly.");
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync()
+    {
+        _watches.Dispose();
+        return _replicas.DisposeAsync();
+    }
+
+    /// <summary>Handles the batches of a user, who alone may request the late replies. Even a single batch may get a ticket.</summary>
+    internal async Task<SubmitReplies> SubmitBatchesAsync(SubmitRequests request, string? user) =>
+        LateReplies.Pack(await Submissions.SubmitAsync(request, waitsForSingleBatch: false).ConfigureAwait(false), user);
+
+    /// <summary>Returns a late reply to the user whose batch it is.</summary>
+    internal Task<SubmitReply> AwaitReplyAsync(long ticket, string? user) => LateReplies.TakeAsync(ticket, user);
+
+    /// <inheritdoc cref="StateMachines.VersionOf"/>
+    internal int VersionOf(string group) => _machines.VersionOf(group);
+
+    /// <summary>Ends the clients' watches. A silo that stops would otherwise wait for their calls to the node's grain.</summary>
+    internal void EndWatches() => _watches.Dispose();
+}

@@ -1,0 +1,118 @@
+using System.Diagnostics;
+using Quorleans.GrainInterfaces;
+using Quorleans.KeyValue;
+using Quorleans.Raft;
+using Quorleans.Raft.Node;
+
+namespace Quorleans.Grains.Raft;
+
+/// <summary>Passes clients' batches to the local replicas. Every read and write of a client comes through here, by any route.</summary>
+/// <param name="replicas">The node's replicas.</param>
+/// <param name="machines">Their state machines.</param>
+/// <param name="captures">Holds back the writes of groups that are being captured.</param>
+internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures)
+{
+    private const int VersionRetryMs = 50;
+
+    // Several times the duration of a commit with a fast disk. Clients wait for later replies separately, which costs little compared
+    // with a slow disk.
+    private static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(20);
+    private static readonly SubmitReply Forged =
+        new(OutcomeStatus.Invalid, default) { Error = "A step of a hand-off or the cluster version cannot be submitted." };
+
+    /// <inheritdoc cref="NodeService.DelayOfWrites"/>
+    public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
+
+    /// <summary>Counts the operations.</summary>
+    public NodeActivity Activity { get; } = new();
+
+    /// <summary>Submits one batch or many. The writes of a call share one write to the log.</summary>
+    /// <param name="request">The batches.</param>
+    /// <param name="waitsForSingleBatch">Whether a call with one batch waits for its reply, since it delays no other batch.</param>
+    /// <returns>A reply for each batch. Some may be pending, so that a group that cannot commit does not delay the others.</returns>
+    public async Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request, bool waitsForSingleBatch = true)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        (string[] groups, SubmitRequest[] batches) = (request.Groups, request.Batches);
+        if (batches.Length > SubmitRequests.Maximum || groups.Length != batches.Length)
+        {
+            string error = $"{batches.Length} batches for {groups.Length} groups; at most {SubmitRequests.Maximum} for as many.";
+            return RefuseAll(batches, OutcomeStatus.Invalid, error);
+        }
+
+        if (replicas.Raft is not { } raft) return RefuseAll(batches, OutcomeStatus.Unavailable, replicas.Problem);
+        long arrived = Stopwatch.GetTimestamp();
+        bool isSingle = waitsForSingleBatch && batches.Length == 1;
+        Task<SubmitReply>[] replies = new Task<SubmitReply>[batches.Length];
+        List<GroupBatch>? shared = null;
+        for (int i = 0; i < batches.Length; i++)
+        {
+            if (isSingle || !CanShareProposal(groups[i], batches[i])) replies[i] = SubmitAloneAsync(raft, groups[i], batches[i], arrived);
+            else (shared ??= new(batches.Length)).Add(new GroupBatch(groups[i], batches[i].Incarnation, batches[i].Payload));
+        }
+
+        if (isSingle) await replies[0].ConfigureAwait(false);
+        if (shared is null) return replies;
+        Task<Outcome>[] outcomes = await raft.ProposeBatchesAsync(shared, BatchTimeout).ConfigureAwait(false);
+        for (int i = 0, next = 0; i < batches.Length; i++)
+            replies[i] ??= ReplyAsync(raft, groups[i], batches[i], outcomes[next++], arrived);
+        return replies;
+    }
+
+    private static Task<SubmitReply>[] RefuseAll(SubmitRequest[] batches, OutcomeStatus status, string? error) =>
+        [.. Enumerable.Repeat(Task.FromResult(new SubmitReply(status, default) { Error = error }), batches.Length)];
+
+    // Only the leader proposes steps of a hand-off and the cluster version. Such a command from a client is forged.
+    private static bool IsForged(SubmitRequest batch) =>
+        !batch.IsQuery && batch.Payload is [KeyValueCodec.HandoffCommand or RaiseVersion.FirstByte, ..];
+
+    // Clients need these groups to find all others.
+    private static bool IsUrgent(string group, SubmitRequest batch) =>
+        group is GroupNames.Controller or GroupNames.Members || KeyValueCodec.IsUrgent(batch.Payload);
+
+    private bool CanShareProposal(string group, SubmitRequest batch) =>
+        !batch.IsQuery && !IsForged(batch) && !IsUrgent(group, batch) && DelayOf(group, batch) <= 0 && captures.HoldOf(group) is null;
+
+    private int DelayOf(string group, SubmitRequest write) => DelayOfWrites?.Invoke(group, write.Payload) ?? 0;
+
+    private async Task<SubmitReply> SubmitAloneAsync(RaftNode raft, string group, SubmitRequest batch, long arrived)
+    {
+        if (IsForged(batch)) return Forged;
+        if (!batch.IsQuery)
+        {
+            if (DelayOf(group, batch) is > 0 and int delay) await Task.Delay(delay).ConfigureAwait(false);
+            if (captures.HoldOf(group) is { } hold) await hold.ConfigureAwait(false);
+        }
+
+        Task<Outcome> outcome = batch.IsQuery
+            ? raft.QueryAsync(group, batch.Incarnation, batch.Payload, batch.OnFollower, IsUrgent(group, batch))
+            : raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: IsUrgent(group, batch));
+        return await ReplyAsync(raft, group, batch, outcome, arrived).ConfigureAwait(false);
+    }
+
+    private async Task<SubmitReply> ReplyAsync(RaftNode raft, string group, SubmitRequest batch, Task<Outcome> pending, long arrived)
+    {
+        Outcome outcome = await pending.ConfigureAwait(false);
+        if (outcome.Status == OutcomeStatus.Invalid && !batch.IsQuery)
+            outcome = await ConfirmRefusalAsync(raft, group, batch.Payload, outcome).ConfigureAwait(false);
+        SubmitReply reply = new(outcome.Status, outcome.Result)
+        {
+            LeaderHint = outcome.Leader, LogTimeMs = outcome.Time.Milliseconds, Error = outcome.Error, RetryAfterMs = outcome.RetryAfterMs,
+        };
+        Activity.Answered(batch, reply, arrived);
+        return reply;
+    }
+
+    // A replica that lags may not have applied the newest cluster version yet, and refuses commands that its group accepts. Only a leader
+    // that has applied all entries can decide.
+    private async Task<Outcome> ConfirmRefusalAsync(RaftNode raft, string group, ReadOnlyMemory<byte> payload, Outcome refusal)
+    {
+        if (machines.Find(group) is not IVersionedMachine machine) return refusal;
+        int needed = machine.VersionNeededBy(payload.Span);
+        if (needed == ClusterFormats.First || needed > ClusterFormats.Newest) return refusal;
+        if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return refusal;
+        if (!state.IsLeader) return new Outcome(OutcomeStatus.NotLeader, default, state.Leader, state.Time, null);
+        bool mayBeOver = state.Applied < state.Last || ((IStateMachine)machine).Validate(payload, isQuery: false) is null;
+        return mayBeOver ? new Outcome(OutcomeStatus.Busy, default, null, state.Time, refusal.Error, VersionRetryMs) : refusal;
+    }
+}
