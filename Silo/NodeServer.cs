@@ -107,7 +107,7 @@ internal static class NodeServer
               clients    {node.Node.GatewayEndPoint}
               dashboard  {dashboard}
               health     {node.Node.HttpUri}readyz
-              data       {node.Node.Data}{trust}
+              data       {Server.DescribeData(node.Node.Data, [node.Service])}{trust}
             Stop with Ctrl+C.
             """);
     }

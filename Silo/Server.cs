@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Orleans.Dashboard;
+using Quorleans.Grains.Raft;
 using Quorleans.Hosting;
 using Quorleans.Raft.Storage;
 
@@ -104,6 +105,12 @@ internal static class Server
         return ExitStatus.Stopped;
     }
 
+    /// <summary>Says where the data is, and whether this start created the store.</summary>
+    /// <param name="path">The data directory.</param>
+    /// <param name="nodes">The nodes that keep their data in it.</param>
+    public static string DescribeData(string path, IEnumerable<NodeService?> nodes) =>
+        $"{path} ({(nodes.All(static node => node is { IsNew: true }) ? "created a new store" : "opened the existing store")})";
+
     private static string? Describe(Exception error, ServerOptions options) => error switch
     {
         ClusterException or NodeDirectoryException or DiskException => error.Message,
@@ -121,12 +128,13 @@ internal static class Server
     private static string Greeting(ServerOptions options, EmbeddedCluster cluster, TimeSpan took)
     {
         string dashboard = options.Dashboard ? $"http://127.0.0.1:{options.Http}/dashboard" : "off";
+        IEnumerable<NodeService?> nodes = cluster.Nodes.Select(node => cluster.GetServices(node.Node)?.GetService<NodeService>());
         return FormattableString.Invariant($"""
             Quorleans is up: {cluster.Nodes.Count} nodes in {took.TotalSeconds:F1} s.
               clients    {string.Join(", ", cluster.Gateways)}
               dashboard  {dashboard}
               health     http://127.0.0.1:{options.Http}/readyz
-              data       {cluster.Options.DataDirectory}
+              data       {DescribeData(cluster.Options.DataDirectory, nodes)}
             Try in another terminal:  dotnet run -c Release --project Client -- put hello world
             Stop with Ctrl+C.
             """);

@@ -1,0 +1,44 @@
+using Quorleans.Processes.Tests.Processes;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Processes.Tests;
+
+/// <summary>The output and the log of a healthy start of the silo program.</summary>
+public sealed class StartLogTests : IDisposable
+{
+    // Without it, the program hides Orleans' errors.
+    private static readonly Dictionary<string, string> Verbose = new() { ["Quorleans__Verbose"] = "true" };
+    private readonly TestDirectory _data = TestDirectory.OnDisk();
+
+    public void Dispose() => _data.Dispose();
+
+    [SlowFact]
+    public async Task EmbeddedCluster_LogsNoError_AndSaysWhetherItCreatedItsStore()
+    {
+        SiloSetup setup = new(_data.Path) { Environment = Verbose, Dashboard = true };
+        foreach (string action in (string[])["created a new store", "opened the existing store"])
+        {
+            await using SiloProcess silo = await SiloProcess.StartAsync(setup);
+            await CheckAsync(() => silo.Output, () => silo.Error, $"{_data.Path} ({action})");
+            await silo.StopAsync();
+        }
+    }
+
+    [SlowFact]
+    public async Task ThreeProcesses_LogNoError_AtTheirFirstStart()
+    {
+        await using ClusterProcesses cluster = new(_data.Path) { Environment = static _ => Verbose };
+        await cluster.StartAsync([.. cluster.Nodes]);
+        foreach (string node in cluster.Nodes)
+            await CheckAsync(() => cluster[node].Output, () => cluster[node].Error, $"{node} (created a new store)");
+    }
+
+    private static async Task CheckAsync(Func<string> output, Func<string> log, string data)
+    {
+        await Eventually.Holds("the greeting is printed", () => output().Contains("Stop with", StringComparison.Ordinal));
+        Assert.Contains(data, output(), StringComparison.Ordinal);
+        Assert.Contains("info: Orleans.", log(), StringComparison.Ordinal);
+        Assert.DoesNotContain(log().Split('\n'), static line => line.Contains(" fail: ", StringComparison.Ordinal)
+            || line.Contains(" crit: ", StringComparison.Ordinal) || line.Contains("   at ", StringComparison.Ordinal));
+    }
+}
