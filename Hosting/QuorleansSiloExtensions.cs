@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Quorleans.Clerk;
@@ -25,13 +26,25 @@ public static class QuorleansSiloExtensions
     {
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentNullException.ThrowIfNull(node);
+        ConfiguredNode self = new()
+        {
+            Name = node.Name, Address = node.Address, Data = node.DataDirectory,
+            Silo = node.SiloPort, Gateway = node.GatewayPort, Http = 0, Peer = 0,
+        };
+        SiloPlan plan = new SiloPlan(new ClusterConfiguration { Cluster = "", Nodes = [self], Members = [], Replicas = [] }, node.Name)
+        {
+            OpensNode = false, MapReduce = node.MapReduce ?? new MapReduceShare(new MapReduceOptions()),
+        }.Validate(nameof(NodeOptions));
         silo.SetStoreOptions(node);
-        silo.Services.AddSingleton(node);
+        silo.Services.AddSingleton(node).AddSingleton(services =>
+        {
+            // The caller's transport and clustering connect the nodes, so this client never opens a connection.
+            PeerClient peers = new(plan.Configuration, TimeProvider.System);
+            return new NodeHost(plan, peers, new MembersClient(peers, TimeProvider.System), services.GetRequiredService<ILoggerFactory>());
+        });
         AddNodeServices(silo);
         silo.Services.AddStoreClients(static provider => provider.GetRequiredService<IOptions<ClerkOptions>>().Value);
         silo.Services.AddOptions<ClerkOptions>().Configure<NodeService>(static (clerk, home) => (clerk.Shards, clerk.Nodes) = (home.Shards, home.ControllerNodes));
-        silo.Services.AddSingleton(static services => services.GetRequiredService<ShardingService>().Link);
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static services => new NodeLifecycle(services, static () => null, runsTasks: true));
         return silo;
     }
 
@@ -62,11 +75,14 @@ public static class QuorleansSiloExtensions
         SetIdlePace(silo);
     }
 
-    /// <summary>Adds the services that every silo with a node needs.</summary>
+    /// <summary>Adds the services of every silo that has a <see cref="NodeHost"/>.</summary>
     internal static void AddNodeServices(ISiloBuilder silo)
     {
         silo.Services.TryAddSingleton(TimeProvider.System);
         silo.Services.TryAddKeyedSingleton(StoreClock.Key, TimeProvider.System);
+        silo.Services.AddSingleton(NodeHost.Participant);
+        silo.Services.AddSingleton<IHomeNode, HomeNode>();
+        silo.Services.AddSingleton(static services => services.GetRequiredService<NodeHost>().ConnectToController(services));
         silo.Services.AddSingleton<GroupCaller>();
         silo.Services.AddSingleton<ShardingService>();
         silo.Services.AddSingleton<VersionService>();

@@ -52,7 +52,7 @@ internal static class NodeServer
     internal static async Task<NodeProcess> CreateAsync(WebApplicationBuilder builder, ServerOptions options, CancellationToken stop)
     {
         ClusterConfiguration configuration = await NodeRegistry.FindAsync(ClusterConfigurationFile.Read(options.Config!), options.Node!, stop);
-        NodeProcessOptions process = new()
+        return new NodeProcess(new NodeProcessOptions
         {
             Configuration = configuration,
             Node = options.Node!,
@@ -60,12 +60,11 @@ internal static class NodeServer
             AllowsInsecure = options.Insecure,
             ConfigureNode = options.Configure,
             ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
-        };
-        return new NodeProcess(process, (silo, host) =>
-        {
-            silo.UseQuorleans(host);
-            // An idle node would spend more time on these statistics than on its own work.
-            if (options.Dashboard) silo.AddDashboard(static dashboard => dashboard.CounterUpdateIntervalMs = 5000);
+            ConfigureSilo = silo =>
+            {
+                // An idle node would spend more time on these statistics than on its own work.
+                if (options.Dashboard) silo.AddDashboard(static dashboard => dashboard.CounterUpdateIntervalMs = 5000);
+            },
         });
     }
 

@@ -18,7 +18,7 @@ public sealed record ClusterDescription
     public required IReadOnlyList<ClusterNode> Nodes { get; init; }
 
     /// <summary>
-    /// The initial nodes of the membership table's group, with their disks. Empty if the table is stored elsewhere, as in an embedded cluster.
+    /// The initial nodes of the membership table's group, with their disks. Empty if the table is stored elsewhere.
     /// </summary>
     public IReadOnlyList<ClusterNode> Members { get; init; } = [];
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 
 namespace Quorleans.Hosting;
 
@@ -21,7 +20,7 @@ public static class ServingGroups
     {
         ArgumentNullException.ThrowIfNull(silo);
         // The nodes of an embedded cluster are in one process, which serves without one of them.
-        bool isEmbedded = silo.GetService<IOptions<QuorleansOptions>>()?.Value.Host?.Description is not null;
+        bool isEmbedded = silo.GetService<SiloPlan>() is { IsEmbedded: true };
         Readiness readiness = await ReadinessSurvey.CheckAsync(silo, judgesNode: !isEmbedded, cancellationToken).ConfigureAwait(false);
         return (readiness.Good, readiness.Bad);
     }

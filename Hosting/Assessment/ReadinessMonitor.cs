@@ -21,7 +21,7 @@ internal sealed class ReadinessMonitor(
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // Before this stage, SiloNode logs what the start waits for.
+        // Before this stage, NodeHost logs what the start waits for.
         lifecycle.Subscribe("Quorleans readiness", ServiceLifecycleStage.RuntimeInitialize, _ => BeginAsync(), _ => EndAsync());
         // The last stage stops first. A silo that stops is not ready, and that is no problem.
         lifecycle.Subscribe("Quorleans readiness", ServiceLifecycleStage.Last, _ => Task.FromResult(_hasJoined = true), _ => EndAsync());
@@ -37,7 +37,7 @@ internal sealed class ReadinessMonitor(
 
     private Task BeginAsync()
     {
-        NodeService? node = services.GetService<SiloNode>() is { } own ? own.OpenService : services.GetService<NodeService>();
+        NodeService? node = services.GetRequiredService<NodeHost>().Service;
         CancellationToken stopping = _stopping.Token;
         // Runs outside of Orleans' schedulers, because it waits for the node's event loop.
         _running = Task.Run(() => RunAsync(node, stopping), CancellationToken.None);

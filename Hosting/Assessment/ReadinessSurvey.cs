@@ -31,8 +31,8 @@ internal sealed class ReadinessSurvey
     {
         if (silo.GetService<ClerkConnection>() is { } store)
             return await AskStoreAsync(store.Clerk, cancellationToken).ConfigureAwait(false);
-        SiloNode? own = silo.GetService<SiloNode>();
-        NodeService? node = own is null ? silo.GetService<NodeService>() : own.OpenService;
+        NodeHost? own = silo.GetService<NodeHost>();
+        NodeService? node = own?.Service;
         if (own is { Opened.IsCompletedSuccessfully: false }) return await CheckStartingAsync(node).ConfigureAwait(false);
         ClusterReports reports = await new ReadinessSurvey(silo, node, cancellationToken).CollectAsync().ConfigureAwait(false);
         return Readiness.Of(ClusterAssessment.Of(reports), judgesNode ? node?.Node : null) with { Failures = reports.Failures };

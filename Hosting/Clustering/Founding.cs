@@ -197,7 +197,8 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
         }
     }
 
-    private ClusterDescription Know(ClusterDescription description)
+    /// <summary>Sets the description, in place of <see cref="Load"/> if it is not in the node's directory.</summary>
+    public ClusterDescription Know(ClusterDescription description)
     {
         lock (_lock) _description = description;
         peers.ClusterId = description.ClusterId;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 
 namespace Quorleans.Hosting;
 
@@ -9,14 +8,13 @@ namespace Quorleans.Hosting;
 /// </summary>
 /// <param name="services">The silo's services.</param>
 /// <param name="plan">Has the nodes.</param>
-/// <param name="options">Say whether another cluster stores the data.</param>
-internal sealed class MembershipTableValidator(IServiceProvider services, SiloPlan plan, IOptions<QuorleansOptions> options) : IConfigurationValidator
+internal sealed class MembershipTableValidator(IServiceProvider services, SiloPlan plan) : IConfigurationValidator
 {
     /// <inheritdoc/>
     public void ValidateConfiguration()
     {
         bool isAlone = plan.Node is not null && plan.Configuration.Nodes.Count == 1;
-        if (options.Value.Connection is not null || isAlone) return;
+        if (plan.Connection is not null || isAlone) return;
         // The container resolves the last registration, and Orleans uses that one.
         IMembershipTable table = services.GetRequiredService<IMembershipTable>();
         if (table is RaftMembershipTable) return;

@@ -33,7 +33,25 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
     /// <summary>The silo that uses the table; null for a client.</summary>
     internal ILocalSiloDetails? Silo { get; init; }
 
+    /// <summary>Receives the rows that this silo reads and writes, with the table's version.</summary>
+    internal Action<IEnumerable<MembershipEntry>, TableVersion>? Observer { get; set; }
+
     private DateTime Now => time.GetUtcNow().UtcDateTime;
+
+    /// <summary>Answers from memory and drops all writes, for a silo that stops while the group has no majority.</summary>
+    internal void CutOff()
+    {
+        members.Leave();
+        _isCutOff = true;
+    }
+
+    /// <summary>Cuts the silo off as if its process had died. It also sees no other silo, so its stop waits for none.</summary>
+    internal void Fence()
+    {
+        Observer = null;
+        if (_last is { } last) _last = new([.. last.Members.Where(row => row.Item1.SiloAddress.Equals(Silo?.SiloAddress))], last.Version);
+        CutOff();
+    }
 
     /// <inheritdoc/>
     public Task InitializeMembershipTable(bool tryInitTableVersion) => InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);
@@ -77,7 +95,9 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
         try
         {
             (MembersAnswer table, long logTime) = await members.ReadAllAsync(cancellationToken).ConfigureAwait(false);
-            return _last = ToData(table, logTime);
+            MembershipTableData data = _last = ToData(table, logTime);
+            Observer?.Invoke(data.Members.Select(static row => row.Item1), data.Version);
+            return data;
         }
         catch (ClusterException e) when (IsFarewell(e) && _last is { } last)
         {
@@ -104,7 +124,7 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
             Request = Guid.NewGuid(), TableEtag = etag, TableVersion = tableVersion.Version, Silo = SiloEntry.Key(entry.SiloAddress), Node = node, Status = (int)entry.Status,
             AliveAgeMs = SiloEntry.Age(entry.IAmAliveTime, now), SignAgeMs = SiloEntry.SignAge(entry, now), Entry = SiloEntry.Encode(entry, node, now),
         };
-        return await WriteAsync(insert, cancellationToken).ConfigureAwait(false);
+        return Report(await WriteAsync(insert, cancellationToken).ConfigureAwait(false), entry, tableVersion);
     }
 
     /// <inheritdoc/>
@@ -124,7 +144,7 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
             Request = Guid.NewGuid(), TableEtag = tableEtag, RowEtag = rowEtag, TableVersion = tableVersion.Version, Silo = SiloEntry.Key(entry.SiloAddress), Node = node,
             Status = (int)entry.Status, AliveAgeMs = SiloEntry.Age(entry.IAmAliveTime, now), SignAgeMs = SiloEntry.SignAge(entry, now), Entry = SiloEntry.Encode(entry, node, now),
         };
-        return await WriteAsync(update, cancellationToken).ConfigureAwait(false);
+        return Report(await WriteAsync(update, cancellationToken).ConfigureAwait(false), entry, tableVersion);
     }
 
     /// <inheritdoc/>
@@ -134,7 +154,14 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
     public async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(entry);
+        if (_isCutOff) return;
         await members.ExecuteAsync(new KeepAlive(SiloEntry.Key(entry.SiloAddress), SiloEntry.Age(entry.IAmAliveTime, Now)), cancellationToken).ConfigureAwait(false);
+    }
+
+    private bool Report(bool isWritten, MembershipEntry entry, TableVersion version)
+    {
+        if (isWritten) Observer?.Invoke([entry], version);
+        return isWritten;
     }
 
     private async Task<bool> WriteAsync(WriteRow write, CancellationToken cancellationToken)

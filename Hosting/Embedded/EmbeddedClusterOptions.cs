@@ -24,6 +24,11 @@ public sealed record EmbeddedClusterOptions
     /// <summary>The TCP port for clients of the first node; the next ones follow. 0: any that are free. Default: 30001.</summary>
     public int GatewayPort { get; init; } = 30001;
 
+    /// <summary>
+    /// The secret that gives all ports of the nodes mutual TLS; see <see cref="QuorleansOptions.Secret"/>. Default: null, no TLS.
+    /// </summary>
+    public string? Secret { get; init; }
+
     /// <summary>Whether a node that Orleans evicted, because it was paused or disconnected, is restarted automatically. Default: true.</summary>
     public bool RestartEvictedNodes { get; init; } = true;
 
@@ -44,4 +49,8 @@ public sealed record EmbeddedClusterOptions
 
     /// <summary>Configures the silos' logging. Default: no logging.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
+
+    /// <summary>Lists the options without the secret.</summary>
+    public override string ToString() =>
+        $"{nameof(EmbeddedClusterOptions)} {new { DataDirectory, Nodes, Replicas, SiloPort, GatewayPort, RestartEvictedNodes }}";
 }

@@ -1,110 +1,94 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Quorleans.Grains.MapReduce;
+using System.Runtime.ExceptionServices;
 using Quorleans.Grains.Raft;
 
 namespace Quorleans.Hosting;
 
-/// <summary>One node of an embedded cluster. Its starts and stops run one after the other.</summary>
-internal sealed class EmbeddedNode : IAsyncDisposable
+/// <summary>The status of one node of an embedded cluster over all runs of its silo. Its steps run one after the other.</summary>
+/// <param name="node">The node.</param>
+/// <param name="create">Creates a run, with the action for its end.</param>
+/// <param name="evicted">Called after an evicted silo has stopped.</param>
+internal sealed class EmbeddedNode(ConfiguredNode node, Func<Action<NodeEnd>, StandaloneSilo> create, Func<EmbeddedNode, Task> evicted)
+    : IAsyncDisposable
 {
-    private readonly EmbeddedCluster _cluster;
     private readonly SemaphoreSlim _one = new(1, 1);
-    private volatile Life? _life;
-    private volatile NodeStatus _status;
+    private volatile StandaloneSilo? _silo;
+    private volatile NodeStatus _status = new(node.Name, NodeState.Stopped, node.GatewayEndPoint, node.Silo, node.Data, null);
 
-    public EmbeddedNode(EmbeddedCluster cluster, NodeOptions options)
-    {
-        _cluster = cluster;
-        Options = options;
-        _status = new NodeStatus(options.Name, NodeState.Stopped, options.Gateway, options.SiloPort, options.DataDirectory, null);
-    }
-
-    public NodeOptions Options { get; }
+    public string Name => node.Name;
 
     public NodeStatus Status => _status;
 
-    /// <summary>The services of its silo while it runs.</summary>
-    public IServiceProvider? Services => _status.State == NodeState.Running ? _life?.Host.Services : null;
+    /// <summary>The current run, from the beginning of its start to the end of its stop.</summary>
+    public StandaloneSilo? Silo => _silo;
 
-    /// <summary>Its storage and replicas while it runs.</summary>
-    public NodeService? Service => _status.State == NodeState.Running ? _life?.Node.OpenService : null;
+    /// <summary>The current run, if its silo is a member of the cluster.</summary>
+    public StandaloneSilo? Running => _status.State == NodeState.Running ? _silo : null;
 
-    /// <summary>The first half of a start, where most errors occur: takes the ports and the data directory, and reads the log.</summary>
+    /// <summary>Its log and replicas while it runs.</summary>
+    public NodeService? Service => Running?.Node.Service;
+
+    /// <summary>Creates a run that opens only the node.</summary>
+    public StandaloneSilo CreateWithoutSilo() => create(static _ => { });
+
+    /// <summary>The first step of a start, where most errors occur: takes the ports and the data directory, and reads the log.</summary>
     public async Task OpenAsync(CancellationToken cancellationToken)
     {
         await _one.WaitAsync(cancellationToken);
         try
         {
-            if (_life is not null) throw WrongState("started", "it is running already");
+            if (_silo is not null) throw WrongState("started", "it is running already");
+            StandaloneSilo? silo = null;
+            // A node whose disk has failed stays, and its replicas report the reason.
+            _silo = silo = create(end => _ = end.State == NodeState.Evicted ? Task.Run(() => EvictAsync(silo!, end.Reason)) : null);
             SetState(NodeState.Starting);
-            await TryAsync(async () =>
-            {
-                LoopbackPorts.RequireFree(Options);
-                _life = Build();
-                await _life.Node.OpenAsync(CancellationToken.None);
-                cancellationToken.ThrowIfCancellationRequested();
-            });
         }
         finally
         {
             _one.Release();
         }
+
+        await ContinueAsync(silo => silo.OpenAsync(cancellationToken));
     }
 
-    /// <summary>The second half: the silo joins the cluster.</summary>
-    public async Task JoinAsync(CancellationToken cancellationToken)
+    /// <summary>The last step: the silo joins the cluster.</summary>
+    public Task JoinAsync(CancellationToken cancellationToken) => ContinueAsync(async silo =>
     {
-        await _one.WaitAsync(cancellationToken);
+        await silo.JoinAsync(cancellationToken);
+        SetState(NodeState.Running);
+    });
+
+    /// <summary>Runs a step of the start. If it fails, the run ends, and the status has the reason.</summary>
+    public async Task ContinueAsync(Func<StandaloneSilo, Task> step)
+    {
+        await _one.WaitAsync();
         try
         {
-            if (_life is not { } life || _status.State != NodeState.Starting) throw WrongState("started", "it was stopped while it started");
-            await TryAsync(() => life.JoinAsync(cancellationToken));
-            SetState(NodeState.Running);
+            await step(_status.State == NodeState.Starting ? _silo! : throw WrongState("started", "it was stopped while it started"));
         }
-        finally
+        catch (Exception cause) when (_status.State == NodeState.Starting)
         {
-            _one.Release();
-        }
-    }
-
-    public async Task StartAsync(CancellationToken cancellationToken)
-    {
-        await OpenAsync(cancellationToken);
-        await JoinAsync(cancellationToken);
-    }
-
-    private async Task TryAsync(Func<Task> start)
-    {
-        try
-        {
-            await start();
-        }
-        catch (Exception cause)
-        {
-            if (_life is { } failed) await EndAsync(failed, abrupt: true, CancellationToken.None);
+            await EndAsync(_silo!, abrupt: true, CancellationToken.None);
             SetState(NodeState.Failed, cause.Message);
             throw;
         }
+        finally
+        {
+            _one.Release();
+        }
     }
 
-    public async Task StopAsync(bool abrupt, CancellationToken cancellationToken, bool handOver = true)
+    public async Task StopAsync(bool abrupt, CancellationToken cancellationToken)
     {
         // Before waiting for a turn: an abrupt stop must not wait for a graceful one that hangs.
-        if (abrupt) _life?.Cut();
+        if (abrupt) _silo?.Kill();
         await _one.WaitAsync(cancellationToken);
         try
         {
-            if (_life is not { } life)
-            {
-                if (_status.State is NodeState.Stopped) throw WrongState("stopped", "it is not running");
-                SetState(NodeState.Stopped);
-                return;
-            }
-
+            if (_status.State is NodeState.Stopped) throw WrongState("stopped", "it is not running");
             SetState(NodeState.Stopping);
-            await EndAsync(life, abrupt, cancellationToken, handOver);
+            Exception? error = _silo is { } silo ? await EndAsync(silo, abrupt, cancellationToken) : null;
             SetState(NodeState.Stopped);
+            if (!abrupt && error is not (null or OperationCanceledException)) ExceptionDispatchInfo.Throw(error);
         }
         finally
         {
@@ -114,18 +98,17 @@ internal sealed class EmbeddedNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (_life is not null) await StopAsync(abrupt: true, CancellationToken.None);
+        if (_silo is not null) await StopAsync(abrupt: true, CancellationToken.None);
         _one.Dispose();
     }
 
-    private async Task EvictAsync(Life life, string reason)
+    private async Task EvictAsync(StandaloneSilo silo, string reason)
     {
-        life.Cut();
         await _one.WaitAsync();
         try
         {
-            if (!ReferenceEquals(_life, life)) return;
-            await EndAsync(life, abrupt: true, CancellationToken.None);
+            if (!ReferenceEquals(_silo, silo)) return;
+            await EndAsync(silo, abrupt: true, CancellationToken.None);
             SetState(NodeState.Evicted, reason);
         }
         finally
@@ -133,78 +116,19 @@ internal sealed class EmbeddedNode : IAsyncDisposable
             _one.Release();
         }
 
-        await _cluster.OnEvictedAsync(this);
+        await evicted(this);
     }
 
-    private async Task EndAsync(Life life, bool abrupt, CancellationToken cancellationToken, bool handOver = false)
+    private async Task<Exception?> EndAsync(StandaloneSilo silo, bool abrupt, CancellationToken cancellationToken)
     {
-        try
-        {
-            if (abrupt) life.Cut();
-            life.Node.Life.HandsOver = handOver;
-            await life.Host.StopAsync(abrupt ? new CancellationToken(canceled: true) : cancellationToken);
-        }
-        catch (Exception e) when (abrupt || e is OperationCanceledException)
-        {
-            // Ignore errors: the silo is stopping anyway.
-        }
-        finally
-        {
-            // The node must be down and its directory unlocked afterwards, whatever happens to the silo.
-            await ((IAsyncDisposable)life.Host).DisposeAsync();
-            await life.Node.DisposeAsync();
-            _life = null;
-        }
-    }
-
-    private Life Build()
-    {
-        var table = new FencedMembershipTable(_cluster.MembershipTable, Options.Name);
-        var connections = new NodeConnections();
-        Life? life = null;
-        NodeHost host = new()
-        {
-            Node = Options, Configuration = _cluster.Configuration, Table = table, Description = () => _cluster.Description, ConfigureNode = _cluster.Options.ConfigureNode,
-            ConfigureLogging = _cluster.Options.ConfigureLogging,
-            // A node whose disk has failed stays, and its status says so.
-            End = end => _ = end.State == NodeState.Evicted ? Task.Run(() => EvictAsync(life!, end.Reason)) : Task.CompletedTask,
-        };
-        IHost built = StoreSilo.Build(host, silo =>
-        {
-            silo.UseQuorleans(host);
-            connections.AttachTo(silo);
-            _cluster.Options.ConfigureSilo?.Invoke(Options.Name, silo);
-        });
-        return life = new Life(built, table, connections);
+        if (abrupt) silo.Kill();
+        Exception? error = await silo.StopAsync(abrupt ? new CancellationToken(canceled: true) : cancellationToken);
+        _silo = null;
+        await silo.DisposeAsync();
+        return error;
     }
 
     private void SetState(NodeState state, string? detail = null) => _status = _status with { State = state, Detail = detail };
 
-    private ClusterException WrongState(string wish, string why) =>
-        new(ClusterError.WrongState, $"Node '{Options.Name}' cannot be {wish}: {why}.");
-
-    /// <summary>One run of the node's silo.</summary>
-    private sealed record Life(IHost Host, FencedMembershipTable Table, NodeConnections Connections)
-    {
-        private TrackerService? _tracker;
-
-        /// <summary>The node. It opens before its silo starts, so that the nodes recover their logs at the same time.</summary>
-        public SiloNode Node { get; } = Host.Services.GetRequiredService<SiloNode>();
-
-        /// <summary>Starts the silo.</summary>
-        public Task JoinAsync(CancellationToken cancellationToken)
-        {
-            _tracker = Host.Services.GetRequiredService<TrackerService>();
-            return Host.StartAsync(cancellationToken);
-        }
-
-        /// <summary>Disconnects this silo from all others.</summary>
-        public void Cut()
-        {
-            Node.Kill();
-            _tracker?.Kill();
-            Table.Fence();
-            Connections.Cut();
-        }
-    }
+    private ClusterException WrongState(string wish, string why) => new(ClusterError.WrongState, $"Node '{Name}' cannot be {wish}: {why}.");
 }

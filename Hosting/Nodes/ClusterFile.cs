@@ -60,6 +60,34 @@ internal static class ClusterFile
         }
     }
 
+    /// <summary>
+    /// Adds the initial members of the group <c>members</c> to the description of an embedded cluster. The group has never run, so any
+    /// disks may begin it. One atomic write decides; each node then creates its replica when it opens.
+    /// </summary>
+    /// <param name="directory">The cluster's data directory.</param>
+    /// <param name="description">Its description, without members.</param>
+    /// <param name="nodes">The nodes of the group. Their present disks count, which may have replaced those of the creation.</param>
+    /// <exception cref="ClusterException">The directory cannot be written.</exception>
+    /// <exception cref="NodeDirectoryException">A node's directory cannot be used, or another process runs the cluster.</exception>
+    public static ClusterDescription AddMembers(string directory, ClusterDescription description, IEnumerable<ConfiguredNode> nodes)
+    {
+        List<NodeDirectory> locked = [];
+        try
+        {
+            foreach (ConfiguredNode node in nodes) locked.Add(NodeDirectory.Open(node.Data, node.Name, description.ClusterId));
+            // Another process may have added them since the caller has read the file.
+            if (Read(directory) is { Members.Count: > 0 } current) return current;
+            ClusterNode[] members = [.. locked.Select(static disk => new ClusterNode(disk.Identity.Node, disk.Identity.NodeId))];
+            description = description with { Members = members };
+            Write(directory, description);
+            return description;
+        }
+        finally
+        {
+            foreach (NodeDirectory disk in locked) disk.Dispose();
+        }
+    }
+
     /// <summary>Writes the description that a node has received from another one, or created with others, durably and atomically.</summary>
     /// <param name="directory">The node's data directory.</param>
     /// <param name="description">The description.</param>

@@ -1,6 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Quorleans.Grains.Raft;
 using Quorleans.KeyValue.Members;
 
@@ -12,14 +9,10 @@ namespace Quorleans.Hosting;
 /// </summary>
 public sealed class NodeProcess : IAsyncDisposable
 {
-    private static readonly TimeSpan LongestRefresh = TimeSpan.FromSeconds(1);
     private readonly TaskCompletionSource<NodeEnd> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ILoggerFactory _loggers;
-    private readonly PeerClient _peers;
-    private readonly LocalNode _node;
-    private readonly Task<IHost> _building;
+    private readonly StandaloneSilo _silo;
     private volatile NodeStatus _status;
     private bool _isOver;
 
@@ -27,68 +20,42 @@ public sealed class NodeProcess : IAsyncDisposable
     /// <param name="options">The options.</param>
     /// <exception cref="ClusterException">The configuration has no such node.</exception>
     public NodeProcess(NodeProcessOptions options)
-        : this(options, (silo, host) =>
-        {
-            silo.UseQuorleans(host);
-            options.ConfigureSilo?.Invoke(silo);
-        })
-    {
-    }
-
-    /// <summary>Prepares a node whose silo the caller configures.</summary>
-    /// <param name="options">The options.</param>
-    /// <param name="configure">Configures the silo. Calls <see cref="StoreSilo.UseQuorleans"/> first.</param>
-    /// <exception cref="ClusterException">The configuration has no such node.</exception>
-    internal NodeProcess(NodeProcessOptions options, Action<ISiloBuilder, NodeHost> configure)
     {
         ArgumentNullException.ThrowIfNull(options);
-        Node = options.Configuration.Find(options.Node);
+        SiloPlan plan = new SiloPlan(options.Configuration with { IsSilo = true }, options.Node)
+        {
+            MapReduce = new MapReduceShare(options.MapReduce), AllowsInsecure = options.AllowsInsecure,
+            ConfigureNode = options.ConfigureNode, ConfigureLogging = options.ConfigureLogging,
+        }.Validate(nameof(NodeProcessOptions));
+        Node = plan.Configuration.Find(options.Node);
         _status = new NodeStatus(Node.Name, NodeState.Stopped, Node.GatewayEndPoint, Node.Silo, Node.Data, null);
-        _peers = new PeerClient(options.Configuration with { IsSilo = true }, TimeProvider.System);
-        Members = new MembersClient(_peers, TimeProvider.System);
-        Users = options.Configuration.HasUsers ? new Authenticator(TimeProvider.System) : null;
-        NodeHost host = new()
-        {
-            Node = Node.ToOptions() with { MapReduce = new MapReduceShare(options.MapReduce) }, Configuration = options.Configuration, Users = Users, AllowsInsecure = options.AllowsInsecure,
-            ConfigureNode = options.ConfigureNode, ConfigureLogging = options.ConfigureLogging, Wait = reason => SetState(NodeState.Starting, reason), End = OnEnd,
-        };
-        _loggers = LoggerFactory.Create(logging => options.ConfigureLogging?.Invoke(logging));
-        QuorleansOptions store = host.Set(new QuorleansOptions());
-        _node = new LocalNode(Node.Name, SiloPlan.Of(host), store, _peers, Members, _loggers);
-        if (Users is not null) Users.Refresh = TryLearnUsersAsync;
-        // Building takes long, because the runtime compiles the silo's code meanwhile. The node needs its silo only when it joins.
-        _building = Task.Run(() => StoreSilo.Build(host, silo =>
-        {
-            silo.Services.AddSingleton(_peers).AddSingleton(Members).AddSingleton(_node);
-            configure(silo, host);
-        }));
+        _silo = new StandaloneSilo(plan, options.ConfigureSilo, OnEnd);
+        _ = _silo.BuildAsync();
     }
-
-    private IHost Silo => _building.GetAwaiter().GetResult();
 
     /// <summary>Its addresses and its data directory.</summary>
     public ConfiguredNode Node { get; }
 
     /// <summary>The cluster as this node knows it.</summary>
-    public ClusterConfiguration Cluster => _peers.Configuration;
+    public ClusterConfiguration Cluster => _silo.Node.Peers.Configuration;
 
     /// <summary>The certificates; null when the ports have no TLS.</summary>
-    internal ClusterCertificates? Certificates => _peers.Certificates;
+    internal ClusterCertificates? Certificates => _silo.Node.Peers.Certificates;
 
     /// <summary>The users; null if the cluster has none.</summary>
-    internal Authenticator? Users { get; }
+    internal Authenticator? Users => _silo.Node.Users;
 
     /// <summary>Its current activity.</summary>
-    public NodeStatus Status => _node.Waiting is { } waiting && _status.State == NodeState.Starting ? _status with { Detail = $"waits {waiting}" } : _status;
+    public NodeStatus Status => _status is { State: NodeState.Starting } status ? status with { Detail = _silo.Node.Waiting } : _status;
 
     /// <summary>The services of its silo; waits until that is built.</summary>
-    public IServiceProvider Services => Silo.Services;
+    public IServiceProvider Services => _silo.Services;
 
     /// <summary>Its storage and replicas, once it is open.</summary>
-    public NodeService? Service => _node.Service;
+    public NodeService? Service => _silo.Node.Service;
 
     /// <summary>The client of the membership table.</summary>
-    public MembersClient Members { get; }
+    public MembersClient Members => _silo.Node.Members;
 
     /// <summary>Completes with the reason when the node has ended. The host must then end the process.</summary>
     public Task<NodeEnd> Ended => _ended.Task;
@@ -103,7 +70,9 @@ public sealed class NodeProcess : IAsyncDisposable
         SetState(NodeState.Starting);
         try
         {
-            await OpenAsync(either.Token).ConfigureAwait(false);
+            await _silo.OpenAsync(either.Token).ConfigureAwait(false);
+            await _silo.BuildAsync().ConfigureAwait(false);
+            await _silo.Node.PrepareToJoinAsync(either.Token).ConfigureAwait(false);
             await JoinAsync(either.Token).ConfigureAwait(false);
             SetState(NodeState.Running);
             _ = ReplicaCheck.RunAsync(Services, TimeProvider.System, _stopping.Token);
@@ -121,22 +90,7 @@ public sealed class NodeProcess : IAsyncDisposable
     {
         if (await Members.ExecuteAsync(change, cancellationToken).ConfigureAwait(false) == MembersStatus.Full)
             throw new ClusterException(ClusterError.WrongState, $"There are {MembersLimits.MaxUsers} users; more are not possible. Remove one first.");
-        await _node.LearnUsersAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    // If the membership table has no majority, the node continues with the users that it knows.
-    private async Task TryLearnUsersAsync()
-    {
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        limit.CancelAfter(LongestRefresh);
-        try
-        {
-            await _node.LearnUsersAsync(limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is ClusterException or OperationCanceledException)
-        {
-            // The node's periodic update reads the users again.
-        }
+        await _silo.Node.LearnUsersAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Stops it.</summary>
@@ -149,8 +103,8 @@ public sealed class NodeProcess : IAsyncDisposable
         {
             if (_isOver) return;
             SetState(NodeState.Stopping);
-            await StopSiloAsync(cancellationToken).ConfigureAwait(false);
-            await CloseAsync().ConfigureAwait(false);
+            _isOver = true;
+            await _silo.StopAsync(cancellationToken).ConfigureAwait(false);
             SetState(NodeState.Stopped);
             _ended.TrySetResult(new NodeEnd(NodeState.Stopped, "It was asked to stop."));
         }
@@ -165,29 +119,9 @@ public sealed class NodeProcess : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _one.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-        if (!_isOver)
-        {
-            _node.Hosted.Kill();
-            // Orleans closes the silo's ports only when the silo stops.
-            await StopSiloAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
-            await CloseAsync().ConfigureAwait(false);
-        }
-
+        _isOver = true;
         _one.Release();
-        await _node.DisposeAsync().ConfigureAwait(false);
-        if (await _building.ContinueWith(static building => building.IsCompletedSuccessfully ? building.Result : null, TaskScheduler.Default).ConfigureAwait(false) is IAsyncDisposable silo)
-            await silo.DisposeAsync().ConfigureAwait(false);
-        _peers.Dispose();
-        _loggers.Dispose();
-    }
-
-    // Before the silo starts, because Orleans would put its own messages around the errors, and take a long wait for a failure to join.
-    private async Task OpenAsync(CancellationToken cancellationToken)
-    {
-        LoopbackPorts.RequireFree(Node.ToOptions());
-        await _node.OpenAsync(cancellationToken).ConfigureAwait(false);
-        IHost silo = await _building.ConfigureAwait(false);
-        await silo.Services.GetRequiredService<SiloNode>().OpenAsync(cancellationToken).ConfigureAwait(false);
+        await _silo.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task JoinAsync(CancellationToken cancellationToken)
@@ -196,7 +130,7 @@ public sealed class NodeProcess : IAsyncDisposable
         try
         {
             cancellationToken.ThrowIfCancellationRequested();
-            await Silo.StartAsync(cancellationToken).ConfigureAwait(false);
+            await _silo.JoinAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is not OperationCanceledException and not OutOfMemoryException)
         {
@@ -206,24 +140,6 @@ public sealed class NodeProcess : IAsyncDisposable
         {
             _one.Release();
         }
-    }
-
-    private async Task StopSiloAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            await Silo.StopAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // Ignore errors: the silo is stopping anyway, and the others detect that.
-        }
-    }
-
-    private Task CloseAsync()
-    {
-        _isOver = true;
-        return _node.Hosted.CloseAsync();
     }
 
     // The process ends next, so that its supervisor starts it again or an operator sees the reason.

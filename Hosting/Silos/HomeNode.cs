@@ -1,6 +1,5 @@
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
-using Quorleans.Grains.Placement;
 using Quorleans.Grains.Raft;
 
 namespace Quorleans.Hosting;
@@ -9,17 +8,16 @@ namespace Quorleans.Hosting;
 /// Gives the silo's Clerks its own node, which stays open until the silo has stopped. Every answer continues on the thread pool: a node that cannot serve answers at once, and the
 /// Clerk's next attempts would otherwise nest.
 /// </summary>
-/// <param name="silo">Has the node.</param>
-/// <param name="silos">Finds the silos of the other nodes.</param>
-internal sealed class HomeNode(SiloNode silo, SiloLocator silos) : IHomeNode
+/// <param name="host">Has the node.</param>
+internal sealed class HomeNode(NodeHost host) : IHomeNode
 {
     /// <inheritdoc/>
-    public string? Name => silo.OpenService?.Node;
+    public string? Name => host.Service?.Node;
 
-    private NodeService Service => silo.OpenService ?? throw new InvalidOperationException("The node is not open.");
+    private NodeService Service => host.RequireService();
 
     /// <inheritdoc/>
-    public bool IsUp(string node) => silos.TryFind(node, out _);
+    public bool IsUp(string node) => host.IsUp(node);
 
     /// <inheritdoc/>
     public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request) => await Service.SubmitAsync(group, request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

@@ -60,8 +60,9 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<SiloNodes>();
         // Orleans asks the providers in their order.
         services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider, OwnGrainTypes>());
+        services.AddSingleton<NodeHost>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
         AddNode(silo);
-        AddTable(services);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);
@@ -91,34 +92,28 @@ public static class QuorleansHostingExtensions
         return client;
     }
 
-    /// <summary>Adds the node, which opens and closes in the silo's life cycle, and the Clerk. <see cref="AddStore"/> comes first.</summary>
+    /// <summary>Adds the node that the silo's <see cref="NodeHost"/> opens, the Clerk, and the membership table.</summary>
     internal static void AddNode(ISiloBuilder silo)
     {
         IServiceCollection services = silo.Services;
-        services.AddSingleton<SiloNode>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<SiloNode>());
-        services.AddSingleton<IHomeNode, HomeNode>();
-        services.AddSingleton(static provider => provider.GetRequiredService<SiloNode>().Service);
-        services.AddSingleton(static provider => provider.GetRequiredService<SiloNode>().MakeLink(provider));
-        services.AddSingleton(static provider =>
-        {
-            PeerClient peers = provider.GetRequiredService<PeerClient>();
-            ClusterConfiguration cluster = peers.Configuration;
-            if (cluster.Nodes.Count == 0) throw new InvalidOperationException("MapReduce jobs run in the cluster that stores the data, and this application's silos store none. Submit them there.");
-            MapReduceOptions? jobs = provider.GetRequiredService<IOptions<QuorleansOptions>>().Value.MapReduce;
-            string? node = provider.GetRequiredService<SiloPlan>().Node ?? peers.Local?.Node;
-            return (cluster.Nodes.FirstOrDefault(known => known.Name == node) ?? cluster.Nodes[0]).ToOptions() with { MapReduce = jobs is null ? null : new MapReduceShare(jobs) };
-        });
         QuorleansSiloExtensions.AddNodeServices(silo);
+        services.AddSingleton(static provider => provider.GetRequiredService<NodeHost>().RequireService());
+        services.TryAddSingleton(static provider =>
+        {
+            NodeHost host = provider.GetRequiredService<NodeHost>();
+            if (host.Peers.Configuration.Nodes is not [{ } first, ..])
+            {
+                throw new InvalidOperationException(
+                    "MapReduce jobs run in the cluster that stores the data, and this application's silos store none. Submit them there.");
+            }
 
+            return (host.Self ?? first).ToOptions() with { MapReduce = host.Plan.MapReduce };
+        });
         services.TryAddSingleton<IClerk>(static provider => provider.GetService<ClerkConnection>()?.Clerk ?? new DeferredClerk(
-            new Lazy<Task<IClerk>>(provider.GetRequiredService<SiloNode>().OpenClerkAsync), provider.GetRequiredService<IOptions<ClerkOptions>>().Value.OperationTimeout, TimeProvider.System));
-        services.AddStoreClients(static provider => provider.GetRequiredService<SiloNode>().Complete(provider.GetRequiredService<IOptions<ClerkOptions>>().Value));
-    }
-
-    /// <summary>Lets the silo find the others by the table that the cluster stores.</summary>
-    internal static void AddTable(IServiceCollection services)
-    {
+            new Lazy<Task<IClerk>>(() => provider.GetRequiredService<NodeHost>().OpenClerkAsync(provider)),
+            provider.GetRequiredService<IOptions<ClerkOptions>>().Value.OperationTimeout, TimeProvider.System));
+        services.AddStoreClients(static provider =>
+            provider.GetRequiredService<NodeHost>().Complete(provider.GetRequiredService<IOptions<ClerkOptions>>().Value));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinTurn.Create);
         services.AddSingleton<IMembershipTable>(FindTable);
     }
@@ -128,23 +123,30 @@ public static class QuorleansHostingExtensions
     {
         if (configure is not null) services.Configure(configure);
         if (services.Any(static service => service.ServiceType == typeof(SiloPlan))) return false;
-        HostStore.Mark(services);
         services.AddSingleton(new ReadSection(QuorleansOptions.Section));
         // First of all, so that the application's own settings win.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<QuorleansOptions>>(
             provider => new OptionsSection(configuration, provider)));
-        services.AddOptions<ClerkOptions>().PostConfigure<SiloPlan, IOptions<QuorleansOptions>>(static (clerk, plan, options) =>
-        {
-            if (plan.Configuration.Source.Length > 0) clerk.Limits = plan.Configuration.Limits;
-            // The grain storages take them from here.
-            else if (options.Value.Connection?.Clerk.Limits is { } limits && limits != KeyValueLimits.Default) clerk.Limits = limits;
-        });
-        // Not used by the store, which must not stand still with an application's clock.
-        services.TryAddSingleton(TimeProvider.System);
-        services.AddSingleton(provider => SiloPlan.Make(
+        services.AddSingleton(provider => ApplicationPlan.Make(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetRequiredService<IOptions<ClusterOptions>>().Value,
             isSilo ? provider.GetRequiredService<IOptions<EndpointOptions>>().Value : null, provider.GetService<IHostEnvironment>(),
             OrleansTls.IsApplications(provider)));
+        AddPlannedServices(services);
+        return true;
+    }
+
+    /// <summary>Adds the services of silos and clients that follow from the registered <see cref="SiloPlan"/>.</summary>
+    internal static void AddPlannedServices(IServiceCollection services)
+    {
+        HostStore.Mark(services);
+        services.AddOptions<ClerkOptions>().PostConfigure<SiloPlan>(static (clerk, plan) =>
+        {
+            if (plan.Configuration.Source.Length > 0) clerk.Limits = plan.Configuration.Limits;
+            // The grain storages take them from here.
+            else if (plan.Connection?.Clerk.Limits is { } limits && limits != KeyValueLimits.Default) clerk.Limits = limits;
+        });
+        // Not used by the store, which must not stand still with an application's clock.
+        services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton(static provider => provider.GetRequiredService<SiloPlan>().Configuration);
         services.TryAddSingleton(static provider =>
         {
@@ -160,10 +162,9 @@ public static class QuorleansHostingExtensions
             Silo = provider.GetService<ILocalSiloDetails>(),
         });
         // Null when the application's own silos store the data.
-        services.AddSingleton(static provider => provider.GetRequiredService<IOptions<QuorleansOptions>>().Value.Connection is { } connection
+        services.AddSingleton(static provider => provider.GetRequiredService<SiloPlan>().Connection is { } connection
             ? new ClerkConnection(connection, TimeProvider.System, provider.GetService<ILoggerFactory>())
             : null!);
-        return true;
     }
 
     private static IMembershipTable FindTable(IServiceProvider provider) => provider.GetService<ClerkConnection>() is { } connection

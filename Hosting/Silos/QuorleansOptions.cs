@@ -92,9 +92,6 @@ public sealed class QuorleansOptions
     /// <summary>The options as the code alone sets them, if only the host's configuration has the section; otherwise null.</summary>
     internal QuorleansOptions? WithoutSection { get; set; }
 
-    /// <summary>The settings of this project's own programs; null in an application's silo.</summary>
-    internal NodeHost? Host { get; set; }
-
     /// <summary>Uses a cluster of its own as a database: the silos of this application host no nodes.</summary>
     /// <param name="gateways">Gateways of that cluster, such as <c>kv1:30001</c>. One that is up is enough.</param>
     public void Connect(params string[] gateways)

@@ -24,7 +24,7 @@ public sealed class SeedListTests : IDisposable
             Assert.Equal(MembersStatus.Done, await first.Members.ExecuteAsync(new AddNode(new MemberNode("n2", "127.0.0.1", 1, 2, 3, _port + 1)), TestContext.Current.CancellationToken));
             first.Peers.Learn(await first.Members.ReadNodesAsync(TestContext.Current.CancellationToken));
             await using Node second = await Node.StartAsync(Plan("n2"));
-            Assert.Equal(_port + 1, second.Local.Self.Peer);
+            Assert.Equal(_port + 1, second.Local.Self!.Peer);
         }
 
         using PeerClient peers = Client(Plan("n2"));
@@ -58,7 +58,8 @@ public sealed class SeedListTests : IDisposable
         SiloPlan plan = Plan("n1", "localhost", IPAddress.Parse("127.0.0.2"));
         await using Node node = await Node.StartAsync(plan);
         using PeerClient other = Client(plan);
-        Assert.NotEmpty((await other.AskAtAsync(IPAddress.Loopback, node.Local.Self, PeerProtocol.AddressesPath, Eventually.Timeout, TestContext.Current.CancellationToken)).Bytes);
+        Assert.NotEmpty((await other.AskAtAsync(
+            IPAddress.Loopback, node.Local.Self!, PeerProtocol.AddressesPath, Eventually.Timeout, TestContext.Current.CancellationToken)).Bytes);
     }
 
     private static void Fail(string reason) => Assert.Fail(reason);
@@ -69,20 +70,20 @@ public sealed class SeedListTests : IDisposable
     {
         QuorleansOptions options = new() { DataDirectory = _folder.Path, Node = node };
         options.Nodes.Add(FormattableString.Invariant($"{host}:{_port}"));
-        return SiloPlan.Make(options, new ClusterOptions { ServiceId = "shop" }, new EndpointOptions { AdvertisedIPAddress = silo ?? IPAddress.Loopback }, environment: null);
+        EndpointOptions endpoints = new() { AdvertisedIPAddress = silo ?? IPAddress.Loopback };
+        return ApplicationPlan.Make(options, new ClusterOptions { ServiceId = "shop" }, endpoints, environment: null);
     }
 
     /// <summary>A node at its real port, without a silo.</summary>
-    private sealed record Node(PeerClient Peers, MembersClient Members, LocalNode Local) : IAsyncDisposable
+    private sealed record Node(PeerClient Peers, MembersClient Members, NodeHost Local) : IAsyncDisposable
     {
         public static async Task<Node> StartAsync(SiloPlan plan)
         {
             PeerClient peers = Client(plan);
-            string name = plan.Node ?? await SeedList.FindNodeAsync(plan, peers, Fail, TimeProvider.System, TestContext.Current.CancellationToken);
             MembersClient members = new(peers, TimeProvider.System);
-            Node node = new(peers, members, new LocalNode(name, plan, new QuorleansOptions(), peers, members, NullLoggerFactory.Instance));
-            await node.Local.OpenAsync(TestContext.Current.CancellationToken);
-            await node.Local.PrepareToJoinAsync(Fail, TestContext.Current.CancellationToken);
+            Node node = new(peers, members, new NodeHost(plan, peers, members, NullLoggerFactory.Instance));
+            await node.Local.PrepareToJoinAsync(TestContext.Current.CancellationToken);
+            Assert.Null(node.Local.Waiting);
             return node;
         }
 

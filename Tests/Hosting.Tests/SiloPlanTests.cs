@@ -54,7 +54,7 @@ public sealed class SiloPlanTests
         QuorleansOptions options = new() { Node = "n1" };
         Name(options, "198.51.100.1", "198.51.100.2");
         EndpointOptions endpoints = new() { AdvertisedIPAddress = IPAddress.Parse("198.51.100.1"), SiloListeningEndpoint = new IPEndPoint(IPAddress.Any, 11111) };
-        ConfiguredNode node = SiloPlan.Make(options, Shop, endpoints, environment: null).Configuration.Find("n1");
+        ConfiguredNode node = ApplicationPlan.Make(options, Shop, endpoints, environment: null).Configuration.Find("n1");
         Assert.Equal(IPAddress.Any, node.Address);
         Assert.Equal("http://198.51.100.1:11115/", node.PeerUri.ToString());
     }
@@ -109,7 +109,7 @@ public sealed class SiloPlanTests
             Name(options, "198.51.100.1");
             options.StoresData = false;
         }).Configuration;
-        ClusterException error = Assert.Throws<ClusterException>(() => SiloPlan.Choose(node, all, "198.51.100.1:11115"));
+        ClusterException error = Assert.Throws<ClusterException>(() => ApplicationPlan.Choose(node, all, "198.51.100.1:11115"));
         Assert.Contains(problem, error.Message, StringComparison.Ordinal);
         Assert.Contains("node add", error.Message, StringComparison.Ordinal);
     }
@@ -170,6 +170,6 @@ public sealed class SiloPlanTests
     {
         QuorleansOptions options = new();
         configure(options);
-        return SiloPlan.Make(options, Shop, new EndpointOptions { AdvertisedIPAddress = IPAddress.Loopback }, environment: null);
+        return ApplicationPlan.Make(options, Shop, new EndpointOptions { AdvertisedIPAddress = IPAddress.Loopback }, environment: null);
     }
 }

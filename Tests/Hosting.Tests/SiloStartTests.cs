@@ -28,7 +28,7 @@ public sealed class SiloStartTests : IDisposable
             if (text is not null) silo.Configuration["Orleans:Quorleans:MemoryBudgetBytes"] = text;
         });
         await host.StartAsync(TestContext.Current.CancellationToken);
-        long budget = host.Services.GetRequiredService<SiloNode>().Service.Raft!.Memory.BudgetBytes;
+        long budget = host.Services.GetRequiredService<NodeHost>().Service!.Raft!.Memory.BudgetBytes;
         await host.StopAsync(TestContext.Current.CancellationToken);
         Assert.Equal(setting ?? (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 2), budget);
     }
@@ -108,7 +108,7 @@ public sealed class SiloStartTests : IDisposable
         }
 
         await Eventually.Holds("the silo with the node finds them, too", async () => (await ServingGroups.FindAsync(one.Services, stop)).Bad.Count == 0);
-        one.Services.GetRequiredService<SiloNode>().Kill();
+        one.Services.GetRequiredService<NodeHost>().Kill();
         Assert.Contains((await ServingGroups.FindAsync(one.Services, stop)).Bad, static problem => problem.Contains("stopped abruptly", StringComparison.Ordinal));
     }
 

@@ -21,9 +21,10 @@ public sealed class ClusterObserverTests
             () => "n1", cluster: null, TimeProvider.System);
         for (int i = 0; i < 10; i++) await clerk.PutAsync($"k{i}", "v", TestContext.Current.CancellationToken);
         string leader = await running.LeaderAsync();
-        ClusterOverview all = await LookAsync(observer, overview => overview.Groups is [{ Name: "ctl" }, { Name: "g1", Shards: 64 }] && overview.Jobs is not null
+        ClusterOverview all = await LookAsync(observer, overview => overview.Jobs is not null
+            && overview.Groups is [{ Name: "members" }, { Name: "ctl" }, { Name: "g1", Shards: 64 }]
             && overview.Nodes.All(static node => node.Details is not null) && !overview.Alarms.Any(static alarm => alarm.IsSerious));
-        Assert.Equal(leader, all.Groups[1].Leader);
+        Assert.Equal(leader, all.Groups[2].Leader);
         Assert.Equal(["n1 Running", "n2 Running", "n3 Running"], all.Nodes.Select(static node => $"{node.Name} {node.State}"));
         Assert.True(all.Nodes.Sum(static node => node.Details!.Writes) >= 10);
         Assert.All(all.Nodes, static node => Assert.True(node.Details is { DiskFreeBytes: > 0, SyncUs: > 0, MemoryBytes: > 0 }));
@@ -31,7 +32,7 @@ public sealed class ClusterObserverTests
         await cluster.StopNodeAsync(leader, abrupt: true);
         ClusterOverview two = await LookAsync(observer, overview => overview.Groups.All(group => group.Leader is not null && group.Leader != leader));
         Assert.Contains(two.Alarms, alarm => alarm.Kind == "node-down" && alarm.Text.Contains(leader, StringComparison.Ordinal));
-        Assert.Contains(two.Groups[1].Replicas, replica => replica.Node == leader && replica.State == "Unreachable");
+        Assert.Contains(two.Groups[2].Replicas, replica => replica.Node == leader && replica.State == "Unreachable");
         await cluster.StartNodeAsync(leader);
 
         await running.Controller(clerk).JoinAsync([new JoiningGroup(2, ["n1", "n2", "n3"])], TestContext.Current.CancellationToken);

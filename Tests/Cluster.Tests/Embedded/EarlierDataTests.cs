@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Quorleans.Clerk;
+using Quorleans.Grains.Raft;
+using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Tests.Shared;
 
@@ -30,7 +32,7 @@ public sealed class EarlierDataTests
         OrleansClerk clerk = await running.ConnectAsync();
         await HoldsAllAsync(running, clerk);
         if (version >= 2) await HoldsVersion2Async(clerk);
-        foreach (string group in (string[])["ctl", "g1", "g2"])
+        foreach (string group in (string[])["members", "ctl", "g1", "g2"])
             await Eventually.Holds($"{group} is at the newest version", async () => (await running.Cluster.GetReplicasAsync(group)).All(static replica => replica.ClusterVersion == ClusterFormats.Newest));
         await clerk.PutAsync("later", "more");
 
@@ -40,6 +42,47 @@ public sealed class EarlierDataTests
         if (version >= 2) await HoldsVersion2Async(clerk);
         Assert.Equal("more", await clerk.GetStringAsync("later"));
         if (version >= 3) await HoldsVersion3Async(clerk);
+    }
+
+    /// <summary>A crash may come before the description is replaced, or before some nodes have their replicas of the table.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task EarlierData_GetsTheMembershipTable_AfterAnInterruptedMigration(bool isDecided)
+    {
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        using TemporaryDirectory folder = new();
+        Copy(Path.Combine(Fixtures(), "version-2"), folder.Path);
+        if (isDecided)
+        {
+            await using EmbeddedCluster first = new(new() { DataDirectory = folder.Path, SiloPort = 0, GatewayPort = 0 });
+            ClusterDescription decided = ClusterFile.AddMembers(folder.Path, first.Description, first.Configuration.MemberNodes);
+            await using StandaloneSilo n2 = new(new SiloPlan(first.Configuration, "n2") { Description = decided });
+            await n2.OpenAsync(cancel);
+        }
+        else await File.WriteAllTextAsync(Path.Combine(folder.Path, "cluster.json.tmp"), "{ \"formatVers", cancel);
+
+        await using RunningCluster running = await RunningCluster.StartAsync(options => options with { DataDirectory = folder.Path });
+        await HoldsAllAsync(running, await running.ConnectAsync());
+        Assert.All(await running.Cluster.GetReplicasAsync("members"), static replica => Assert.Equal(["n1", "n2", "n3"], replica.Voters));
+        // The release that wrote the data can still read it.
+        Assert.Equal(2, ClusterFile.Read(folder.Path)!.FormatVersion);
+    }
+
+    [Fact]
+    public async Task EarlierData_BeginsTheMembershipTableOnThePresentDisks()
+    {
+        await using RunningCluster running = await RunningCluster.StartAsync(options =>
+        {
+            Copy(Path.Combine(Fixtures(), "version-2"), options.DataDirectory);
+            Directory.Delete(Path.Combine(options.DataDirectory, "n3"), recursive: true);
+            return options;
+        });
+        ClusterDescription description = running.Cluster.Description;
+        Assert.Equal(description.Nodes.Take(2), description.Members.Take(2));
+        Assert.NotEqual(description.Nodes[2], description.Members[2]);
+        Assert.Equal([1, 2, 3], (await running.Cluster.GetReplicasAsync("members")).Select(static replica => replica.MemberId));
+        await HoldsAllAsync(running, await running.ConnectAsync());
     }
 
     private static async Task HoldsAllAsync(RunningCluster running, OrleansClerk clerk)

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Orleans' membership table in this process's memory, shared by the silos of one embedded cluster. It belongs to the process, not to a
-/// silo, so any silo can be stopped. The table of Orleans' development clustering is lost with its primary silo.
+/// A membership table in this process's memory, for programs that give it to silos of their own. The instance of an
+/// <see cref="EmbeddedCluster"/> is a view of that cluster's real table: it forwards all calls while a node runs.
 /// </summary>
 /// <remarks>
 /// Compares and sets the table's etag and the row's; a heartbeat changes neither, so it never makes a concurrent update fail.
@@ -31,6 +31,9 @@ public sealed class ProcessMembershipTable : IMembershipTable
         _lastEtag = lastEtag;
     }
 
+    /// <summary>Returns the table to which calls are forwarded, or null.</summary>
+    internal Func<RaftMembershipTable?>? Source { get; init; }
+
     /// <summary>Copies some rows. Later changes affect only one of the two tables.</summary>
     /// <param name="siloName">The silo whose rows to copy.</param>
     public ProcessMembershipTable Fork(string siloName)
@@ -50,16 +53,19 @@ public sealed class ProcessMembershipTable : IMembershipTable
         lock (_lock) return [.. _rows.Values.Select(static row => Copy(row.Entry))];
     }
 
-    /// <summary>Declares all silos dead. Call it when all have stopped, so that new ones do not wait for their answers.</summary>
-    internal void DeclareAllDead()
+    /// <summary>Keeps rows of the real table for <see cref="Snapshot"/>. Several silos report them, in any order.</summary>
+    internal void Mirror(IEnumerable<MembershipEntry> entries, TableVersion version)
     {
         lock (_lock)
         {
-            Row[] living = [.. _rows.Values.Where(static row => row.Entry.Status != SiloStatus.Dead)];
-            foreach (Row row in living)
+            bool isNewest = version.Version >= _version.Version;
+            if (isNewest) _version = version;
+            foreach (MembershipEntry entry in entries)
             {
-                row.Entry.Status = SiloStatus.Dead;
-                Set(row.Entry, _version.Next());
+                // A silo's status only rises.
+                SiloStatus known = _rows.GetValueOrDefault(entry.SiloAddress)?.Entry.Status ?? SiloStatus.None;
+                if (entry.Status > known || (entry.Status == known && isNewest))
+                    _rows[entry.SiloAddress] = new Row(Copy(entry), NextEtag());
             }
         }
     }
@@ -71,7 +77,7 @@ public sealed class ProcessMembershipTable : IMembershipTable
     public Task DeleteMembershipTableEntries(string clusterId)
     {
         lock (_lock) _rows.Clear();
-        return Task.CompletedTask;
+        return Source?.Invoke()?.DeleteMembershipTableEntries(clusterId) ?? Task.CompletedTask;
     }
 
     /// <inheritdoc/>
@@ -85,12 +91,13 @@ public sealed class ProcessMembershipTable : IMembershipTable
             foreach (SiloAddress silo in defunct) _rows.Remove(silo);
         }
 
-        return Task.CompletedTask;
+        return Source?.Invoke()?.CleanupDefunctSiloEntries(beforeDate) ?? Task.CompletedTask;
     }
 
     /// <inheritdoc/>
     public Task<MembershipTableData> ReadRow(SiloAddress key)
     {
+        if (Source?.Invoke() is { } real) return real.ReadRow(key);
         lock (_lock)
         {
             return Task.FromResult(_rows.TryGetValue(key, out Row? row)
@@ -102,6 +109,7 @@ public sealed class ProcessMembershipTable : IMembershipTable
     /// <inheritdoc/>
     public Task<MembershipTableData> ReadAll()
     {
+        if (Source?.Invoke() is { } real) return real.ReadAll();
         lock (_lock)
         {
             List<Tuple<MembershipEntry, string>> rows = [.. _rows.Values.Select(static row => Tuple.Create(Copy(row.Entry), row.Etag))];
@@ -114,6 +122,7 @@ public sealed class ProcessMembershipTable : IMembershipTable
     {
         ArgumentNullException.ThrowIfNull(entry);
         ArgumentNullException.ThrowIfNull(tableVersion);
+        if (Source?.Invoke() is { } real) return real.InsertRow(entry, tableVersion);
         lock (_lock)
         {
             if (_rows.ContainsKey(entry.SiloAddress) || !IsCurrent(tableVersion)) return Task.FromResult(false);
@@ -127,6 +136,7 @@ public sealed class ProcessMembershipTable : IMembershipTable
     {
         ArgumentNullException.ThrowIfNull(entry);
         ArgumentNullException.ThrowIfNull(tableVersion);
+        if (Source?.Invoke() is { } real) return real.UpdateRow(entry, etag, tableVersion);
         lock (_lock)
         {
             if (!_rows.TryGetValue(entry.SiloAddress, out Row? row) || row.Etag != etag || !IsCurrent(tableVersion))
@@ -145,7 +155,7 @@ public sealed class ProcessMembershipTable : IMembershipTable
             if (_rows.TryGetValue(entry.SiloAddress, out Row? row)) row.Entry.IAmAliveTime = entry.IAmAliveTime;
         }
 
-        return Task.CompletedTask;
+        return Source?.Invoke()?.UpdateIAmAlive(entry) ?? Task.CompletedTask;
     }
 
     private bool IsCurrent(TableVersion proposed) => proposed.VersionEtag == _version.VersionEtag;

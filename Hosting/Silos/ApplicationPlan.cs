@@ -1,0 +1,146 @@
+using System.Net;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Fills a <see cref="SiloPlan"/> from the <see cref="QuorleansOptions"/> of an application's silo or client.</summary>
+internal static class ApplicationPlan
+{
+    /// <summary>Reads the options.</summary>
+    /// <param name="options">The options.</param>
+    /// <param name="cluster">The application's service id.</param>
+    /// <param name="endpoints">The silo's endpoints; null for a client.</param>
+    /// <param name="environment">The base of relative paths; null for the current directory.</param>
+    /// <param name="hasOwnTls">Whether the application has called Orleans' <c>UseTls</c>.</param>
+    /// <exception cref="ClusterException">They are inconsistent.</exception>
+    public static SiloPlan Make(
+        QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, IHostEnvironment? environment, bool hasOwnTls = false)
+    {
+        string root = environment?.ContentRootPath is { Length: > 0 } given ? Path.GetFullPath(given) : Environment.CurrentDirectory;
+        ClusterConfiguration configuration = Read(options, cluster, endpoints, root) with
+        {
+            IsSilo = endpoints is not null, HasApplicationTls = hasOwnTls,
+        };
+        if (options.Secret is { } secret)
+        {
+            configuration = configuration.WithSecret(
+                ClusterSecret.Parse(secret, $"The option {QuorleansOptions.Section}:Secret"), options.TlsMode);
+        }
+        else if (options.TlsMode != TlsMode.Require)
+            configuration = configuration with { TlsMode = options.TlsMode, Secret = null };
+
+        SiloPlan plan = new SiloPlan(configuration, null)
+        {
+            HasApplication = true, Connection = options.Connection, SpareThreads = options.SpareThreads,
+            MemoryBudgetBytes = options.MemoryBudgetBytes,
+            ConfigureNode = options.ConfigureNode, MapReduce = options.MapReduce is { } jobs ? new MapReduceShare(jobs) : null,
+        }.Validate(QuorleansOptions.Section);
+        if (endpoints is null || !options.StoresData || options.Connection is not null) return plan;
+
+        bool looksUp = endpoints.SiloListeningEndpoint is null;
+        if (options.Nodes.Count > 0 && !HasOwnNode(configuration, options.Node))
+            return plan with { HasSeeds = true, Wanted = options.Node, Listening = ListeningOf(endpoints), LooksUpOwnName = looksUp };
+        plan = plan with { Node = Choose(options.Node, configuration, "") };
+        return options.ClusterFile is null ? plan with { LooksUpOwnName = looksUp } : Place(options, plan, root);
+    }
+
+    private static ClusterConfiguration Read(QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, string root) =>
+        options switch
+        {
+            { Connection: not null, ClusterFile: null, Nodes.Count: 0 } => new() { Cluster = "", Nodes = [], Members = [], Replicas = [] },
+            { Connection: not null } => throw Wrong(
+                "Connection names a cluster that stores the data, but Nodes or ClusterFile says that these silos do; set one of them"),
+            { ClusterFile: null } => List(options, cluster, endpoints, Path.GetFullPath(options.DataDirectory, root)),
+            { ClusterFile: { } file, Nodes.Count: 0 } => ClusterConfigurationFile.Read(Path.GetFullPath(file, root)),
+            _ => throw Wrong("ClusterFile and Nodes both name the cluster's nodes; set one of them"),
+        };
+
+    // Earlier programs ignored both options beside a file. Their data must be found again.
+    private static SiloPlan Place(QuorleansOptions options, SiloPlan plan, string root)
+    {
+        ClusterConfiguration configuration = plan.Configuration;
+        ConfiguredNode node = configuration.Find(plan.Node!);
+        List<string> ignored = [];
+        string folder = Path.GetFullPath(options.DataDirectory, root), data = Path.Combine(folder, node.Name);
+        if (options.Sets.Directory && data != node.Data)
+        {
+            if (node.NamesData) ignored.Add($"{nameof(options.DataDirectory)} has no effect, because '{configuration.Source}' says that the data of {node.Name} is in '{node.Data}'.");
+            else if (ClusterFile.HasNode(node.Data))
+            {
+                ignored.Add($"{nameof(options.DataDirectory)} has no effect, because {node.Name} has data in '{node.Data}'. "
+                    + (ClusterFile.HasNode(data) ? $"There is other data in '{data}', which is not used." : $"To move it, stop the process and move that folder to '{data}'."));
+            }
+            else configuration = configuration with { Nodes = [.. configuration.Nodes.Select(known => known == node ? known with { Data = data } : known)] };
+        }
+
+        if (options.Sets.Port && options.Port != node.Peer)
+            ignored.Add(FormattableString.Invariant($"{nameof(options.Port)} has no effect, because '{configuration.Source}' gives {node.Name} the peer port {node.Peer}."));
+        return plan with { Configuration = configuration, Ignored = ignored, DataDirectory = folder };
+    }
+
+    /// <summary>Chooses this process's node.</summary>
+    /// <param name="node">Its name; null: the one at an address of this machine.</param>
+    /// <param name="configuration">The cluster.</param>
+    /// <param name="source">The seed that has sent the list; empty if it is the process's own.</param>
+    /// <exception cref="ClusterException">The cluster has no such node, or several.</exception>
+    public static string Choose(string? node, ClusterConfiguration configuration, string source)
+    {
+        if (node is not null && configuration.Nodes.Any(known => known.Name == node)) return node;
+        string names = string.Join(", ", configuration.Nodes.Select(static known => $"{known.Name} at {known.PeerUri.Authority}"));
+        if (node is not null && source.Length == 0) return configuration.Find(node).Name;
+        ConfiguredNode[] here = node is not null ? [] : configuration.Nodes.Count == 1 && source.Length == 0 ? [configuration.Nodes[0]] : [.. configuration.Nodes.Where(LocalMachine.Is)];
+        return here.Length switch
+        {
+            1 => here[0].Name,
+            0 when source.Length > 0 => throw Wrong($"the cluster of {source} has no node {(node is null ? "at an address of this machine" : $"'{node}'")} ({names}). "
+                + $"Add this machine with the console's command node add, or at the end of {nameof(QuorleansOptions.Nodes)} in all processes. If it is one of these nodes, set {nameof(QuorleansOptions.Node)} to its name. "
+                + $"For a silo without a node set {nameof(QuorleansOptions.StoresData)} to false"),
+            0 => throw Wrong($"none of the nodes is at an address of this machine ({names}). Set {nameof(QuorleansOptions.Node)} to the node that this process is, or {nameof(QuorleansOptions.StoresData)} to false for a silo without a node"),
+            _ => throw Wrong($"several of the nodes are on this machine ({names}). Set {nameof(QuorleansOptions.Node)} to the node that this process is"),
+        };
+    }
+
+    /// <summary>Whether a list names this process's node, and not only others.</summary>
+    public static bool HasOwnNode(ClusterConfiguration configuration, string? node)
+    {
+        if (configuration.Nodes is not [{ } only]) return configuration.Nodes.Any(known => node is null ? LocalMachine.Is(known) : known.Name == node);
+        if (node is not null && node != only.Name) return false;
+        // A node that has started alone stays alone, even if its name cannot be looked up now.
+        return LocalMachine.Is(only) || (ClusterFile.Read(only.Data) is not null && NodesFile.Read(only.Data).Nodes.All(known => known.Name != only.Name));
+    }
+
+    private static IPAddress ListeningOf(EndpointOptions? endpoints) => endpoints?.SiloListeningEndpoint?.Address ?? endpoints?.AdvertisedIPAddress ?? IPAddress.Any;
+
+    private static ClusterConfiguration List(QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, string data)
+    {
+        if (options.Port is < 1 or > IPEndPoint.MaxPort) throw Wrong($"{nameof(options.Port)} is {options.Port}; it must be 1 to {IPEndPoint.MaxPort}");
+        if (options.Nodes.Count == 0 && (endpoints is null || !options.StoresData)) throw Wrong($"this process stores no data, and the nodes that do are not named; set {nameof(options.Nodes)}");
+        ConfiguredNode[] nodes = options.Nodes.Count == 0
+            ? [Node(options.Node ?? "n1", IPAddress.Loopback, null, 0)]
+            : [.. options.Nodes.Select((host, i) => Parse(host, FormattableString.Invariant($"n{i + 1}")))];
+        string[] first = [.. nodes.Take(3).Select(static node => node.Name)];
+        return new ClusterConfiguration
+        {
+            // The name lets nodes refuse requests of other clusters. It is sent in a header, which allows ASCII only.
+            Cluster = Uri.EscapeDataString(cluster.ServiceId), Nodes = nodes, Members = first.Length < 3 ? first[..1] : first, Replicas = first, DataFolder = data,
+        };
+
+        ConfiguredNode Parse(string text, string name)
+        {
+            if (!Uri.TryCreate($"http://{text}", UriKind.Absolute, out Uri? uri) || uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Host.Length == 0)
+                throw Wrong($"{nameof(options.Nodes)} has '{text}'; it must be a host, such as shop-1 or 10.0.0.1, or a host and a port, such as shop-1:{options.Port}");
+            int port = text.EndsWith(':' + uri.Port.ToString(System.Globalization.CultureInfo.InvariantCulture), StringComparison.Ordinal) ? uri.Port : options.Port;
+            // A node that has a name instead of an address listens where its silo does. So does a node behind NAT, whose address is not one of its machine.
+            return IPAddress.TryParse(uri.Host.Trim('[', ']'), out IPAddress? address) && (endpoints?.SiloListeningEndpoint is null || IPAddress.IsLoopback(address))
+                ? Node(name, address, null, port)
+                : Node(name, ListeningOf(endpoints), uri.Host.Trim('[', ']'), port);
+        }
+
+        // The ports of silos and gateways belong to the application; the membership table has them.
+        ConfiguredNode Node(string name, IPAddress address, string? host, int port) =>
+            new() { Name = name, Address = address, Host = host, Silo = 0, Gateway = 0, Http = 0, Peer = port, Data = Path.Combine(data, name) };
+    }
+
+    private static ClusterException Wrong(string what) => SiloPlan.Wrong(QuorleansOptions.Section, what);
+}
