@@ -33,11 +33,12 @@ public sealed class NodeServicesTests
     [Fact]
     public void LateAnswer_IsNotFound_ByTheTicketsNextToOnesOwn()
     {
-        LateReplies late = new(TimeProvider.System);
+        LateReplies late = new("n1", TimeProvider.System);
         Task<SubmitReply> reply = new TaskCompletionSource<SubmitReply>().Task;
-        long[] tickets = [late.Keep(reply, user: null), late.Keep(reply, user: null), late.Keep(reply, user: null)];
-        Assert.NotNull((object?)late.Take(tickets[1], user: null));
-        for (long distance = -100; distance <= 100; distance++) Assert.Null((object?)late.Take(tickets[1] + distance, user: null));
+        long[] tickets = late.Pack([reply, reply, reply], user: null).Tickets;
+        Assert.Same(reply, late.TakeAsync(tickets[1], user: null));
+        for (long distance = -100; distance <= 100; distance++)
+            Assert.NotSame(reply, late.TakeAsync(tickets[1] + distance, user: null));
     }
 
     [Fact]
