@@ -19,8 +19,9 @@ public sealed class WatchLeaderTests
         Assert.Equal(["ann", "bob"], leaders);
     }
 
-    private static WatchEvent Candidate(string name) =>
-        new(WatchEventKind.State, Encoding.UTF8.GetBytes($"{{e}}/lock/{name}"), Encoding.UTF8.GetBytes(name), Version: 1);
+    // A candidate's key ends with the number of its lease, in 16 digits.
+    private static WatchEvent Candidate(string name) => new(
+        WatchEventKind.State, Encoding.UTF8.GetBytes("{e}/lock/" + new string(name[0], 16)), Encoding.UTF8.GetBytes(name), Version: 1);
 
 #pragma warning disable CA1852 // DispatchProxy derives from it.
     private class ScriptedClerk : DispatchProxy, IWatch
