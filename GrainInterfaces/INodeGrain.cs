@@ -11,6 +11,7 @@ namespace Quorleans.GrainInterfaces;
 public interface INodeGrain : IGrainWithStringKey
 {
     /// <summary>Replicates entries of several groups (paper §5.3). Returns when all are answered; an empty frame is a refusal.</summary>
+    /// <remarks>Used only from and to nodes of earlier versions, which do not know <see cref="RaftFrame.Others"/>.</remarks>
     [AlwaysInterleave, ResponseTimeout(CallTimeout.Text), Alias("AppendEntries")]
     Task<RaftFrames> AppendEntries(RaftFrames request);
 

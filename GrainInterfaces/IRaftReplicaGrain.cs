@@ -14,6 +14,7 @@ public interface IRaftReplicaGrain : IGrainWithStringKey
     Task<RaftFrame> RequestVote(RaftFrame request);
 
     /// <summary>Replicates entries; without entries it is a heartbeat (paper §5.3). Returns when the entries are durable.</summary>
+    /// <remarks>One call also carries the requests of other groups for the same node: see <see cref="RaftFrame.Others"/>.</remarks>
     [AlwaysInterleave, ResponseTimeout(CallTimeout.Text), Alias("AppendEntries")]
     Task<RaftFrame> AppendEntries(RaftFrame request);
 

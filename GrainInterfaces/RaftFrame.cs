@@ -11,4 +11,11 @@ public sealed class RaftFrame(byte[] bytes)
     /// <summary>The encoded message.</summary>
     [Id(0)]
     public byte[] Bytes { get; } = bytes;
+
+    /// <summary>
+    /// The AppendEntries requests of further groups for the same node, or the responses to them; null for a single message. A node of an
+    /// earlier version ignores them, so its response has none.
+    /// </summary>
+    [Id(1)]
+    public byte[][]? Others { get; init; }
 }

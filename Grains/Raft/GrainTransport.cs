@@ -6,22 +6,43 @@ using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
 
-/// <summary>Sends Raft's messages as grain calls between silos.</summary>
+/// <summary>Sends Raft's messages as calls of the replica grains.</summary>
 /// <param name="grains">Creates references to replica grains.</param>
 /// <param name="silos">Finds the silos of nodes.</param>
 public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IRaftTransport
 {
     private readonly ConcurrentDictionary<(string Group, string Node), IRaftReplicaGrain> _replicas = new();
-    private readonly ConcurrentDictionary<string, INodeGrain> _nodes = new(StringComparer.Ordinal);
+
+    // Nodes of earlier versions, which take batches only at their node grain. An upgrade gives the node another silo.
+    private readonly ConcurrentDictionary<string, (SiloAddress Silo, INodeGrain Grain)> _earlier = new(StringComparer.Ordinal);
 
     /// <inheritdoc/>
-    public async Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame)
+    public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame) =>
+        // This check is cheap, while a call to a missing node throws an exception through all layers.
+        silos.TryFind(to.Node, out _)
+            ? Deliver(CallAsync(group, to.Node, kind, frame))
+            : Task.FromException<byte[]>(NodeUnavailableException.NodeIsNotUp(to.Node, $"{group.Name}/{to.Node}"));
+
+    /// <inheritdoc/>
+    /// <remarks>The batch is one call of the first group's replica grain.</remarks>
+    public Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames) => silos.TryFind(node, out SiloAddress? silo)
+        ? Deliver(CallAsync(node, silo, frames))
+        : Task.FromException<byte[][]>(NodeUnavailableException.NodeIsNotUp(node, node));
+
+    // The thread that receives a response runs the event loop afterwards, which saves waking another one.
+    private static Task<T> Deliver<T>(Task<T> call)
     {
-        // Check first whether the node is up. This is cheap, while a call to a missing node throws an exception through all layers.
-        if (!silos.TryFind(to.Node, out _)) throw NodeUnavailableException.NodeIsNotUp(to.Node, $"{group.Name}/{to.Node}");
-        IRaftReplicaGrain replica = _replicas.GetOrAdd((group.Name, to.Node), static (key, factory) => factory.GetGrain<IRaftReplicaGrain>($"{key.Group}/{key.Node}"), grains);
+        TaskCompletionSource<T> response = new();
+        call.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(
+            () => RaftNode.Deliver(static ended => ended.response.SetFromTask(ended.call), (response, call)));
+        return response.Task;
+    }
+
+    private async Task<byte[]> CallAsync(GroupId group, string node, MessageKind kind, byte[] frame)
+    {
+        IRaftReplicaGrain replica = ReplicaOf(group, node);
         RaftFrame request = new(frame);
-        RaftFrame reply = await (kind switch
+        RaftFrame response = await (kind switch
         {
             MessageKind.RequestVote => replica.RequestVote(request),
             MessageKind.AppendEntries => replica.AppendEntries(request),
@@ -31,14 +52,24 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
             MessageKind.Join => replica.Join(request),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Only requests are sent. Replies are the results of calls."),
         }).ConfigureAwait(false);
-        return reply.Bytes;
+        return response.Bytes;
     }
 
-    /// <inheritdoc/>
-    public async Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames)
+    private async Task<byte[][]> CallAsync(string node, SiloAddress silo, GroupFrame[] frames)
     {
-        if (!silos.TryFind(node, out _)) throw NodeUnavailableException.NodeIsNotUp(node, node);
-        INodeGrain grain = _nodes.GetOrAdd(node, static (name, factory) => factory.GetGrain<INodeGrain>(name), grains);
-        return (await grain.AppendEntries(new RaftFrames(Array.ConvertAll(frames, static frame => frame.Bytes))).ConfigureAwait(false)).Bytes;
+        byte[][] requests = Array.ConvertAll(frames, static frame => frame.Bytes);
+        if (!_earlier.TryGetValue(node, out (SiloAddress Silo, INodeGrain Grain) earlier) || !earlier.Silo.Equals(silo))
+        {
+            RaftFrame request = new(requests[0]) { Others = requests[1..] };
+            RaftFrame response = await ReplicaOf(frames[0].Group, node).AppendEntries(request).ConfigureAwait(false);
+            if (response.Others is { } others) return [response.Bytes, .. others];
+            // The node has handled only the first request. Raft tolerates that it gets this one again.
+            _earlier[node] = earlier = (silo, grains.GetGrain<INodeGrain>(node));
+        }
+
+        return (await earlier.Grain.AppendEntries(new RaftFrames(requests)).ConfigureAwait(false)).Bytes;
     }
+
+    private IRaftReplicaGrain ReplicaOf(GroupId group, string node) =>
+        _replicas.GetOrAdd((group.Name, node), static (key, factory) => factory.GetGrain<IRaftReplicaGrain>($"{key.Group}/{key.Node}"), grains);
 }

@@ -16,10 +16,12 @@ public sealed class NodeGrain(NodeService service, SiloLocator silos, ILocalSilo
     /// <summary>The entry of the request context with a client's user and password.</summary>
     internal const string UserEntry = "quorleans-user";
 
-    private static string? User => (RequestContext.Get(UserEntry) as string)?.Split(':')[0];
+    private static string? User => NameOf(RequestContext.Get(UserEntry) as string);
+
+    /// <summary>The user's name in <c>NAME:PASSWORD</c>.</summary>
+    internal static string? NameOf(string? credentials) => credentials?.Split(':')[0];
 
     /// <inheritdoc/>
-    [NoProfiling]
     public Task<RaftFrames> AppendEntries(RaftFrames request) => service.HandleBatchAsync(request);
 
     /// <inheritdoc/>

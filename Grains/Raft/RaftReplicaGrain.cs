@@ -2,6 +2,7 @@ using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.Grains.Sharding;
+using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
 
@@ -17,28 +18,22 @@ namespace Quorleans.Grains.Raft;
 public sealed class RaftReplicaGrain(NodeService service, ShardingService sharding, SiloLocator silos, ILocalSiloDetails silo) : NodeBoundGrain(silos, silo), IRaftReplicaGrain
 {
     /// <inheritdoc/>
-    [NoProfiling]
-    public Task<RaftFrame> RequestVote(RaftFrame request) => service.HandleAsync(Key.Group, request);
+    public Task<RaftFrame> RequestVote(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
-    [NoProfiling]
-    public Task<RaftFrame> AppendEntries(RaftFrame request) => service.HandleAsync(Key.Group, request);
+    public Task<RaftFrame> AppendEntries(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
-    [NoProfiling]
-    public Task<RaftFrame> InstallSnapshot(RaftFrame request) => service.HandleAsync(Key.Group, request);
+    public Task<RaftFrame> InstallSnapshot(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
-    [NoProfiling]
-    public Task<RaftFrame> TimeoutNow(RaftFrame request) => service.HandleAsync(Key.Group, request);
+    public Task<RaftFrame> TimeoutNow(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
-    [NoProfiling]
-    public Task<RaftFrame> ReadIndex(RaftFrame request) => service.HandleAsync(Key.Group, request);
+    public Task<RaftFrame> ReadIndex(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
-    [NoProfiling]
-    public Task<RaftFrame> Join(RaftFrame request) => service.HandleAsync(Key.Group, request);
+    public Task<RaftFrame> Join(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
     public Task<MembershipReply> ChangeMembership(MembershipRequest request) => service.ChangeMembershipAsync(Key.Group, request);
@@ -85,4 +80,16 @@ public sealed class RaftReplicaGrain(NodeService service, ShardingService shardi
         service.EndCapture(ticket);
         return Task.CompletedTask;
     }
+
+    private static async Task<RaftFrame> HandleBatchAsync(NodeService service, byte[][] frames) =>
+        (await service.HandleBatchAsync(new RaftFrames(frames)).ConfigureAwait(false)).Bytes is [var first, .. var others]
+            ? new RaftFrame(first) { Others = others }
+            : new RaftFrame([]) { Others = [] };
+
+    // The loop may complete the task, because Orleans continues on the activation's scheduler. That saves waking a thread in between.
+    private Task<RaftFrame> HandleAsync(RaftFrame request) => RaftNode.AnswerOnLoop(
+        static call => call.request?.Others is { } others
+            ? HandleBatchAsync(call.service, [call.request.Bytes, .. others])
+            : call.service.HandleAsync(call.Group, call.request!),
+        (service, Key.Group, request));
 }

@@ -5,12 +5,13 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json;
+using Quorleans.Clerk;
 using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Sends requests to the peer ports of a cluster's nodes. Thread-safe.</summary>
-public sealed class PeerClient : IDisposable
+public sealed class PeerClient : IPeerDirectory, IDisposable
 {
     private readonly Lazy<HttpClient> _http;
     private readonly TimeProvider _time;
@@ -36,6 +37,7 @@ public sealed class PeerClient : IDisposable
         _file = _now = configuration;
         _time = time;
         Certificates = configuration.OpenCertificates(time);
+        Refusals = Certificates?.Refusals ?? new RefusalLog(time);
         _http = new Lazy<HttpClient>(() => Connect(configuration.Cluster, protocol, SendingCertificates, configuration.Credentials));
     }
 
@@ -47,8 +49,19 @@ public sealed class PeerClient : IDisposable
     /// <summary>The certificates; null if the ports have no TLS.</summary>
     internal ClusterCertificates? Certificates { get; }
 
-    /// <summary>Whether reads, writes and Raft's messages may use links, which are not encrypted.</summary>
-    internal bool AllowsLinks => Certificates is null && !_file.HasApplicationTls;
+    /// <summary>Receives the reasons for refused connections.</summary>
+    internal RefusalLog Refusals { get; }
+
+    /// <inheritdoc cref="IPeerDirectory.HasApplicationTls"/>
+    internal bool HasApplicationTls => _now.HasApplicationTls;
+
+    string? IPeerDirectory.Cluster => _now.Cluster;
+
+    ClusterCertificates? IPeerDirectory.Certificates => Certificates;
+
+    ClusterCredentials? IPeerDirectory.Credentials => _now.Credentials;
+
+    bool IPeerDirectory.HasApplicationTls => HasApplicationTls;
 
     private ClusterCertificates? SendingCertificates => Certificates is { SendsTls: true } ? Certificates : null;
 
@@ -108,6 +121,13 @@ public sealed class PeerClient : IDisposable
 
     /// <summary>Finds a node by its name, or returns null.</summary>
     internal ConfiguredNode? TryFind(string node) => _now.Nodes.FirstOrDefault(known => known.Name == node);
+
+    Uri? IPeerDirectory.FindPeerPort(string node) => TryFind(node) is { Peer: > 0 } found ? PlaceOf(found) : null;
+
+    void IPeerDirectory.ReportUnreachable(string node, Uri address)
+    {
+        if (TryFind(node) is { } found) Avoid(found, address);
+    }
 
     /// <inheritdoc/>
     public void Dispose()

@@ -19,8 +19,6 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal sealed class PeerServer : IAsyncDisposable
 {
-    // Each link has a thread. Clients without a link use Orleans.
-    private const int MaximumRaftLinks = 64, MaximumCallLinks = 512;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
     private readonly PeerClient _peers;
     private readonly PeerService _service;
@@ -43,6 +41,9 @@ internal sealed class PeerServer : IAsyncDisposable
         get => _service.Raft;
         set => _service.Raft = value;
     }
+
+    /// <summary>The clock for the timeout of handshakes.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Starts listening.</summary>
     /// <param name="node">This node.</param>
@@ -67,8 +68,8 @@ internal sealed class PeerServer : IAsyncDisposable
             bool isEverywhere = first.Equals(IPAddress.Any) || first.Equals(IPAddress.IPv6Any);
             if (second is not null && !second.Equals(first) && !isEverywhere) Listen(kestrel, second);
         });
-        // Links are not encrypted, so a cluster with certificates does not use them.
-        if (_peers.AllowsLinks) builder.Services.AddSingleton<IConnectionListenerFactory>(_ => new PeerListener(KindForRaft(), KindForCalls()));
+        builder.Services.AddSingleton<IConnectionListenerFactory>(
+            _ => new PeerListener(new DirectServer(_name, _peers, _service), new PendingHandshakes(_peers.Refusals, Time)));
         builder.Services.AddSingleton<IHostLifetime, ManualHostLifetime>();
         _app = builder.Build();
         _app.Run(AnswerAsync);
@@ -110,15 +111,6 @@ internal sealed class PeerServer : IAsyncDisposable
         }
 
         await app.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private LinkKind KindForRaft() => new(
-        PeerLink.Greeting.ToArray(), () => PeerLink.Introduce(_peers.ClusterId ?? Guid.Empty, _name), (socket, closed) => new PeerLinkServer(socket, () => Raft, closed), "link", MaximumRaftLinks);
-
-    private LinkKind KindForCalls()
-    {
-        (byte[] greeting, byte[] hello) = (CallLink.Greeting.ToArray(), CallCodec.Hello(_peers.Configuration.Cluster, _name));
-        return new(greeting, () => greeting, (socket, closed) => new CallLinkServer(socket, hello, _service.Node, closed), "call link", MaximumCallLinks);
     }
 
     private async Task AnswerAsync(HttpContext http)

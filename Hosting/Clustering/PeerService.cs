@@ -59,6 +59,8 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
     {
         if (method == HttpMethod.Get.Method || (pathAndQuery == PeerProtocol.TableQuery && !MembersCodec.IsReadUsers(body.Span))) return null;
         if (pathAndQuery != PeerProtocol.TablePath || MembersCodec.TryReadCommand(body) is not (AddNode or RemoveNode or PlaceNode)) return "only a node may send this request, and the certificate is a client's";
+        // Until the node has read the users, it cannot tell whether the client needs one.
+        if (Users is { Secret: null }) throw new PeerException("Starting", "this node is still starting", null, null);
         return Users is null ? null : await Users.RefuseAsync(credentials, UserRole.Operate).ConfigureAwait(false);
     }
 

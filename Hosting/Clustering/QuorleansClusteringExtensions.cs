@@ -55,7 +55,8 @@ public static class QuorleansClusteringExtensions
         {
             Cluster = services.GetRequiredService<IOptions<ClusterOptions>>().Value,
         });
-        client.Services.AddSingleton<INodeLinks, CallLinks>();
+        client.Services.AddSingleton<INodeLinks>(static services =>
+            new ClientConnections(services.GetRequiredService<PeerClient>(), services.GetService<ILogger<ClientConnections>>()));
         client.Services.AddSingleton<INodeGateways>(static services => services.GetRequiredService<NodeGateways>());
         client.Services.AddHostedService(static services => services.GetRequiredService<NodeGateways>());
         return client;

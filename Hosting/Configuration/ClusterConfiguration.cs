@@ -34,6 +34,9 @@ public sealed record ClusterConfiguration
     /// <summary>The memory budget of each node's process in bytes; null: a part of the heap's limit.</summary>
     public long? MemoryBudgetBytes { get; init; }
 
+    /// <summary>How a node sends Raft's messages. Nodes may differ. Default: <see cref="RaftTransport.GrainCalls"/>.</summary>
+    public RaftTransport RaftTransport { get; init; }
+
     /// <summary>The limits of a new cluster, and of its clients.</summary>
     internal KeyValueLimits Limits
     {

@@ -19,6 +19,7 @@ namespace Quorleans.Hosting;
 ///   "secretFile": "cluster.secret",      // instead of "tls": TLS from one secret. Or "secretVariable": "QUORLEANS_SECRET"
 ///   "tlsMode": "require",                // "allow" and "prefer" turn TLS on in a running cluster. Default: require
 ///   "users": true,                       // clients need a name and a password, too; with TLS only. Default: false
+///   "raftTransport": "direct",           // Raft's messages use direct connections. Default: grainCalls
 ///   "nodes": [
 ///     { "name": "n1", "address": "127.0.0.1", "silo": 11111, "gateway": 30001, "http": 8081, "peer": 8091 },   // and "data", if it differs
 ///     …
@@ -120,9 +121,16 @@ public static class ClusterConfigurationFile
         {
             Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue,
             Tls = tls, HasUsers = text.Users ?? false, Source = source, MemoryBudgetBytes = CheckBudget(text.MemoryBudgetBytes, source),
-            Secret = secret, TlsMode = mode,
+            Secret = secret, TlsMode = mode, RaftTransport = ReadTransport(text.RaftTransport, source),
         };
     }
+
+    private static RaftTransport ReadTransport(string? text, string source) => text?.ToUpperInvariant() switch
+    {
+        null or "GRAINCALLS" => RaftTransport.GrainCalls,
+        "DIRECT" => RaftTransport.Direct,
+        _ => throw Wrong(source, $"has '{text}' as \"raftTransport\"; it must be grainCalls or direct"),
+    };
 
     private static (ClusterSecret? Secret, TlsMode Mode) ReadSecurity(ConfigurationText text, string folder, string source)
     {
@@ -241,7 +249,7 @@ public static class ClusterConfigurationFile
     private sealed record ConfigurationText(
         string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes,
         TlsText? Tls, bool? Users, int? MaxValueBytes, long? MemoryBudgetBytes,
-        string? SecretFile, string? SecretVariable, string? TlsMode);
+        string? SecretFile, string? SecretVariable, string? TlsMode, string? RaftTransport);
 
     private sealed record TlsText(string? Authority, string? Certificate, string? Key);
 

@@ -38,6 +38,9 @@ public sealed record EmbeddedClusterOptions
     /// </summary>
     public long? MemoryBudgetBytes { get; init; }
 
+    /// <summary>How the nodes send Raft's messages. Default: <see cref="RaftTransport.GrainCalls"/>.</summary>
+    public RaftTransport RaftTransport { get; init; }
+
     /// <summary>Options for MapReduce jobs. All nodes share the slots.</summary>
     public MapReduceOptions MapReduce { get; init; } = new();
 

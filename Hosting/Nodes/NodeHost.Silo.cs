@@ -95,7 +95,7 @@ internal sealed partial class NodeHost
         }
 
         SiloLocator silos = _silos = silo.GetRequiredService<SiloLocator>();
-        _grainCalls.TrySetResult(new GrainTransport(silo.GetRequiredService<IGrainFactory>(), silos));
+        _transport.ConnectGrains(silo.GetRequiredService<IGrainFactory>(), silos);
         _opened.TrySetResult();
     }
 

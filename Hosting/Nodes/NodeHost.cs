@@ -14,14 +14,13 @@ namespace Quorleans.Hosting;
 internal sealed partial class NodeHost : IAsyncDisposable
 {
     private static readonly TimeSpan UserRefreshTimeout = TimeSpan.FromSeconds(1);
-    private readonly TaskCompletionSource<IRaftTransport> _grainCalls = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly NodeTransport _transport;
     private readonly CancellationTokenSource _stopping = new();
     private readonly RepeatedProblem _waitLog = new(leastGap: TimeSpan.Zero, TimeProvider.System);
     private readonly Lock _lock = new();
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private CertificateMetrics? _certificateMetrics;
-    private LinkedTransport? _links;
     private Founding? _founding;
     private NodeFollower? _follower;
     private PeerService? _responder;
@@ -39,6 +38,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public NodeHost(SiloPlan plan, PeerClient peers, MembersClient members, ILoggerFactory loggers)
     {
         (Plan, Peers, Members, _loggers, _logger) = (plan, peers, members, loggers, loggers.CreateLogger<NodeHost>());
+        _transport = new NodeTransport(peers);
         if (plan.Node is { } node) Self = peers.Configuration.Find(node);
         if (plan.Configuration.HasUsers) Users = new Authenticator(TimeProvider.System) { Refresh = TryLearnUsersAsync };
     }
@@ -93,7 +93,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public Task LearnUsersAsync(CancellationToken cancellationToken) => _follower?.LearnUsersAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Ends the node like a crash: it writes, sends and answers nothing more.</summary>
-    public void Kill() => _service?.Kill();
+    public void Kill()
+    {
+        _service?.Kill();
+        _transport.Dispose();
+    }
 
     /// <summary>Closes the log and unlocks the data directory. The peer port then responds that the node is not ready.</summary>
     public Task CloseAsync()
@@ -107,7 +111,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         await CloseAsync().ConfigureAwait(false);
-        _links?.Dispose();
+        _transport.Dispose();
         _certificateMetrics?.Dispose();
         if (_server is not null) await _server.DisposeAsync().ConfigureAwait(false);
     }
@@ -138,12 +142,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
         };
         _responder = new PeerService(Peers, founding) { Users = Users, Node = () => Service };
         Peers.Local = (self.Name, _responder);
-        if (Peers.Certificates is { } certificates)
-        {
-            certificates.Refusals.Logger = _loggers.CreateLogger<ClusterCertificates>();
-            _certificateMetrics = new CertificateMetrics(self.Name, certificates);
-        }
-
+        Peers.Refusals.Logger = _loggers.CreateLogger<ClusterCertificates>();
+        if (Peers.Certificates is { } certificates) _certificateMetrics = new CertificateMetrics(self.Name, certificates);
         if (Plan.Description is { } known) founding.Know(known);
         else
         {
@@ -173,18 +173,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
         if (Plan.IsEmbedded) budget = budget with { Nodes = Plan.Configuration.Nodes.Count, Copies = description.Nodes.Count };
         options = budget.Apply(options, Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes);
         options = Plan.ConfigureNode?.Invoke(options) ?? options;
-        NodeService service = await NodeService.OpenAsync(options, description, Link(), _logger).ConfigureAwait(false);
+        NodeService service = await NodeService.OpenAsync(options, description, _transport, _logger).ConfigureAwait(false);
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);
         service.DescribeSecurity = () => (Peers.Certificates?.Expiry, Users is { Secret: not null, HasUsers: false });
         (_service, _responder!.Raft) = (service, service.Raft);
         if (service.Raft is { } raft) _ = WatchDiskAsync(raft);
-    }
-
-    private IRaftTransport Link()
-    {
-        HttpRaftTransport others = new(Peers, KeyValue.GroupNames.Members, new LateTransport(_grainCalls.Task));
-        if (!Peers.AllowsLinks) return others;
-        return _links = new LinkedTransport(Peers, others, node => !Plan.IsEmbedded && IsUp(node) && IsUp(Self!.Name));
     }
 
     private async Task PrepareOnceAsync(CancellationToken cancellationToken)

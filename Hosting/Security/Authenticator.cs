@@ -61,6 +61,7 @@ internal sealed class Authenticator(TimeProvider time, Func<string, ReadOnlyMemo
     public async ValueTask<string?> RefuseAsync(string? credentials, UserRole needed)
     {
         if (!HasUsers) return null;
+        if (needed == CallGuard.Node) return "Only nodes of the cluster may send this.";
         int colon = credentials?.IndexOf(':', StringComparison.Ordinal) ?? -1;
         if (colon <= 0) return $"This cluster has users. Set {ClusterCredentials.UserVariable} and {ClusterCredentials.PasswordVariable}.";
         string name = credentials![..colon], password = credentials[(colon + 1)..];

@@ -19,6 +19,9 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
     // No user has this role: only a node may call.
     internal const UserRole Node = (UserRole)byte.MaxValue;
 
+    /// <summary>The role that may ask for late responses.</summary>
+    internal const UserRole RoleOfLateReplies = UserRole.Write;
+
     // Orleans' own interfaces. Some of its calls between silos come before this silo knows the secret.
     private const UserRole Internal = (UserRole)(byte.MaxValue - 1);
     private static readonly ConcurrentDictionary<MethodInfo, UserRole?> Roles = new();
@@ -28,7 +31,7 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
     {
         if (users.HasUsers && !users.IsNode(RequestContext.Get(NodeEntry) as string) && RoleOf(context) is { } needed)
         {
-            string? refusal = needed == Node ? "Only nodes of the cluster may send this." : await users.RefuseAsync(RequestContext.Get(UserEntry) as string, needed);
+            string? refusal = await users.RefuseAsync(RequestContext.Get(UserEntry) as string, needed);
             if (refusal is not null)
             {
                 context.Result = Refuse(context, refusal);
@@ -44,11 +47,14 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
             context.Result = Refuse(context, late);
     }
 
+    /// <summary>The response to a batch that the user may not submit.</summary>
+    internal static SubmitReply Forbid(string reason) => new(OutcomeStatus.Invalid, default) { Error = reason, IsForbidden = true };
+
     // Clients repeat calls that end with an exception. So the refusal is an answer if the answer's type can contain one.
     private static object Refuse(IIncomingGrainCallContext context, string refusal)
     {
         Type answer = context.InterfaceMethod.ReturnType;
-        SubmitReply reply = new(OutcomeStatus.Invalid, default) { Error = refusal, IsForbidden = true };
+        SubmitReply reply = Forbid(refusal);
         if (answer == typeof(Task<SubmitReply>)) return reply;
         if (answer == typeof(Task<SubmitReplies>)) return new SubmitReplies([.. ((SubmitRequests)context.Request.GetArgument(0)!).Batches.Select(_ => reply)], []);
         if (answer == typeof(Task<MembershipReply>)) return new MembershipReply(MembershipStatus.Invalid, null, refusal);
@@ -73,8 +79,13 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
     }
 
     /// <summary>The role that all batches of a call need. The node refuses a call whose groups and batches do not match.</summary>
-    internal static UserRole RoleOf(SubmitRequests requests) =>
-        requests.Groups.Zip(requests.Batches, RoleOf).Append(UserRole.Read).Max();
+    internal static UserRole RoleOf(SubmitRequests requests)
+    {
+        UserRole needed = UserRole.Read;
+        for (int i = 0; i < requests.Groups.Length && i < requests.Batches.Length; i++)
+            if (RoleOf(requests.Groups[i], requests.Batches[i]) is var role && role > needed) needed = role;
+        return needed;
+    }
 
     /// <summary>The role that a request to a replica needs.</summary>
     /// <param name="group">The replica's group.</param>
@@ -90,7 +101,8 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
 
     private static UserRole? Find(MethodInfo method) => (method.DeclaringType?.Name, method.Name) switch
     {
-        (nameof(IRaftReplicaGrain), nameof(IRaftReplicaGrain.Submit)) or (nameof(INodeGrain), nameof(INodeGrain.Submit) or nameof(INodeGrain.Await)) => UserRole.Write,
+        (nameof(IRaftReplicaGrain), nameof(IRaftReplicaGrain.Submit)) or (nameof(INodeGrain), nameof(INodeGrain.Submit)) => UserRole.Write,
+        (nameof(INodeGrain), nameof(INodeGrain.Await)) => RoleOfLateReplies,
         (nameof(IRaftReplicaGrain), nameof(IRaftReplicaGrain.GetShards) or nameof(IRaftReplicaGrain.GetState)) or (nameof(INodeGrain), nameof(INodeGrain.GetDetails) or nameof(INodeGrain.Watch)) => UserRole.Read,
         (nameof(IRaftReplicaGrain), nameof(IRaftReplicaGrain.ChangeMembership) or nameof(IRaftReplicaGrain.TransferLeadership) or nameof(IRaftReplicaGrain.HoldWrites)
             or nameof(IRaftReplicaGrain.Capture) or nameof(IRaftReplicaGrain.ReadCapture) or nameof(IRaftReplicaGrain.ReadCaptureRange) or nameof(IRaftReplicaGrain.CommitCapture) or nameof(IRaftReplicaGrain.EndCapture)) => UserRole.Operate,

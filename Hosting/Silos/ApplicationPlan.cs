@@ -22,6 +22,7 @@ internal static class ApplicationPlan
         {
             IsSilo = endpoints is not null, HasApplicationTls = hasOwnTls,
         };
+        if (options.RaftTransport != RaftTransport.GrainCalls) configuration = configuration with { RaftTransport = options.RaftTransport };
         if (options.Secret is { } secret)
         {
             configuration = configuration.WithSecret(

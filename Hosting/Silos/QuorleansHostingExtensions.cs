@@ -154,7 +154,8 @@ public static class QuorleansHostingExtensions
             return new PeerClient(plan.Configuration, TimeProvider.System) { HasSeeds = plan.Node is null };
         });
         services.AddOrleansTls();
-        services.TryAddSingleton<INodeLinks, CallLinks>();
+        services.TryAddSingleton<INodeLinks>(static provider =>
+            new ClientConnections(provider.GetRequiredService<PeerClient>(), provider.GetService<ILogger<ClientConnections>>()));
         services.TryAddSingleton(static provider => new MembersClient(provider.GetRequiredService<PeerClient>(), TimeProvider.System));
         services.AddSingleton(static provider => new RaftMembershipTable(
             provider.GetRequiredService<MembersClient>(), provider.GetMembershipClock(), provider.GetService<SiloNodes>(), () => provider.GetRequiredService<PeerClient>().Local?.Node)

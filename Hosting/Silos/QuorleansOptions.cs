@@ -47,6 +47,12 @@ public sealed class QuorleansOptions
     /// <summary>How strictly a process with a <see cref="Secret"/> uses TLS. Default: <see cref="TlsMode.Require"/>.</summary>
     public TlsMode TlsMode { get; set; }
 
+    /// <summary>
+    /// How this node sends Raft's messages. Nodes may differ. Default: <see cref="RaftTransport.GrainCalls"/>, unless
+    /// <see cref="ClusterFile"/> selects <see cref="RaftTransport.Direct"/>.
+    /// </summary>
+    public RaftTransport RaftTransport { get; set; }
+
     /// <summary>Which of the nodes this process is, such as <c>n1</c>. Default: the one at an address of this machine.</summary>
     public string? Node { get; set; }
 

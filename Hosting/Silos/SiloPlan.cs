@@ -102,6 +102,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     private IEnumerable<string> FindProblems()
     {
         ClusterConfiguration cluster = Configuration;
+        if (!Enum.IsDefined(cluster.RaftTransport)) yield return "RaftTransport must be GrainCalls or Direct";
         if (!Enum.IsDefined(cluster.TlsMode)) yield return "TlsMode must be Require, Prefer or Allow";
         if (cluster is { TlsMode: not TlsMode.Require, Secret: null, Tls: null }) yield return "TlsMode is set without Secret";
         // The check of users would also refuse the calls of the application's own grains.

@@ -1,6 +1,6 @@
 namespace Quorleans.Raft.Node;
 
-/// <summary>Carries Raft's requests to other nodes and their answers back: grain calls, HTTP/2, or a simulator's network.</summary>
+/// <summary>Carries Raft's requests to other nodes and their answers back: grain calls, TCP, or a simulator's network.</summary>
 public interface IRaftTransport
 {
     /// <summary>Sends a request and waits for its answer. Must return at once. It may lose, delay, repeat or reorder requests.</summary>
@@ -10,6 +10,13 @@ public interface IRaftTransport
     /// <param name="frame">The encoded request. It must not change any more.</param>
     /// <returns>The encoded answer. The task fails if the receiver cannot be reached or refuses the request.</returns>
     Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame);
+
+    /// <summary>
+    /// Whether a group's requests may be in a batch with those of other groups. A batch is answered as a whole, so a group with a network
+    /// path of its own must stay out: one path would delay the other. Default: true.
+    /// </summary>
+    /// <param name="group">The group.</param>
+    bool CanBatch(GroupId group) => true;
 
     /// <summary>
     /// Sends AppendEntries requests of several groups to one node, in one message if the transport supports it, because the cost of a message hardly

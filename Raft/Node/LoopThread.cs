@@ -75,6 +75,21 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
         else work.Execute();
     }
 
+    /// <summary>Calls a function whose requests the loop answers itself. The loop does not run on this thread.</summary>
+    internal static TResult AnswerOnLoop<T, TResult>(Func<T, TResult> request, T argument)
+    {
+        bool outer = _answersOnLoop;
+        _answersOnLoop = true;
+        try
+        {
+            return request(argument);
+        }
+        finally
+        {
+            _answersOnLoop = outer;
+        }
+    }
+
     /// <summary>Called on the thread pool. Does nothing if the loop's own thread was first.</summary>
     void IThreadPoolWorkItem.Execute() => Interlocked.Exchange(ref _work, null)?.Execute();
 

@@ -23,7 +23,8 @@ internal sealed partial class NodeLoop
     internal void SendRequest(Replica replica, RaftMessage message)
     {
         if (!replica.Core.Membership.TryGet(message.To, out Member to)) _inbox.Post(new Undelivered(replica, message));
-        else if (message.Kind == MessageKind.AppendEntries) BundleOf(to.Node, message.Entries.Length > 0).Requests.Add(new Outbound(replica, to, message));
+        else if (message.Kind == MessageKind.AppendEntries && _transport.CanBatch(replica.Group))
+            BundleOf(to.Node, message.Entries.Length > 0).Requests.Add(new Outbound(replica, to, message));
         else _ = SendAsync(new Outbound(replica, to, message));
     }
 

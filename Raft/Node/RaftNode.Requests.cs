@@ -218,6 +218,19 @@ public sealed partial class RaftNode
         LoopThread.Deliver(deliver, argument, answersOnLoop);
     }
 
+    /// <summary>
+    /// Calls a function that passes requests to a node. The node's loop completes their tasks, so what follows them must be quick.
+    /// Unlike <see cref="Deliver{T}(Action{T}, T, bool)"/>, it never runs the loop on the calling thread, which may belong to a grain.
+    /// </summary>
+    /// <param name="request">Passes the requests to the node.</param>
+    /// <param name="argument">Its argument.</param>
+    /// <returns>Its result.</returns>
+    public static TResult AnswerOnLoop<T, TResult>(Func<T, TResult> request, T argument)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return LoopThread.AnswerOnLoop(request, argument);
+    }
+
     private ReplicaPort? FindReceiver(byte[] frame)
     {
         ReadOnlySpan<byte> name = MessageCodec.GroupNameOf(frame);

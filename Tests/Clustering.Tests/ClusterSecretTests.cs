@@ -80,6 +80,16 @@ public sealed class ClusterSecretTests : IDisposable
         Assert.DoesNotContain(_old[^12..], refusal.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void TheRaftTransport_IsReadFromTheFile_AndChecked()
+    {
+        Assert.Equal(RaftTransport.GrainCalls, Parse("\"data\": \"d\"").RaftTransport);
+        Assert.Equal(RaftTransport.GrainCalls, Parse("\"raftTransport\": \"grainCalls\"").RaftTransport);
+        Assert.Equal(RaftTransport.Direct, Parse("\"raftTransport\": \"direct\"").RaftTransport);
+        ClusterException refusal = Assert.Throws<ClusterException>(() => Parse("\"raftTransport\": \"links\""));
+        Assert.Contains("it must be grainCalls or direct", refusal.Message, StringComparison.Ordinal);
+    }
+
     private static ClusterCertificates Open(string secret, bool isNode = true) =>
         new(ClusterSecret.Parse(secret, "It"), isNode, TimeProvider.System);
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
@@ -72,9 +73,10 @@ internal static class FormatExamples
             Snapshot = new SnapshotMetadata(new LogIndex(368), new Term(2), new LogTime(1500), Members), Offset = 0, TotalBytes = 300, Data = "QSNP"u8.ToArray(),
         }),
         ["raft-join"] = static () => Message(new RaftMessage { Kind = MessageKind.Join, From = new MemberId(1), To = new MemberId(2), Term = new Term(3), NodeId = Id(0x22), Initial = Members }),
-        ["link"] = static () => PeerLink.Introduce(Cluster, "n2"),
-        ["call-batch"] = static () => CallCodec.Encode("g1", new SubmitRequest(0, isQuery: true, [1])),
-        ["call-answer"] = static () => CallCodec.Encode(new SubmitReply(OutcomeStatus.NotLeader, default) { LeaderHint = "n2", LogTimeMs = 1500 }),
+        ["link"] = static () => DirectProtocol.Introduce(Cluster, "n2"),
+        ["call-batch"] = static () => ClientCodec.Encode("g1", new SubmitRequest(0, isQuery: true, [1])),
+        ["call-answer"] = static () =>
+            ClientCodec.Encode(new SubmitReply(OutcomeStatus.NotLeader, default) { LeaderHint = "n2", LogTimeMs = 1500 }),
     };
 
     private static WriteOperation Prepare => Operation(

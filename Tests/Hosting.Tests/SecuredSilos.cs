@@ -22,6 +22,8 @@ internal sealed class SecuredSilos(int count) : IAsyncDisposable, ILoggerProvide
     /// <summary>The silo port, the gateway and the peer port of a silo.</summary>
     public int[] PortsOf(int silo) => [.. Enumerable.Range(_firstPort + (silo * PortsOfOne), PortsOfOne)];
 
+    public IServiceProvider ServicesOf(int silo) => _silos[silo]!.Services;
+
     public IClerk ClerkOf(int silo) => _silos[silo]!.Services.GetRequiredService<IClerk>();
 
     public Task StartAllAsync(Action<QuorleansOptions> configure, Action<ISiloBuilder>? configureSilo = null) =>

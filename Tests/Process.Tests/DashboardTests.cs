@@ -1,6 +1,10 @@
 using System.Net;
+using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Quorleans.Clerk;
+using Quorleans.Grains.Raft;
+using Quorleans.KeyValue;
 using Quorleans.Processes.Tests.Processes;
 using Quorleans.Silo;
 using Quorleans.Tests.Shared;
@@ -24,6 +28,37 @@ public sealed class DashboardTests
         Assert.Contains("\"hosts\"", pages[1], StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.NotFound, (await Assert.ThrowsAsync<HttpRequestException>(() => Read("/dashboard/missing"))).StatusCode);
         Assert.Contains("Healthy", await Read("/healthz"), StringComparison.Ordinal);
+    }
+
+    [SlowFact]
+    public async Task Dashboard_CountsRaftsCallsOnTheReplicaGrains_InADefaultClusterOfThreeProcesses()
+    {
+        const int Writes = 500;
+        using TestDirectory data = TestDirectory.OnDisk();
+        await using ClusterProcesses cluster = new(data.Path) { Dashboard = true };
+        await cluster.StartAsync("n1", "n2", "n3");
+        await using TestClient client = await TestClient.ConnectAsync(cluster);
+        // One of the three nodes leads at least two of the four groups, so it sends batches.
+        await client.Shards.JoinAsync([new JoiningGroup(2, cluster.Nodes), new JoiningGroup(3, cluster.Nodes)]);
+        using HttpClient web = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = cluster.Http("n1") };
+
+        // The dashboard counts only while somebody looks at it, and only the last 100 periods.
+        await Eventually.Holds("the dashboard counts heartbeats", async () => await CountAppendsAsync(typeof(RaftReplicaGrain)) > 0);
+        long before = await CountAppendsAsync(typeof(RaftReplicaGrain));
+        await Eventually.Holds("the dashboard has counted a call for each write", async () =>
+        {
+            for (int i = 0; i < Writes; i++) await client.Clerk.PutAsync(FormattableString.Invariant($"key{i}"), "value");
+            return await CountAppendsAsync(typeof(RaftReplicaGrain)) >= before + Writes;
+        });
+        Assert.Equal(0, await CountAppendsAsync(typeof(NodeGrain)));
+
+        async Task<long> CountAppendsAsync(Type grain)
+        {
+            Uri path = new($"/dashboard/GrainStats/{grain.FullName}", UriKind.Relative);
+            using JsonDocument methods = JsonDocument.Parse(await web.GetStringAsync(path));
+            return methods.RootElement.EnumerateObject().Where(static method => method.Name.EndsWith(".AppendEntries", StringComparison.Ordinal))
+                .SelectMany(static method => method.Value.EnumerateObject()).Sum(static period => period.Value.GetProperty("count").GetInt64());
+        }
     }
 
     [Fact]

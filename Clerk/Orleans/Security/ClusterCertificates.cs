@@ -69,8 +69,10 @@ internal sealed class ClusterCertificates
     /// <summary>Whether a certificate is valid and belongs to a client or a node of this cluster.</summary>
     /// <param name="certificate">The certificate.</param>
     /// <param name="chain">The handshake's chain, which has the intermediate certificates that the peer has sent.</param>
+    /// <remarks>A certificate with a node's usage must be a node's, because <see cref="IsOpenToNode"/> looks only at the usage.</remarks>
     public bool IsClient(X509Certificate? certificate, X509Chain? chain = null) =>
-        Check(certificate, chain, CertificateTrust.ClientUsage) is null;
+        Check(certificate, chain, CertificateTrust.ClientUsage) is null
+        && (!IsOpenToNode(certificate as X509Certificate2) || IsNode(certificate, chain));
 
     /// <summary>Whether the certificate of an open connection, which the handshake has checked, belongs to a node.</summary>
     public static bool IsOpenToNode(X509Certificate2? certificate) =>
@@ -99,14 +101,20 @@ internal sealed class ClusterCertificates
     /// <param name="protocol">The application protocol, or null.</param>
     /// <param name="cancellationToken">Cancels the handshake.</param>
     /// <exception cref="AuthenticationException">The handshake failed. The message names the cause.</exception>
-    public async Task<SslStream> AuthenticateAsync(
-        Stream connection, string host, SslApplicationProtocol? protocol, CancellationToken cancellationToken)
+    public Task<SslStream> AuthenticateAsync(
+        Stream connection, string host, SslApplicationProtocol? protocol, CancellationToken cancellationToken) =>
+        NegotiateAsync(connection, host, protocol is { } wanted ? [wanted] : null, cancellationToken);
+
+    /// <summary>Makes the client's handshake like <see cref="AuthenticateAsync"/>, and offers several application protocols.</summary>
+    public async Task<SslStream> NegotiateAsync(
+        Stream connection, string host, List<SslApplicationProtocol>? protocols, CancellationToken cancellationToken)
     {
         (bool isAnswered, string? problem) = (false, null);
         SslClientAuthenticationOptions options = new()
         {
             TargetHost = host,
-            ApplicationProtocols = protocol is { } wanted ? [wanted] : null,
+            ApplicationProtocols = protocols,
+            AllowRenegotiation = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
             {
                 (isAnswered, problem) = (true, Check(certificate, chain, CertificateTrust.ServerUsage));

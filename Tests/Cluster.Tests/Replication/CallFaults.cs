@@ -28,7 +28,7 @@ internal sealed class CallFaults(int seed, Func<string, bool> concerns) : IIncom
 
     public string Counts => $"{_counts[0]} dropped, {_counts[1]} overtaken, {_counts[2]} doubled, {_counts[3]} executed with the reply lost";
 
-    /// <summary>Calls to nodes that were disturbed.</summary>
+    /// <summary>Calls for several groups that were disturbed.</summary>
     public int Together => Volatile.Read(ref _together);
 
     public bool AllHappened => Array.TrueForAll(_counts, static count => count > 0);
@@ -44,7 +44,7 @@ internal sealed class CallFaults(int seed, Func<string, bool> concerns) : IIncom
         }
 
         Interlocked.Increment(ref _counts[fault.Kind]);
-        if (context.Grain is INodeGrain) Interlocked.Increment(ref _together);
+        if (context.Grain is INodeGrain || IsBatch(context)) Interlocked.Increment(ref _together);
         switch (fault.Kind)
         {
             case 0:
@@ -62,6 +62,9 @@ internal sealed class CallFaults(int seed, Func<string, bool> concerns) : IIncom
                 throw new TimeoutException("Its reply was lost by the test.");
         }
     }
+
+    private static bool IsBatch(IIncomingGrainCallContext context) =>
+        context.Request.GetArgumentCount() == 1 && context.Request.GetArgument(0) is RaftFrame { Others: not null };
 
     private static Task RepeatAsync(IRaftReplicaGrain replica, IIncomingGrainCallContext context)
     {

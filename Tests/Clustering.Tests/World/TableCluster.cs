@@ -36,9 +36,10 @@ internal sealed class TableCluster : IAsyncDisposable
 
     public TableNode this[string node] => _nodes[node];
 
-    public static async Task<TableCluster> StartAsync(int nodes = 3)
+    public static async Task<TableCluster> StartAsync(int nodes = 3, bool hasTls = false)
     {
         TableCluster cluster = new(nodes);
+        if (hasTls) cluster.Configuration = cluster.Configuration.WithSecret(ClusterSecret.Parse(ClusterSecret.Create(), "It"), default);
         await cluster.StartAsync([.. cluster.Configuration.Nodes.Select(static node => node.Name)]);
         return cluster;
     }

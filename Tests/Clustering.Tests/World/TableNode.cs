@@ -17,20 +17,26 @@ internal sealed class TableNode : IAsyncDisposable
     private readonly Founding _founding;
     private readonly ConfiguredNode _self;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly LinkedTransport _links;
+    private readonly NodeTransport _transport;
     private NodeService? _service;
 
-    private TableNode(ClusterConfiguration configuration, string node, NodesAnswer known)
+    private TableNode(ClusterConfiguration configuration, string node, NodesAnswer known, TimeProvider time)
     {
         _self = configuration.Find(node);
-        _peers = new PeerClient(configuration, TimeProvider.System);
+        _peers = new PeerClient(configuration with { IsSilo = true, RaftTransport = RaftTransport.Direct }, TimeProvider.System);
         _peers.Learn(known);
         _founding = new Founding(_peers, _self, TimeProvider.System, NullLogger.Instance);
-        _server = new PeerServer(_peers, new PeerService(_peers, _founding) { Node = () => _service });
-        _links = new LinkedTransport(_peers, new HttpRaftTransport(_peers, GroupNames.Members, new NoTransport()), static _ => true);
+        Users = configuration.HasUsers ? new Authenticator(TimeProvider.System) : null;
+        _server = new PeerServer(_peers, new PeerService(_peers, _founding) { Node = () => _service, Users = Users }) { Time = time };
+        _transport = new NodeTransport(_peers);
+        _transport.ConnectGrains(new NoTransport(), static _ => true);
     }
 
     public string Name => _self.Name;
+
+    public PeerClient Peers => _peers;
+
+    public Authenticator? Users { get; }
 
     public NodeService Service => _service ?? throw new InvalidOperationException($"{Name} is not open.");
 
@@ -40,9 +46,10 @@ internal sealed class TableNode : IAsyncDisposable
     /// <summary>The condition for which it waits.</summary>
     public string? Waiting => _founding.Waiting;
 
-    public static async Task<TableNode> StartAsync(ClusterConfiguration configuration, string node, NodesAnswer known)
+    public static async Task<TableNode> StartAsync(
+        ClusterConfiguration configuration, string node, NodesAnswer known, TimeProvider? handshakeClock = null)
     {
-        TableNode started = new(configuration, node, known);
+        TableNode started = new(configuration, node, known, handshakeClock ?? TimeProvider.System);
         started._founding.Load();
         await started._server.StartAsync(started._self, logging: null, CancellationToken.None);
         started.Opened = Task.Run(started.OpenAsync);
@@ -66,7 +73,7 @@ internal sealed class TableNode : IAsyncDisposable
         _service?.Kill();
         await _server.DisposeAsync();
         if (_service is not null) await _service.DisposeAsync();
-        _links.Dispose();
+        _transport.Dispose();
         _peers.Dispose();
         _stopping.Dispose();
     }
@@ -76,7 +83,7 @@ internal sealed class TableNode : IAsyncDisposable
         ClusterDescription description = await _founding.FindAsync(_stopping.Token);
         // A new log fills its segments with zeros, and the table needs little space.
         NodeServiceOptions options = new() { Node = Name, DataDirectory = _self.Data, LogSegmentBytes = 2 << 20 };
-        _service = await NodeService.OpenAsync(options, description, _links, NullLogger.Instance);
+        _service = await NodeService.OpenAsync(options, description, _transport, NullLogger.Instance);
         _server.Raft = _service.Raft;
     }
 

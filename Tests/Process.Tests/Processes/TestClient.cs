@@ -17,6 +17,8 @@ internal sealed class TestClient : IAsyncDisposable
 
     public IClerk Clerk => _host.Services.GetRequiredService<IClerk>();
 
+    public IShardController Shards => _host.Services.GetRequiredService<IShardController>();
+
     public IJobs Jobs => _host.Services.GetRequiredService<IJobs>();
 
     public static Task<TestClient> ConnectAsync(SiloSetup setup, Action<ClerkOptions>? configure = null) => ConnectAsync(

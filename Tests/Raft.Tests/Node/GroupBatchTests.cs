@@ -30,6 +30,15 @@ public sealed class GroupBatchTests
     }
 
     [Fact]
+    public void AGroupWithAPathOfItsOwn_Commits_WhileTheBatchesOfOthersAreLost()
+    {
+        VirtualTrio trio = StartLedBy("n1");
+        (trio.Unbatched, trio.Loses) = ("g2", static (_, count) => count > 1);
+        Assert.Equal([false, true, false], ProposeToAll(trio).Select(static outcome => outcome.IsCompleted));
+        Assert.All(trio.Carried, static message => Assert.EndsWith(": g2", message));
+    }
+
+    [Fact]
     public void AHeartbeatIsAnswered_WhileTheReceiversDiskHangs()
     {
         VirtualTrio trio = StartLedBy("n1");

@@ -106,6 +106,9 @@ internal sealed class VirtualTrio
     /// <summary>The node whose AppendEntries are refused in a batch and lost when sent alone.</summary>
     internal string? LosesFrameOf { get; set; }
 
+    /// <summary>The group whose requests the transport keeps out of batches.</summary>
+    internal string? Unbatched { get; set; }
+
     internal Guid Cluster => _cluster;
 
     internal RaftNode this[string name] => _places[name].Node;
@@ -188,6 +191,8 @@ internal sealed class VirtualTrio
 
     private sealed class Transport(VirtualTrio trio) : IRaftTransport
     {
+        public bool CanBatch(GroupId group) => group.Name != trio.Unbatched;
+
         public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame)
         {
             RaftNode receiver = Find(to.Node, 1);

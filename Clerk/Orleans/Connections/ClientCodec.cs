@@ -4,32 +4,33 @@ using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.Raft.Node;
 
-namespace Quorleans.Hosting;
+namespace Quorleans.Clerk;
 
 /// <summary>
-/// The frames of a <see cref="CallLink"/>.
+/// The frames of a <see cref="ClientConnection"/>.
 /// <code>
-/// hello     00  cluster  node                                                 names, each after its length
+/// hello     00  cluster  node  [NAME:PASSWORD up to the end]                  names, each after its length; the user only with TLS
 /// batch     01 of writes, 02 of reads, 03 of reads that a follower may answer
 ///           u incarnation  group  the batch up to the end                     the group's name after its length
-/// question  04  ticket(8)                                                     for the late answer to a batch
-/// answer    status  flags  u log time  u pause  [leader]  [error]  result     the texts if flags has 1 and 2; 4: forbidden
-/// ticket    ff  ticket(8)                                                     in place of an answer that is late
+/// question  04  ticket(8)                                                     for the late response to a batch
+/// response  status  flags  u log time  u pause  [leader]  [error]  result     the texts if flags has 1 and 2; 4: forbidden
+/// ticket    ff  ticket(8)                                                     in place of a response that is late
 /// </code>
 /// Numbers are LEB128, the tickets little-endian.
 /// </summary>
-internal static class CallCodec
+internal static class ClientCodec
 {
     private const byte HelloFrame = 0, Writes = 1, Reads = 2, ReadsOnFollower = 3, Question = 4, Ticket = 0xff;
     private const byte HasLeader = 1, HasError = 2, IsForbidden = 4;
 
-    /// <summary>The first message of a client. Its answer is not empty if the server is that node.</summary>
-    public static byte[] Hello(string cluster, string node)
+    /// <summary>The first message of a client. Its response is not empty if the server is that node.</summary>
+    public static byte[] Hello(string cluster, string node, string? credentials = null)
     {
         PayloadWriter writer = new(64);
         writer.Byte(HelloFrame);
         writer.Bytes(Encoding.UTF8.GetBytes(cluster));
         writer.Bytes(Encoding.UTF8.GetBytes(node));
+        writer.Raw(Encoding.UTF8.GetBytes(credentials ?? ""));
         return writer.ToArray();
     }
 
@@ -44,7 +45,7 @@ internal static class CallCodec
         return writer.ToArray();
     }
 
-    /// <summary>Encodes the question for a late answer.</summary>
+    /// <summary>Encodes the question for a late response.</summary>
     public static byte[] Ask(long ticket) => WithTicket(Question, ticket);
 
     /// <summary>Reads a batch.</summary>
@@ -55,22 +56,26 @@ internal static class CallCodec
         byte kind = reader.Byte();
         long incarnation = reader.Varint();
         group = Encoding.UTF8.GetString(reader.Bytes());
-        request = new SubmitRequest(incarnation, kind != Writes, reader.Raw(reader.Remaining).ToArray()) { OnFollower = kind == ReadsOnFollower };
+        request = new SubmitRequest(incarnation, kind != Writes, reader.Raw(reader.Remaining).ToArray())
+        {
+            OnFollower = kind == ReadsOnFollower,
+        };
         return !reader.Failed && kind is Writes or Reads or ReadsOnFollower;
     }
 
-    /// <summary>Reads a question for a late answer.</summary>
+    /// <summary>Reads a question for a late response.</summary>
     public static bool TryReadQuestion(ReadOnlySpan<byte> frame, out long ticket) => TryReadTicket(frame, Question, out ticket);
 
-    /// <summary>Reads a ticket in place of an answer.</summary>
+    /// <summary>Reads a ticket in place of a response.</summary>
     public static bool TryReadLate(ReadOnlySpan<byte> frame, out long ticket) => TryReadTicket(frame, Ticket, out ticket);
 
-    /// <summary>Encodes an answer.</summary>
+    /// <summary>Encodes a response.</summary>
     public static byte[] Encode(SubmitReply reply)
     {
         PayloadWriter writer = new(reply.Result.Length + 32);
         writer.Byte((byte)reply.Status);
-        writer.Byte((byte)((reply.LeaderHint is null ? 0 : HasLeader) | (reply.Error is null ? 0 : HasError) | (reply.IsForbidden ? IsForbidden : 0)));
+        writer.Byte((byte)((reply.LeaderHint is null ? 0 : HasLeader) | (reply.Error is null ? 0 : HasError)
+            | (reply.IsForbidden ? IsForbidden : 0)));
         writer.Varint(reply.LogTimeMs);
         writer.Varint(reply.RetryAfterMs);
         if (reply.LeaderHint is { } leader) writer.Bytes(Encoding.UTF8.GetBytes(leader));
@@ -79,10 +84,10 @@ internal static class CallCodec
         return writer.ToArray();
     }
 
-    /// <summary>Encodes a ticket in place of a late answer.</summary>
+    /// <summary>Encodes a ticket in place of a late response.</summary>
     public static byte[] Late(long ticket) => WithTicket(Ticket, ticket);
 
-    /// <summary>Reads an answer.</summary>
+    /// <summary>Reads a response.</summary>
     /// <exception cref="InvalidDataException">It is malformed.</exception>
     public static SubmitReply Read(byte[] frame)
     {
@@ -91,7 +96,7 @@ internal static class CallCodec
         (long time, long pause) = (reader.Varint(), reader.Varint(int.MaxValue));
         string? leader = (flags & HasLeader) == 0 ? null : Encoding.UTF8.GetString(reader.Bytes());
         string? error = (flags & HasError) == 0 ? null : Encoding.UTF8.GetString(reader.Bytes());
-        if (reader.Failed || status == Ticket) throw new InvalidDataException($"An answer of {frame.Length} bytes is malformed.");
+        if (reader.Failed || status == Ticket) throw new InvalidDataException($"A response of {frame.Length} bytes is malformed.");
         return new SubmitReply((OutcomeStatus)status, frame.AsMemory(reader.Position))
         {
             LeaderHint = leader, LogTimeMs = time, Error = error, RetryAfterMs = (int)pause, IsForbidden = (flags & IsForbidden) != 0,

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Quorleans.Clerk;
 using Quorleans.Clustering.Tests.World;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
@@ -12,17 +13,19 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Clustering.Tests;
 
 /// <summary>The connections by which clients read and write.</summary>
-public sealed class CallLinkTests
+public sealed class ClientConnectionTests
 {
     private const string Cluster = "test", Group = "g1";
-    private uint _clients;
+    private static uint _clients;
 
-    [Fact]
-    public async Task TheLeader_ExecutesWritesAndReads()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task TheLeader_ExecutesWritesAndReads(bool hasTls)
     {
-        await using TableCluster cluster = await TableCluster.StartAsync();
+        await using TableCluster cluster = await TableCluster.StartAsync(hasTls: hasTls);
         string leader = await LeaderAsync(cluster);
-        CallLink link = await ConnectAsync(cluster, leader);
+        ClientConnection link = await ConnectAsync(cluster, leader);
         SubmitReply put = await link.SubmitAsync(Group, Put("a", "1"));
         Assert.Equal((OutcomeStatus.Ok, null, null), (put.Status, put.LeaderHint, put.Error));
         Assert.Equal((OperationStatus.Ok, "1"), ValueOf(await link.SubmitAsync(Group, Get("a"))));
@@ -38,7 +41,7 @@ public sealed class CallLinkTests
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
         string leader = await LeaderAsync(cluster);
-        CallLink link = await ConnectAsync(cluster, leader == "n1" ? "n2" : "n1");
+        ClientConnection link = await ConnectAsync(cluster, leader == "n1" ? "n2" : "n1");
         SubmitReply reply = await link.SubmitAsync(Group, Put("a", "1"));
         Assert.Equal((OutcomeStatus.NotLeader, leader), (reply.Status, reply.LeaderHint));
     }
@@ -47,7 +50,7 @@ public sealed class CallLinkTests
     public async Task WrongRequests_AreRefused_AndTheLinkStaysOpen()
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
-        CallLink link = await ConnectAsync(cluster, await LeaderAsync(cluster));
+        ClientConnection link = await ConnectAsync(cluster, await LeaderAsync(cluster));
         SubmitReply reply = await link.SubmitAsync(Group, new SubmitRequest(0, isQuery: false, [1, 2, 3]));
         Assert.Equal(OutcomeStatus.Invalid, reply.Status);
         Assert.NotEmpty(reply.Error!);
@@ -61,13 +64,15 @@ public sealed class CallLinkTests
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
         Uri place = cluster.Configuration.Find("n1").PeerUri;
-        await Assert.ThrowsAsync<PeerException>(() => CallLink.ConnectAsync(place, name, node, TimeProvider.System, CancellationToken.None).WaitAsync(Eventually.Timeout));
+        DirectConnectionException refusal = await Assert.ThrowsAsync<DirectConnectionException>(
+            () => ClientConnection.ConnectAsync(new(node, place), name, null, default).WaitAsync(Eventually.Timeout));
+        Assert.True(refusal.IsOtherNode);
     }
 
     [Fact]
     public async Task ANodeWithTooManyLinks_GivesNone()
     {
-        (Task<CallLink?> connecting, Socket accepted) = await GreetAsync();
+        (Task<ClientConnection?> connecting, Socket accepted) = await GreetAsync();
         accepted.Shutdown(SocketShutdown.Send);
         Assert.Null(await connecting.WaitAsync(Eventually.Timeout));
         accepted.Dispose();
@@ -76,11 +81,11 @@ public sealed class CallLinkTests
     [Fact]
     public async Task Requests_Fail_WhenTheNodeEnds()
     {
-        (Task<CallLink?> connecting, Socket accepted) = await GreetAsync();
-        byte[] hello = new byte[CallLink.Greeting.Length + 16 + CallCodec.Hello(Cluster, "n1").Length];
+        (Task<ClientConnection?> connecting, Socket accepted) = await GreetAsync();
+        byte[] hello = new byte[DirectProtocol.ClientGreeting.Length + 16 + ClientCodec.Hello(Cluster, "n1").Length];
         for (int count = 0; count < hello.Length;) count += await accepted.ReceiveAsync(hello.AsMemory(count));
-        accepted.Send(hello.AsSpan(CallLink.Greeting.Length)); // the same message as an answer
-        CallLink link = (await connecting.WaitAsync(Eventually.Timeout))!;
+        accepted.Send(hello.AsSpan(DirectProtocol.ClientGreeting.Length)); // the same message as an answer
+        ClientConnection link = (await connecting.WaitAsync(Eventually.Timeout))!;
         Task<SubmitReply> one = link.SubmitAsync(Group, Put("a", "1"));
         Task<SubmitReplies> several = link.SubmitAsync(new SubmitRequests([Group, Group], [Put("a", "1"), Put("b", "1")]));
         accepted.Close();
@@ -97,11 +102,11 @@ public sealed class CallLinkTests
         SubmitReply busy = Copy(new SubmitReply(OutcomeStatus.Busy, new byte[] { 1, 2 }) { LeaderHint = "", LogTimeMs = long.MaxValue, RetryAfterMs = 70 });
         Assert.Equal((OutcomeStatus.Busy, "", long.MaxValue, 70, null, false), (busy.Status, busy.LeaderHint, busy.LogTimeMs, busy.RetryAfterMs, busy.Error, busy.IsForbidden));
         Assert.Equal([1, 2], busy.Result.ToArray());
-        Assert.True(CallCodec.TryReadLate(CallCodec.Late(-5), out long ticket));
+        Assert.True(ClientCodec.TryReadLate(ClientCodec.Late(-5), out long ticket));
         Assert.Equal(-5, ticket);
         // This answer begins like a question, and is as long.
-        byte[] unknown = CallCodec.Encode(new SubmitReply(OutcomeStatus.Unknown, default) { LeaderHint = "n2", LogTimeMs = 20_000 });
-        Assert.Equal((9, true, false), (unknown.Length, CallCodec.TryReadQuestion(unknown, out _), CallCodec.TryReadLate(unknown, out _)));
+        byte[] unknown = ClientCodec.Encode(new SubmitReply(OutcomeStatus.Unknown, default) { LeaderHint = "n2", LogTimeMs = 20_000 });
+        Assert.Equal((9, true, false), (unknown.Length, ClientCodec.TryReadQuestion(unknown, out _), ClientCodec.TryReadLate(unknown, out _)));
     }
 
     [Theory]
@@ -109,22 +114,22 @@ public sealed class CallLinkTests
     [InlineData(new byte[] { 1 })]
     [InlineData(new byte[] { 1, 0, 5, 1 })]
     [InlineData(new byte[] { 9, 0, 0 })]
-    public void MalformedFrames_AreNoBatches(byte[] frame) => Assert.False(CallCodec.TryRead(frame, out _, out _));
+    public void MalformedFrames_AreNoBatches(byte[] frame) => Assert.False(ClientCodec.TryRead(frame, out _, out _));
 
     /// <summary>Connects a client to a node that has only answered the greeting.</summary>
-    private static async Task<(Task<CallLink?> Client, Socket Node)> GreetAsync()
+    private static async Task<(Task<ClientConnection?> Client, Socket Node)> GreetAsync()
     {
         using TcpListener node = new(IPAddress.Loopback, 0);
         node.Start();
         Uri place = new UriBuilder(Uri.UriSchemeHttp, "127.0.0.1", ((IPEndPoint)node.LocalEndpoint).Port).Uri;
-        Task<CallLink?> client = CallLink.ConnectAsync(place, Cluster, "n1", TimeProvider.System, CancellationToken.None);
+        Task<ClientConnection?> client = ClientConnection.ConnectAsync(new("n1", place), Cluster, null, default);
         Socket accepted = await node.AcceptSocketAsync();
-        accepted.Send(CallLink.Greeting);
+        accepted.Send(DirectProtocol.ClientGreeting);
         return (client, accepted);
     }
 
     /// <summary>Sends batches, and asks for late replies as the Clerk does. On a busy machine, the node answers the call before all outcomes are known.</summary>
-    private static async Task<List<SubmitReply>> AllRepliesAsync(CallLink link, SubmitRequests batches)
+    private static async Task<List<SubmitReply>> AllRepliesAsync(ClientConnection link, SubmitRequests batches)
     {
         SubmitReplies answer = await link.SubmitAsync(batches);
         Queue<long> tickets = new(answer.Tickets);
@@ -134,10 +139,12 @@ public sealed class CallLinkTests
         return replies;
     }
 
-    private static SubmitReply Copy(SubmitReply reply) => CallCodec.Read(CallCodec.Encode(reply));
+    private static SubmitReply Copy(SubmitReply reply) => ClientCodec.Read(ClientCodec.Encode(reply));
 
-    private static async Task<CallLink> ConnectAsync(TableCluster cluster, string node) =>
-        (await CallLink.ConnectAsync(cluster.Configuration.Find(node).PeerUri, Cluster, node, TimeProvider.System, CancellationToken.None).WaitAsync(Eventually.Timeout))!;
+    private static async Task<ClientConnection> ConnectAsync(TableCluster cluster, string node) =>
+        (await ClientConnection.ConnectAsync(
+            new(node, cluster.Configuration.Find(node).PeerUri, cluster.Peers().Certificates), Cluster, null, default)
+            .WaitAsync(Eventually.Timeout))!;
 
     private static async Task<string> LeaderAsync(TableCluster cluster)
     {
@@ -151,15 +158,15 @@ public sealed class CallLinkTests
         return leader;
     }
 
-    private SubmitRequest Put(string key, string value)
+    internal static SubmitRequest Put(string key, string value)
     {
         WriteBatchBuilder batch = new(KeyValueLimits.Default);
-        batch.Begin(new ClientId(++_clients));
+        batch.Begin(new ClientId(Interlocked.Increment(ref _clients)));
         Assert.True(batch.TryAdd(new WriteOperation { Kind = OperationKind.Put, Sequence = 1, Floor = 0, DeadlineMs = 1_000_000, Key = Encoding.ASCII.GetBytes(key), Value = Encoding.ASCII.GetBytes(value) }));
         return new SubmitRequest(0, isQuery: false, batch.ToArray());
     }
 
-    private static SubmitRequest Get(string key)
+    internal static SubmitRequest Get(string key)
     {
         ReadBatchBuilder batch = new(KeyValueLimits.Default);
         batch.Begin();
@@ -167,7 +174,7 @@ public sealed class CallLinkTests
         return new SubmitRequest(0, isQuery: true, batch.ToArray());
     }
 
-    private static (OperationStatus Status, string Value) ValueOf(SubmitReply reply)
+    internal static (OperationStatus Status, string Value) ValueOf(SubmitReply reply)
     {
         Assert.Equal(OutcomeStatus.Ok, reply.Status);
         ResultBatchReader results = new(reply.Result);

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Quorleans.Clerk;
 using Quorleans.Clustering.Tests.World;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
@@ -14,16 +15,18 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Clustering.Tests;
 
 /// <summary>The connections between peer ports that carry Raft's messages.</summary>
-public sealed class PeerLinkTests
+public sealed class NodeTransportTests
 {
     private static readonly GroupId Group = new("g1", 1);
     private static readonly Member N1 = new(new MemberId(1), "n1", Guid.NewGuid());
 
-    // The other transport of these nodes carries no group but members, so only links can have done it.
-    [Fact]
-    public async Task AllGroupsElectLeaders_OverLinks()
+    // These nodes have no silos, and HTTP/2 carries only members. So only direct connections can have done it.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task AllGroupsElectLeaders_OverDirectConnections(bool hasTls)
     {
-        await using TableCluster cluster = await TableCluster.StartAsync();
+        await using TableCluster cluster = await TableCluster.StartAsync(hasTls: hasTls);
         await AllFollowLeadersAsync(cluster);
     }
 
@@ -44,26 +47,28 @@ public sealed class PeerLinkTests
         await using TableCluster cluster = await TableCluster.StartAsync();
         Uri place = new UriBuilder(Uri.UriSchemeHttp, "localhost", cluster.Configuration.Find("n1").Peer).Uri;
         Guid id = cluster["n1"].Report().ClusterId!.Value;
-        Assert.True((await PeerLinkClient.ConnectAsync(place, id, "n1", TimeProvider.System, CancellationToken.None).WaitAsync(Eventually.Timeout))!.IsOpen);
+        Assert.True((await ConnectAsync(place, id, "n1"))!.IsOpen);
         foreach ((Guid otherId, string otherName) in ((Guid, string)[])[(id, "n2"), (id, "n"), (id, "n10"), (Guid.NewGuid(), "n1")])
-            await Assert.ThrowsAsync<PeerException>(() => PeerLinkClient.ConnectAsync(place, otherId, otherName, TimeProvider.System, CancellationToken.None).WaitAsync(Eventually.Timeout));
+            Assert.True((await Assert.ThrowsAsync<DirectConnectionException>(() => ConnectAsync(place, otherId, otherName))).IsOtherNode);
     }
 
     // An exception that leaves the thread of the link ends a node's process.
-    [Fact]
-    public async Task AnAttemptToConnect_CanBeCancelledAtAnyMoment()
+    [Theory]
+    [InlineData(false, 600, 12)]
+    [InlineData(true, 60, 2000)]
+    public async Task AnAttemptToConnect_CanBeCancelledAtAnyMoment(bool hasTls, int attempts, int spins)
     {
-        await using TableCluster cluster = await TableCluster.StartAsync();
-        Uri place = cluster.Configuration.Find("n1").PeerUri;
+        await using TableCluster cluster = await TableCluster.StartAsync(hasTls: hasTls);
+        DirectTarget target = new("n1", cluster.Configuration.Find("n1").PeerUri, cluster["n2"].Peers.Certificates);
         Guid id = cluster["n1"].Report().ClusterId!.Value;
         (int connected, int escaped) = (0, 0);
         void Count(object sender, UnhandledExceptionEventArgs e) => Interlocked.Increment(ref escaped);
         AppDomain.CurrentDomain.UnhandledException += Count;
-        for (int i = 0; i < 600; i++)
+        for (int i = 0; i < attempts; i++)
         {
             using CancellationTokenSource stop = new();
-            Task<PeerLinkClient?> attempt = PeerLinkClient.ConnectAsync(place, id, "n1", TimeProvider.System, stop.Token);
-            Thread.SpinWait(i * 12);
+            Task<OutgoingConnection?> attempt = NodeTransport.ConnectAsync(target, id, stop.Token);
+            Thread.SpinWait(i * spins);
             await stop.CancelAsync();
             try
             {
@@ -78,13 +83,14 @@ public sealed class PeerLinkTests
 
         AppDomain.CurrentDomain.UnhandledException -= Count;
         Assert.Equal(0, escaped);
-        Assert.InRange(connected, 0, 599);
+        Assert.InRange(connected, 0, attempts - 1);
     }
 
     [Fact]
     public async Task AServerThatHasNotStarted_CanBeDisposed()
     {
-        PeerListener listener = new();
+        using PeerClient peers = new(ClusterOf(1), TimeProvider.System);
+        PeerListener listener = new(new DirectServer("n1", peers, null!), new PendingHandshakes(peers.Refusals, TimeProvider.System));
         await listener.DisposeAsync();
         Assert.Null(await listener.AcceptAsync());
     }
@@ -97,9 +103,9 @@ public sealed class PeerLinkTests
         await using WebApplication earlier = builder.Build();
         await earlier.StartAsync();
         using PeerClient peers = new(ClusterOf(new Uri(earlier.Urls.Single()).Port), TimeProvider.System) { ClusterId = Guid.NewGuid() };
-        Assert.Null(await PeerLinkClient.ConnectAsync(peers.Configuration.Nodes[0].PeerUri, Guid.NewGuid(), "n1", TimeProvider.System, CancellationToken.None).WaitAsync(Eventually.Timeout));
+        Assert.Null(await ConnectAsync(peers.Configuration.Nodes[0].PeerUri, Guid.NewGuid(), "n1"));
         OtherTransport others = new();
-        using LinkedTransport transport = new(peers, others, static _ => true);
+        using NodeTransport transport = Open(peers, others);
         for (byte i = 0; i < 10; i++) Assert.Equal([i], await SendAsync(transport, i));
         Assert.Equal(10, others.Frames.Count);
     }
@@ -112,26 +118,29 @@ public sealed class PeerLinkTests
         int port = ((IPEndPoint)free.LocalEndpoint).Port;
         free.Stop();
         using PeerClient peers = new(ClusterOf(port), TimeProvider.System) { ClusterId = Guid.NewGuid() };
-        using LinkedTransport transport = new(peers, new OtherTransport(), static _ => true);
+        using NodeTransport transport = Open(peers, new OtherTransport());
         Assert.Equal([1], await SendAsync(transport, 1));
         Assert.Equal([2], await SendAsync(transport, 2));
     }
 
     // A leader whose silo is not up could not be reached by clients.
-    [Fact]
-    public async Task OnlyMembersUsesLinks_WhileASiloIsNotUp()
+    [Theory]
+    [InlineData(RaftTransport.Direct, false)]
+    [InlineData(RaftTransport.GrainCalls, true)]
+    public async Task OnlyMembersUsesDirectConnections_ByDefault_AndWhileASiloIsNotUp(RaftTransport option, bool areSilosUp)
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
         OtherTransport others = new();
-        PeerClient peers = cluster.Peers();
+        PeerClient peers = cluster.Peers(cluster.Configuration with { RaftTransport = option });
         peers.ClusterId = cluster["n1"].Report().ClusterId;
-        using LinkedTransport transport = new(peers, others, static _ => false);
-        await Eventually.Holds("members has a link", async () =>
-        {
-            int before = others.Frames.Count;
-            await transport.SendAsync(new GroupId(GroupNames.Members, 1), N1, MessageKind.AppendEntries, [1]);
-            return others.Frames.Count == before;
-        });
+        using NodeTransport transport = Open(peers, others, areSilosUp);
+        GroupId members = new(GroupNames.Members, 1);
+        // The node refuses the frame: over HTTP/2 with an error, and on a direct connection with an empty response.
+        Task<byte[]> SendToMembersAsync() => transport.SendAsync(members, N1, MessageKind.AppendEntries, [1]);
+        await Assert.ThrowsAsync<PeerException>(SendToMembersAsync);
+        await Eventually.Holds("members has a direct connection", async () => await Record.ExceptionAsync(SendToMembersAsync) is null);
+        Assert.Empty(others.Frames);
+        Assert.Equal((false, true), (transport.CanBatch(members), transport.CanBatch(Group)));
         Assert.Equal([2], await SendAsync(transport, 2));
         Assert.Equal([[1], [2]], await transport.SendBatchAsync("n1", [new GroupFrame(new GroupId(GroupNames.Members, 1), [1]), new GroupFrame(Group, [2])]));
     }
@@ -142,11 +151,11 @@ public sealed class PeerLinkTests
         using TcpListener peer = new(IPAddress.Loopback, 0);
         peer.Start();
         Guid cluster = Guid.NewGuid();
-        Task<PeerLinkClient?> connecting = PeerLinkClient.ConnectAsync(ClusterOf(((IPEndPoint)peer.LocalEndpoint).Port).Nodes[0].PeerUri, cluster, "n1", TimeProvider.System, CancellationToken.None);
+        Task<OutgoingConnection?> connecting = ConnectAsync(ClusterOf(((IPEndPoint)peer.LocalEndpoint).Port).Nodes[0].PeerUri, cluster, "n1");
         using (Socket accepted = await peer.AcceptSocketAsync())
         {
-            accepted.Send(PeerLink.Introduce(cluster, "n1"));
-            PeerLinkClient link = (await connecting.WaitAsync(Eventually.Timeout))!;
+            accepted.Send(DirectProtocol.Introduce(cluster, "n1"));
+            OutgoingConnection link = (await connecting.WaitAsync(Eventually.Timeout))!;
             Task<byte[]> single = link.SendAsync([1, 2, 3]);
             Task<byte[][]> several = link.SendBatchAsync([[1], [2]]);
             Assert.False(single.IsCompleted || several.IsCompleted);
@@ -165,14 +174,25 @@ public sealed class PeerLinkTests
                 && await LeaderOf(cluster["n2"], group) == leader && await LeaderOf(cluster["n3"], group) == leader);
     }
 
+    private static Task<OutgoingConnection?> ConnectAsync(Uri place, Guid cluster, string node) =>
+        NodeTransport.ConnectAsync(new(node, place), cluster, default).WaitAsync(Eventually.Timeout);
+
+    private static NodeTransport Open(PeerClient peers, IRaftTransport grains, bool areSilosUp = true)
+    {
+        NodeTransport transport = new(peers);
+        transport.ConnectGrains(grains, _ => areSilosUp);
+        return transport;
+    }
+
     private static async Task<string?> LeaderOf(TableNode node, string group) => (await node.StateAsync(group))?.Leader;
 
-    private static Task<byte[]> SendAsync(LinkedTransport transport, byte content) =>
+    private static Task<byte[]> SendAsync(NodeTransport transport, byte content) =>
         transport.SendAsync(Group, N1, MessageKind.AppendEntries, [content]).WaitAsync(Eventually.Timeout);
 
     private static ClusterConfiguration ClusterOf(int port) => new()
     {
         Cluster = "test", Nodes = [new ConfiguredNode { Name = "n1", Silo = 1, Gateway = 2, Http = 3, Peer = port, Data = "none" }], Members = ["n1"], Replicas = ["n1"],
+        RaftTransport = RaftTransport.Direct,
     };
 
     private sealed class OtherTransport : IRaftTransport

@@ -1,0 +1,128 @@
+using System.Text;
+using Quorleans.Clerk;
+using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Raft;
+using Quorleans.Raft.Node;
+
+namespace Quorleans.Hosting;
+
+/// <summary>
+/// The receiving side of a <see cref="ClientConnection"/>: checks the user's role for each request, as <see cref="CallGuard"/> does for
+/// grain calls, and passes the request to this process's node.
+/// </summary>
+/// <param name="channel">The connection, after the client's greeting.</param>
+/// <param name="hello">The <see cref="ClientCodec.Hello"/> for this node. Clients that expect another node or cluster are refused.</param>
+/// <param name="service">Has the node and the users.</param>
+/// <param name="isNode">Whether the client has a node's certificate, which needs no user.</param>
+internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerService service, bool isNode)
+    : DirectConnection(channel, NodeTransport.Deliver)
+{
+    // Copying more would delay the node's event loop, which answers small requests itself.
+    private const int LargeBytes = 64 << 10;
+
+    // Requests stay in memory while the slow hash of a password is computed. Each counts with the size of its state, too.
+    private const int MaximumWaitingBytes = 32 << 20, RequestBytes = 16 << 10;
+    private const int MaximumCredentialsBytes = 8 << 10;
+
+    private static readonly SubmitReply Starting = new(OutcomeStatus.Unavailable, default) { Error = "This node is still starting." };
+    private static readonly SubmitReply Malformed = new(OutcomeStatus.Invalid, default) { Error = "The request is malformed." };
+    private static readonly SubmitReply Checking = new(OutcomeStatus.Busy, default) { Error = "This node is checking the password." };
+    private bool _isWelcome;
+    private string? _credentials, _user;
+    private int _waitingBytes;
+
+    /// <inheritdoc/>
+    protected override void Take(long number, byte[][] frames)
+    {
+        if (!_isWelcome) Write(number, Welcome(frames) ? hello : []);
+        // The peer port opens before the node has read the users. Until then it cannot tell whether a client needs one.
+        else if (service.Node() is not { } node || (!isNode && service.Users is { Secret: null })) WriteAll(number, frames.Length, Starting);
+        else if (Volatile.Read(ref _waitingBytes) > MaximumWaitingBytes) WriteAll(number, frames.Length, Checking);
+        else _ = frames.Length == 1 ? RespondAsync(node, number, frames[0]) : RespondAsync(node, number, frames);
+    }
+
+    // The node may have logged the batch.
+    private static SubmitReply Failed(Exception cause) => new(OutcomeStatus.Unknown, default) { Error = cause.Message };
+
+    private bool Welcome(byte[][] frames)
+    {
+        if (frames is not [var frame] || !frame.AsSpan().StartsWith(hello)) return false;
+        if (frame.Length > hello.Length + MaximumCredentialsBytes) return false;
+        _credentials = frame.Length == hello.Length ? null : Encoding.UTF8.GetString(frame.AsSpan(hello.Length));
+        _user = NodeGrain.NameOf(_credentials);
+        return _isWelcome = true;
+    }
+
+    private async Task RespondAsync(NodeService node, long number, byte[] frame)
+    {
+        SubmitReply reply = Malformed;
+        try
+        {
+            if (ClientCodec.TryReadQuestion(frame, out long ticket))
+            {
+                reply = await RefuseAsync(CallGuard.RoleOfLateReplies, frame.Length).ConfigureAwait(false)
+                    ?? await node.AwaitReplyAsync(ticket, _user).ConfigureAwait(false);
+            }
+            else if (ClientCodec.TryRead(frame, out string group, out SubmitRequest request))
+            {
+                reply = await RefuseAsync(CallGuard.RoleOf(group, request), frame.Length).ConfigureAwait(false)
+                    ?? await node.SubmitAsync(group, request).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            reply = Failed(e);
+        }
+
+        if (reply.Result.Length > LargeBytes) await Task.Yield();
+        Write(number, ClientCodec.Encode(reply));
+    }
+
+    private async Task RespondAsync(NodeService node, long number, byte[][] frames)
+    {
+        SubmitRequests requests = new(new string[frames.Length], new SubmitRequest[frames.Length]);
+        (bool isGood, int bytes) = (true, 0);
+        for (int i = 0; i < frames.Length; i++)
+        {
+            isGood &= ClientCodec.TryRead(frames[i], out requests.Groups[i], out requests.Batches[i]);
+            bytes += frames[i].Length;
+        }
+
+        try
+        {
+            if ((isGood ? await RefuseAsync(CallGuard.RoleOf(requests), bytes).ConfigureAwait(false) : Malformed) is { } refusal)
+            {
+                WriteAll(number, frames.Length, refusal);
+                return;
+            }
+
+            SubmitReplies response = await node.SubmitBatchesAsync(requests, _user).ConfigureAwait(false);
+            if (response.Replies.Sum(static reply => reply?.Result.Length ?? 0) > LargeBytes) await Task.Yield();
+            int late = 0;
+            Write(number, Array.ConvertAll(
+                response.Replies, reply => reply is null ? ClientCodec.Late(response.Tickets[late++]) : ClientCodec.Encode(reply)));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            WriteAll(number, frames.Length, Failed(e));
+        }
+    }
+
+    /// <summary>Checks the user against the current list, so that a removal or a new role applies to open connections.</summary>
+    /// <returns>The refusal; null if the request is allowed.</returns>
+    private async ValueTask<SubmitReply?> RefuseAsync(UserRole needed, int bytes)
+    {
+        if (isNode || service.Users is not { HasUsers: true } users) return null;
+        Interlocked.Add(ref _waitingBytes, bytes + RequestBytes);
+        try
+        {
+            return await users.RefuseAsync(_credentials, needed).ConfigureAwait(false) is { } reason ? CallGuard.Forbid(reason) : null;
+        }
+        finally
+        {
+            Interlocked.Add(ref _waitingBytes, -bytes - RequestBytes);
+        }
+    }
+
+    private void WriteAll(long number, int count, SubmitReply reply) => Write(number, [.. Enumerable.Repeat(ClientCodec.Encode(reply), count)]);
+}

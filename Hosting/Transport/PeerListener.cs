@@ -1,0 +1,168 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorleans.Clerk;
+
+namespace Quorleans.Hosting;
+
+/// <summary>
+/// Accepts the connections to a peer port. A direct connection gets a thread of its own, and all others are passed to the HTTP server.
+/// The first bytes are read without an asynchronous operation, as <see cref="SocketStream"/> requires.
+/// </summary>
+/// <param name="direct">Serves the direct connections.</param>
+/// <param name="pending">Limits the connections that have not completed their handshake.</param>
+internal sealed class PeerListener(DirectServer direct, PendingHandshakes pending) : IConnectionListenerFactory, IConnectionListener
+{
+    private const int Backlog = 512, KeepAliveSeconds = 60, TlsHeaderBytes = 5, MaximumHelloBytes = 8 << 10;
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(1), LastLook = TimeSpan.FromMilliseconds(50);
+
+    // Continuations run inline, because the transport's thread already belongs to the pool.
+    private readonly SocketConnectionContextFactory _connections =
+        new(new SocketConnectionFactoryOptions { UnsafePreferInlineScheduling = true }, NullLogger.Instance);
+
+    private readonly Channel<ConnectionContext> _http = Channel.CreateBounded<ConnectionContext>(Backlog);
+    private readonly List<Socket> _sockets = []; // one for each address
+
+    private enum Kind
+    {
+        Unknown,
+        Http,
+        Direct,
+        DirectWithTls,
+    }
+
+    /// <inheritdoc/>
+    public EndPoint EndPoint { get; private set; } = null!;
+
+    /// <summary>Creates the socket for an endpoint. On <c>[::]</c> it also accepts IPv4, as those of Orleans and Kestrel do.</summary>
+    public static Socket CreateSocket(EndPoint endpoint)
+    {
+        Socket socket = new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        if (endpoint is IPEndPoint { Address: var address } && address.Equals(IPAddress.IPv6Any)) socket.DualMode = true;
+        return socket;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        Socket socket = CreateSocket(endpoint);
+        try
+        {
+            socket.Bind(endpoint);
+        }
+        catch (SocketException cause)
+        {
+            socket.Dispose();
+            if (cause.SocketErrorCode == SocketError.AddressAlreadyInUse) throw new AddressInUseException(cause.Message, cause);
+            throw;
+        }
+
+        lock (_sockets) _sockets.Add(socket);
+        socket.Listen(Backlog);
+        EndPoint = socket.LocalEndPoint!;
+        _ = ListenAsync(socket);
+        return new ValueTask<IConnectionListener>(this);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+    {
+        while (await _http.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+            if (_http.Reader.TryRead(out ConnectionContext? next)) return next;
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        lock (_sockets) _sockets.ForEach(static socket => socket.Dispose());
+        _http.Writer.TryComplete();
+        pending.AbortAll();
+        direct.Stop();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => UnbindAsync();
+
+    private async Task ListenAsync(Socket socket)
+    {
+        while (true)
+        {
+            try
+            {
+                _ = SortAsync(await socket.AcceptAsync().ConfigureAwait(false));
+            }
+            catch (ObjectDisposedException)
+            {
+                return;
+            }
+            catch (SocketException e)
+            {
+                if (e.SocketErrorCode == SocketError.OperationAborted) return;
+                // The peer has closed the connection, or the process has too many open files.
+                await Task.Delay(LastLook).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task SortAsync(Socket socket)
+    {
+        PendingHandshakes.Handshake? handshake = null;
+        try
+        {
+            handshake = pending.Begin(socket);
+            Kind kind;
+            // The timeout of the handshake closes the socket, which ends this loop.
+            for (TimeSpan pause = FirstLook; (kind = Peek(handshake)) == Kind.Unknown; pause = pause * 2 < LastLook ? pause * 2 : LastLook)
+                await Task.Delay(pause).ConfigureAwait(false);
+            if (kind == Kind.Http ? TryPassOn(handshake) : TryServe(handshake, kind == Kind.DirectWithTls)) return;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException or EndOfStreamException)
+        {
+            // The peer has closed the connection, or its time is over.
+        }
+
+        handshake?.Abort(reason: null);
+        socket.Dispose();
+    }
+
+    private bool TryPassOn(PendingHandshakes.Handshake handshake)
+    {
+        handshake.Socket.NoDelay = true;
+        return handshake.TryEnd() && _http.Writer.TryWrite(_connections.Create(handshake.Socket));
+    }
+
+    private bool TryServe(PendingHandshakes.Handshake handshake, bool isTls)
+    {
+        // Ends the connections of clients that have vanished.
+        handshake.Socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        handshake.Socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+        return DirectConnection.TryStartThread("direct session", () => direct.Serve(handshake, isTls));
+    }
+
+    /// <summary>Looks at the bytes that have arrived, and leaves them in the socket.</summary>
+    private Kind Peek(PendingHandshakes.Handshake handshake)
+    {
+        if (!handshake.Socket.Poll(TimeSpan.Zero, SelectMode.SelectRead)) return Kind.Unknown;
+        Span<byte> first = stackalloc byte[MaximumHelloBytes];
+        first = first[..handshake.Socket.Receive(first, SocketFlags.Peek)];
+        if (first.IsEmpty) throw new EndOfStreamException();
+        handshake.HasSent = true;
+        if (first[0] == 0x16 && direct.HasTls)
+        {
+            // The first record of TLS lists the application protocols in clear text. The handshake then negotiates them properly.
+            if (first.IndexOf(DirectProtocol.Alpn.Protocol.Span) >= 0) return Kind.DirectWithTls;
+            int length = TlsHeaderBytes + (first.Length < TlsHeaderBytes ? 0 : BinaryPrimitives.ReadUInt16BigEndian(first[3..]));
+            return first.Length < Math.Min(length, MaximumHelloBytes) ? Kind.Unknown : Kind.Http;
+        }
+
+        first = first[..Math.Min(first.Length, DirectProtocol.GreetingBytes)];
+        if (!DirectProtocol.RaftGreeting.StartsWith(first) && !DirectProtocol.ClientGreeting.StartsWith(first)) return Kind.Http;
+        return first.Length == DirectProtocol.GreetingBytes ? Kind.Direct : Kind.Unknown;
+    }
+}
