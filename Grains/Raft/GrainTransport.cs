@@ -70,6 +70,6 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
         return (await earlier.Grain.AppendEntries(new RaftFrames(requests)).ConfigureAwait(false)).Bytes;
     }
 
-    private IRaftReplicaGrain ReplicaOf(GroupId group, string node) =>
-        _replicas.GetOrAdd((group.Name, node), static (key, factory) => factory.GetGrain<IRaftReplicaGrain>($"{key.Group}/{key.Node}"), grains);
+    private IRaftReplicaGrain ReplicaOf(GroupId group, string node) => _replicas.GetOrAdd(
+        (group.Name, node), static (key, factory) => factory.GetGrain<IRaftReplicaGrain>($"{key.Group}/{key.Node}"), grains);
 }

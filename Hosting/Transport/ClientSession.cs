@@ -36,7 +36,8 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
     {
         if (!_isWelcome) Write(number, Welcome(frames) ? hello : []);
         // The peer port opens before the node has read the users. Until then it cannot tell whether a client needs one.
-        else if (service.Node() is not { } node || (!isNode && service.Users is { Secret: null })) WriteAll(number, frames.Length, Starting);
+        else if (service.Node() is not { } node || (!isNode && service.Users is { Secret: null }))
+            WriteAll(number, frames.Length, Starting);
         else if (Volatile.Read(ref _waitingBytes) > MaximumWaitingBytes) WriteAll(number, frames.Length, Checking);
         else _ = frames.Length == 1 ? RespondAsync(node, number, frames[0]) : RespondAsync(node, number, frames);
     }
@@ -124,5 +125,6 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
         }
     }
 
-    private void WriteAll(long number, int count, SubmitReply reply) => Write(number, [.. Enumerable.Repeat(ClientCodec.Encode(reply), count)]);
+    private void WriteAll(long number, int count, SubmitReply reply) =>
+        Write(number, [.. Enumerable.Repeat(ClientCodec.Encode(reply), count)]);
 }

@@ -74,7 +74,8 @@ internal sealed class DirectServer(string name, PeerClient peers, PeerService se
             RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
             {
                 isChecked = true;
-                if (certificate is null) peers.Refusals.Report($"{handshake.Peer} connected to port {handshake.Port} without a certificate");
+                if (certificate is null)
+                    peers.Refusals.Report($"{handshake.Peer} connected to port {handshake.Port} without a certificate");
                 return certificates.IsClient(certificate, chain);
             },
         };
@@ -95,12 +96,12 @@ internal sealed class DirectServer(string name, PeerClient peers, PeerService se
 
     private DirectConnection? Admit(DirectChannel channel, byte[] greeting, bool isNode, PendingHandshakes.Handshake from)
     {
-        bool isRaft = DirectProtocol.RaftGreeting.SequenceEqual(greeting);
+        bool isRaft = DirectProtocol.RaftGreeting.SequenceEqual(greeting), isPlain = channel.Tls is null;
         string? refusal =
-            channel.Tls is null && peers.Certificates is { AcceptsPlain: false } ? "without TLS. It needs the cluster's secret or certificates"
-            : channel.Tls is null && peers.HasApplicationTls ? "without TLS. The application uses Orleans' TLS, so it must use grain calls"
+            isPlain && peers.Certificates is { AcceptsPlain: false } ? "without TLS. It needs the cluster's secret or certificates"
+            : isPlain && peers.HasApplicationTls ? "without TLS. The application uses Orleans' TLS, so it must use grain calls"
             : !isRaft && !DirectProtocol.ClientGreeting.SequenceEqual(greeting) ? "with an unknown greeting"
-            : isRaft && channel.Tls is not null && !isNode ? "with a client's certificate. Only a node may send Raft's messages"
+            : isRaft && !isPlain && !isNode ? "with a client's certificate. Only a node may send Raft's messages"
             : null;
         if (refusal is null)
         {
@@ -109,8 +110,10 @@ internal sealed class DirectServer(string name, PeerClient peers, PeerService se
                 : new ClientSession(channel, ClientCodec.Hello(peers.Configuration.Cluster, name), service, isNode);
             int maximum = isRaft ? MaximumRaftSessions : MaximumClientSessions;
             bool isAdded;
-            lock (_sessions) isAdded = !_isOver && _sessions.Count(other => other is RaftSession == isRaft) < maximum && _sessions.Add(session);
-            if (isAdded) return Welcome(session, channel, isRaft ? DirectProtocol.Introduce(peers.ClusterId ?? Guid.Empty, name) : greeting);
+            lock (_sessions)
+                isAdded = !_isOver && _sessions.Count(other => other is RaftSession == isRaft) < maximum && _sessions.Add(session);
+            byte[] response = isRaft ? DirectProtocol.Introduce(peers.ClusterId ?? Guid.Empty, name) : greeting;
+            if (isAdded) return Welcome(session, channel, response);
             if (_isOver) return null;
             refusal = FormattableString.Invariant($"while the port has its maximum of {maximum} direct connections of this kind");
         }

@@ -6,7 +6,8 @@ namespace Quorleans.Hosting;
 /// <summary>The receiving side of another node's direct connection: passes Raft's requests to this process's node.</summary>
 /// <param name="channel">The connection, after the peer's greeting.</param>
 /// <param name="service">Has the node.</param>
-internal sealed class RaftSession(DirectChannel channel, PeerService service) : DirectConnection(channel, NodeTransport.Deliver), IAnswerSink
+internal sealed class RaftSession(DirectChannel channel, PeerService service)
+    : DirectConnection(channel, NodeTransport.Deliver), IAnswerSink
 {
     /// <inheritdoc/>
     public void Answer(long number, byte[] answer) => Write(number, answer);

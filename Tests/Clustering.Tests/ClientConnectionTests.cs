@@ -106,7 +106,8 @@ public sealed class ClientConnectionTests
         Assert.Equal(-5, ticket);
         // This answer begins like a question, and is as long.
         byte[] unknown = ClientCodec.Encode(new SubmitReply(OutcomeStatus.Unknown, default) { LeaderHint = "n2", LogTimeMs = 20_000 });
-        Assert.Equal((9, true, false), (unknown.Length, ClientCodec.TryReadQuestion(unknown, out _), ClientCodec.TryReadLate(unknown, out _)));
+        Assert.Equal((9, true, false),
+            (unknown.Length, ClientCodec.TryReadQuestion(unknown, out _), ClientCodec.TryReadLate(unknown, out _)));
     }
 
     [Theory]

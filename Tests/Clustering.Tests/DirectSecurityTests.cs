@@ -87,7 +87,8 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         // This client accepts the node, so only the node can refuse.
         string common = ClusterSecret.Create();
         await StartAsync(cluster => cluster.WithSecret(ClusterSecret.Parse(common, "It"), TlsMode.Require));
-        ClusterCertificates early = new(ClusterSecret.Parse($"{ClusterSecret.Create()},{common}", "It"), isNode: false, TimeProvider.System);
+        ClusterSecret both = ClusterSecret.Parse($"{ClusterSecret.Create()},{common}", "It");
+        ClusterCertificates early = new(both, isNode: false, TimeProvider.System);
         refusal = await Assert.ThrowsAsync<AuthenticationException>(() => ConnectAsync(early));
         Assert.Contains("it refuses this process's secret", refusal.Message, StringComparison.Ordinal);
         await _log.HasAsync("the peer has another secret");

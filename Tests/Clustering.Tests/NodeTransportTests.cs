@@ -151,7 +151,8 @@ public sealed class NodeTransportTests
         using TcpListener peer = new(IPAddress.Loopback, 0);
         peer.Start();
         Guid cluster = Guid.NewGuid();
-        Task<OutgoingConnection?> connecting = ConnectAsync(ClusterOf(((IPEndPoint)peer.LocalEndpoint).Port).Nodes[0].PeerUri, cluster, "n1");
+        Task<OutgoingConnection?> connecting =
+            ConnectAsync(ClusterOf(((IPEndPoint)peer.LocalEndpoint).Port).Nodes[0].PeerUri, cluster, "n1");
         using (Socket accepted = await peer.AcceptSocketAsync())
         {
             accepted.Send(DirectProtocol.Introduce(cluster, "n1"));

@@ -70,7 +70,8 @@ public sealed class RaftTransportTests
         {
             if (context.MethodName != nameof(IRaftReplicaGrain.AppendEntries)) return context.Invoke();
             Keys.Enqueue(context.TargetId.Key.ToString()!);
-            if (IsEarlierVersion && context.Request.GetArgument(0) is RaftFrame frame) context.Request.SetArgument(0, new RaftFrame(frame.Bytes));
+            if (IsEarlierVersion && context.Request.GetArgument(0) is RaftFrame frame)
+                context.Request.SetArgument(0, new RaftFrame(frame.Bytes));
             return context.Invoke();
         }
     }

@@ -39,7 +39,7 @@ public sealed class DashboardTests
         await cluster.StartAsync("n1", "n2", "n3");
         await using TestClient client = await TestClient.ConnectAsync(cluster);
         // One of the three nodes leads at least two of the four groups, so it sends batches.
-        await client.Shards.JoinAsync([new JoiningGroup(2, cluster.Nodes), new JoiningGroup(3, cluster.Nodes)]);
+        await client.Shards.JoinAsync([new JoiningGroup(2, [.. cluster.Nodes]), new JoiningGroup(3, [.. cluster.Nodes])]);
         using HttpClient web = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = cluster.Http("n1") };
 
         // The dashboard counts only while somebody looks at it, and only the last 100 periods.
@@ -56,8 +56,10 @@ public sealed class DashboardTests
         {
             Uri path = new($"/dashboard/GrainStats/{grain.FullName}", UriKind.Relative);
             using JsonDocument methods = JsonDocument.Parse(await web.GetStringAsync(path));
-            return methods.RootElement.EnumerateObject().Where(static method => method.Name.EndsWith(".AppendEntries", StringComparison.Ordinal))
-                .SelectMany(static method => method.Value.EnumerateObject()).Sum(static period => period.Value.GetProperty("count").GetInt64());
+            return methods.RootElement.EnumerateObject()
+                .Where(static method => method.Name.EndsWith(".AppendEntries", StringComparison.Ordinal))
+                .SelectMany(static method => method.Value.EnumerateObject())
+                .Sum(static period => period.Value.GetProperty("count").GetInt64());
         }
     }
 

@@ -82,7 +82,8 @@ internal sealed class ConnectionPool<T>(
             peers.ReportUnreachable(target.Node, target.Address);
             return PauseAfterFailedHandshake;
         }
-        catch (Exception e) when (e is SocketException or DirectConnectionException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e)
+            when (e is SocketException or DirectConnectionException or OperationCanceledException or ObjectDisposedException)
         {
             // The node is down, paused, or at another address. A later message connects again.
             peers.ReportUnreachable(target.Node, target.Address);

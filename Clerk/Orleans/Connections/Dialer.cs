@@ -67,7 +67,7 @@ internal static class Dialer
         stream.ReadTimeout = (int)ClusterCertificates.HandshakeTimeout.TotalMilliseconds;
         // An earlier version selects HTTP/2. Without that offer, its handshake would fail like one with a wrong certificate.
         List<SslApplicationProtocol> offers = [DirectProtocol.Alpn, SslApplicationProtocol.Http2];
-        SslStream tls = certificates.NegotiateAsync(stream, target.Address.IdnHost, offers, CancellationToken.None).GetAwaiter().GetResult();
+        SslStream tls = certificates.NegotiateAsync(stream, target.Address.IdnHost, offers, default).GetAwaiter().GetResult();
         stream.ReadTimeout = Timeout.Infinite;
         return new DirectChannel(stream, tls);
     }
