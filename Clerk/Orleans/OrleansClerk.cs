@@ -8,7 +8,7 @@ namespace Quorleans.Clerk;
 /// <summary>
 /// A Clerk over Orleans: drives a <see cref="ClerkCore"/> with grain calls and a timer. Thread-safe.
 /// <code>
-/// caller: lock, submit, request a flush ─▶ pool: lock, send waiting operations ─▶ link or grain call ─▶ lock, results ─▶ callers
+/// caller: lock, submit, request a flush ─▶ pool: lock, send waiting operations ─▶ INodeLink ─▶ lock, results ─▶ callers
 /// </code>
 /// A flush is a work item that is queued after existing ones. Callers that the same answer has just woken therefore submit their next operations
 /// first and share a batch. No grain call inherits a caller's request context or grain.
@@ -264,7 +264,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         AsyncFlowControl control = flows ? ExecutionContext.SuppressFlow() : default;
         try
         {
-            _ = SendAsync(attempt, direct);
+            _ = SendAsync([attempt], direct);
         }
         finally
         {
@@ -345,8 +345,8 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         if (effects is null) return;
         foreach (ClerkAttempt attempt in effects.Sends)
         {
-            if (attempt.Call is not { Attempts.Count: > 1 } call) _ = SendAsync(attempt);
-            else if (call.Attempts[0] == attempt) SendBatches(call);
+            if (attempt.Call is not { Attempts.Count: > 1 } call) _ = SendAsync([attempt]);
+            else if (call.Attempts[0] == attempt) SendInParts(call.Attempts);
         }
 
         foreach (ClerkOperation operation in effects.Completions) ((PendingOperation)operation).Finish();
@@ -358,114 +358,100 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         lock (_lock) _spare = effects;
     }
 
-    private async Task SendAsync(ClerkAttempt attempt, INodeLink? direct = null)
+    // A batch may be as large as a message. Batches that do not fit go into another call.
+    private void SendInParts(IReadOnlyList<ClerkAttempt> attempts)
     {
-        Route route = (Route)attempt.Route!;
-        ClerkMetrics.Sent(1, route.Node != attempt.Node);
-        int changes = route.Changes;
-        SubmitReply? reply = null;
-        AttemptFailure failure = AttemptFailure.Unknown;
-        string problem = "";
-        try
-        {
-            Task<SubmitReply> call = route.SubmitAsync(attempt, direct);
-            // The next attempt may be a grain call, which must not inherit the caller's grain.
-            reply = await call.ConfigureAwait(direct is not null && call.IsCompleted ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
-        }
-        catch (NodeUnavailableException e)
-        {
-            failure = AttemptFailure.NotDelivered;
-            problem = e.Message;
-        }
-#pragma warning disable CA1031 // Any exception means that the attempt failed. The operation's caller learns of it at its deadline.
-        catch (Exception e)
-#pragma warning restore CA1031
-        {
-            problem = $"{e.GetType().Name}: {e.Message}";
-        }
-
-        End([attempt], [reply], failure, problem, changes);
-    }
-
-    private void SendBatches(ClerkCall call)
-    {
-        // A batch may be as large as a message. Put batches that do not fit into another call.
         int first = 0, bytes = 0;
-        for (int i = 0; i < call.Attempts.Count; i++)
+        for (int i = 0; i < attempts.Count; i++)
         {
-            int size = call.Attempts[i].Payload.Length;
+            int size = attempts[i].Payload.Length;
             if (i > first && (bytes + size > MaximumCallBytes || i - first == SubmitRequests.Maximum))
             {
-                _ = SendBatchesAsync(call.Node, [.. call.Attempts.Skip(first).Take(i - first)]);
+                _ = SendAsync([.. attempts.Skip(first).Take(i - first)]);
                 (first, bytes) = (i, 0);
             }
 
             bytes += size;
         }
 
-        _ = SendBatchesAsync(call.Node, [.. call.Attempts.Skip(first)]);
+        _ = SendAsync([.. attempts.Skip(first)]);
     }
 
-    private async Task SendBatchesAsync(string node, ClerkAttempt[] attempts)
+    /// <summary>Sends one batch or many in one call. All have the same node and route.</summary>
+    /// <param name="attempts">The batches.</param>
+    /// <param name="direct">The result of <see cref="Route.DirectTo"/> if this runs on a caller's thread; otherwise null.</param>
+    private async Task SendAsync(ClerkAttempt[] attempts, INodeLink? direct = null)
     {
-        Route route = (Route)attempts[0].Route!;
+        (string node, Route route) = (attempts[0].Node, (Route)attempts[0].Route!);
         ClerkMetrics.Sent(attempts.Length, route.Node != node);
         int changes = route.Changes;
-        SubmitReply?[] replies = new SubmitReply?[attempts.Length];
-        AttemptFailure failure = AttemptFailure.Unknown;
-        string problem = "";
+        Task<SubmitReply>[] replies;
         try
         {
-            SubmitReplies answer = await route.SubmitAsync(node, new SubmitRequests(
+            SubmitRequests request = new(
                 Array.ConvertAll(attempts, static attempt => attempt.GroupName),
-                Array.ConvertAll(attempts, static attempt => new SubmitRequest(incarnation: 0, attempt.IsQuery, attempt.Payload)))).ConfigureAwait(false);
-            if (answer.Replies.Length != attempts.Length || answer.Replies.Count(static reply => reply is null) != answer.Tickets.Length)
-                throw new InvalidOperationException($"{answer.Replies.Length} answers and {answer.Tickets.Length} tickets for {attempts.Length} batches.");
-            replies = answer.Replies;
-            int late = 0;
-            for (int i = 0; i < attempts.Length; i++)
-                if (replies[i] is null) _ = AwaitAsync(answer.Tickets[late++], attempts[i], changes);
-            if (late > 0) (attempts, replies) = ([.. attempts.Where((_, i) => replies[i] is not null)], [.. replies.Where(static reply => reply is not null)]);
+                Array.ConvertAll(attempts, static attempt => new SubmitRequest(incarnation: 0, attempt.IsQuery, attempt.Payload)));
+            INodeLink link = direct ?? route.To(node, attempts.Sum(static attempt => attempt.Payload.Length));
+            Task<Task<SubmitReply>[]> call = link.SubmitAsync(request);
+            // The next attempt may be a grain call, which must not inherit the caller's grain.
+            bool leavesCaller = direct is not null && call.IsCompleted;
+            replies = await call.ConfigureAwait(leavesCaller ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
         }
-        catch (NodeUnavailableException e)
-        {
-            failure = AttemptFailure.NotDelivered;
-            problem = e.Message;
-        }
-#pragma warning disable CA1031 // As above.
+#pragma warning disable CA1031 // Any exception means that the attempts failed. The operations' callers learn of it at their deadlines.
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            problem = $"{e.GetType().Name}: {e.Message}";
+            if (e is NodeUnavailableException) End(attempts, [], changes, AttemptFailure.NotDelivered, e.Message);
+            else End(attempts, [], changes, AttemptFailure.Unknown, Describe(e));
+            return;
         }
 
-        End(attempts, replies, failure, problem, changes);
+        int ready = 0;
+        for (int i = 0; i < attempts.Length; i++)
+        {
+            if (!replies[i].IsCompletedSuccessfully)
+            {
+                _ = EndLateAsync(attempts[i], replies[i], changes);
+                continue;
+            }
+
+            (attempts[ready], replies[ready]) = (attempts[i], replies[i]);
+            ready++;
+        }
+
+        End(attempts.AsSpan(0, ready), replies.AsSpan(0, ready), changes);
     }
 
-    /// <summary>Waits for the outcome of an attempt that was not known when the others in its call were answered.</summary>
-    private async Task AwaitAsync(long ticket, ClerkAttempt attempt, int changes)
+    /// <summary>Waits for a reply that was pending when the others in its call arrived.</summary>
+    private async Task EndLateAsync(ClerkAttempt attempt, Task<SubmitReply> reply, int changes)
     {
-        SubmitReply? reply = null;
-        string problem = "";
+        string? problem = null;
         try
         {
-            reply = await ((Route)attempt.Route!).AwaitAsync(attempt.Node, ticket).ConfigureAwait(false);
+            await reply.ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // As above. A failure to reach the node now says nothing about the earlier call.
+#pragma warning disable CA1031 // As above. A failure to reach the node at this point says nothing about the earlier call.
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            problem = $"{e.GetType().Name}: {e.Message}";
+            problem = Describe(e);
         }
 
-        End([attempt], [reply], AttemptFailure.Unknown, problem, changes);
+        // The event loop of the silo's own node may have completed the reply, and must not run callers' code.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (problem is null) End([attempt], [reply], changes);
+        else End([attempt], [], changes, AttemptFailure.Unknown, problem);
     }
+
+    private static string Describe(Exception failure) => $"{failure.GetType().Name}: {failure.Message}";
 
     /// <summary>
     /// Reports outcomes to the core: the replies, or the failure if there are none. After an answer to several callers, a queued flush sends the next call.
     /// These callers run before the flush. The call therefore contains their next operations, too, which reduces the number of calls.
     /// </summary>
-    private void End(ReadOnlySpan<ClerkAttempt> attempts, ReadOnlySpan<SubmitReply?> replies, AttemptFailure failure, string problem, int changes)
+    private void End(
+        ReadOnlySpan<ClerkAttempt> attempts, ReadOnlySpan<Task<SubmitReply>> replies, int changes,
+        AttemptFailure failure = AttemptFailure.Unknown, string problem = "")
     {
         ClerkEffects? effects;
         bool flush = false;
@@ -473,12 +459,13 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         {
             if (_disposed) return;
             long nowMs = NowMs();
+            bool isAnswered = !replies.IsEmpty || failure == AttemptFailure.NotDelivered;
             for (int i = 0; i < attempts.Length; i++)
             {
                 Route route = (Route)attempts[i].Route!;
-                _routes.End(attempts[i].Node, route, attempts[i].SentMs, replies[i] is not null || failure == AttemptFailure.NotDelivered, nowMs);
+                _routes.End(attempts[i].Node, route, attempts[i].SentMs, isAnswered, nowMs);
                 bool certain = attempts[i].Kind != AttemptKind.Write || route.Changes == changes;
-                if (replies[i] is { } reply) _core.OnReply(attempts[i], Translate(reply, certain), nowMs);
+                if (!replies.IsEmpty) _core.OnReply(attempts[i], Translate(replies[i].Result, certain), nowMs);
                 else _core.OnFailed(attempts[i], certain ? failure : AttemptFailure.Unknown, problem, nowMs);
             }
 

@@ -206,8 +206,13 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     }
 
     /// <summary>Calls a node as the Clerk does, for an answer that needs no work.</summary>
-    internal Task PingAsync(string node) =>
-        host.Services.GetService<INodeLinks>()?.Find(node, 0) is { } link ? link.AwaitAsync(ticket: 0) : _client.GetGrain<INodeGrain>(node).Await(0);
+    internal Task PingAsync(string node)
+    {
+        // No replica has this incarnation, so the node refuses the read at once.
+        SubmitRequests request = new([GroupNames.Controller], [new SubmitRequest(long.MaxValue, isQuery: true, [])]);
+        INodeLink link = host.Services.GetService<INodeLinks>()?.Find(node, 0) ?? new GrainCalls(_client, node, home: null);
+        return link.SubmitAsync(request);
+    }
 
     /// <summary>Asks one node for the state of its replica of a group.</summary>
     internal async Task<ReplicaReport> AskAsync(string group, string node, CancellationToken cancellationToken)

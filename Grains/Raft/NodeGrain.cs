@@ -30,7 +30,7 @@ public sealed class NodeGrain(NodeService service, SiloLocator silos, ILocalSilo
 
     /// <inheritdoc/>
     [NoProfiling]
-    public Task<SubmitReply> Await(long ticket) => service.AwaitReplyAsync(ticket, User);
+    public Task<SubmitReply> Await(long ticket) => service.LateReplies.TakeAsync(ticket, User);
 
     /// <inheritdoc/>
     [NoProfiling]

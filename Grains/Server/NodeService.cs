@@ -205,7 +205,7 @@ public sealed class NodeService : IAsyncDisposable
 
     /// <summary>Returns the outcome of a batch that was not known when the others in its call were answered.</summary>
     /// <param name="ticket">Its ticket.</param>
-    public Task<SubmitReply> AwaitReplyAsync(long ticket) => AwaitReplyAsync(ticket, user: null);
+    public Task<SubmitReply> AwaitReplyAsync(long ticket) => LateReplies.TakeAsync(ticket, user: null);
 
     /// <inheritdoc cref="Captures.HoldWritesAsync"/>
     public Task<HoldReply> HoldWritesAsync(string group) => _captures.HoldWritesAsync(group);
@@ -263,9 +263,6 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Handles the batches of a user, who alone may request the late replies. Even a single batch may get a ticket.</summary>
     internal async Task<SubmitReplies> SubmitBatchesAsync(SubmitRequests request, string? user) =>
         LateReplies.Pack(await Submissions.SubmitAsync(request, waitsForSingleBatch: false).ConfigureAwait(false), user);
-
-    /// <summary>Returns a late reply to the user whose batch it is.</summary>
-    internal Task<SubmitReply> AwaitReplyAsync(long ticket, string? user) => LateReplies.TakeAsync(ticket, user);
 
     /// <inheritdoc cref="StateMachines.VersionOf"/>
     internal int VersionOf(string group) => _machines.VersionOf(group);

@@ -82,7 +82,7 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
     internal static UserRole RoleOf(SubmitRequests requests)
     {
         UserRole needed = UserRole.Read;
-        for (int i = 0; i < requests.Groups.Length && i < requests.Batches.Length; i++)
+        for (int i = 0; i < Math.Min(requests.Groups.Length, requests.Batches.Length); i++)
             if (RoleOf(requests.Groups[i], requests.Batches[i]) is var role && role > needed) needed = role;
         return needed;
     }

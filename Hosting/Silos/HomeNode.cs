@@ -20,13 +20,8 @@ internal sealed class HomeNode(NodeHost host) : IHomeNode
     public bool IsUp(string node) => host.IsUp(node);
 
     /// <inheritdoc/>
-    public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request) => await Service.SubmitAsync(group, request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-
-    /// <inheritdoc/>
-    public async Task<SubmitReplies> SubmitAsync(SubmitRequests request) => await Service.SubmitBatchesAsync(request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-
-    /// <inheritdoc/>
-    public async Task<SubmitReply> AwaitAsync(long ticket) => await Service.AwaitReplyAsync(ticket).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+    public async Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request) =>
+        await Service.Submissions.SubmitAsync(request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
     /// <inheritdoc/>
     public async Task<WatchReply> WatchAsync(long channel, int waitMs, byte[] request) => await Service.WatchAsync(channel, waitMs, request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

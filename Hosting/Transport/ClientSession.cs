@@ -39,7 +39,7 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
         else if (service.Node() is not { } node || (!isNode && service.Users is { Secret: null }))
             WriteAll(number, frames.Length, Starting);
         else if (Volatile.Read(ref _waitingBytes) > MaximumWaitingBytes) WriteAll(number, frames.Length, Checking);
-        else _ = frames.Length == 1 ? RespondAsync(node, number, frames[0]) : RespondAsync(node, number, frames);
+        else _ = RespondAsync(node, number, frames);
     }
 
     // The node may have logged the batch.
@@ -54,32 +54,26 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
         return _isWelcome = true;
     }
 
-    private async Task RespondAsync(NodeService node, long number, byte[] frame)
+    private async Task RespondAsync(NodeService node, long number, byte[][] frames)
     {
-        SubmitReply reply = Malformed;
         try
         {
-            if (ClientCodec.TryReadQuestion(frame, out long ticket))
-            {
-                reply = await RefuseAsync(CallGuard.RoleOfLateReplies, frame.Length).ConfigureAwait(false)
-                    ?? await node.AwaitReplyAsync(ticket, _user).ConfigureAwait(false);
-            }
-            else if (ClientCodec.TryRead(frame, out string group, out SubmitRequest request))
-            {
-                reply = await RefuseAsync(CallGuard.RoleOf(group, request), frame.Length).ConfigureAwait(false)
-                    ?? await node.SubmitAsync(group, request).ConfigureAwait(false);
-            }
+            SubmitReplies response = frames is [var frame] && ClientCodec.TryReadQuestion(frame, out long ticket)
+                ? await TakeLateAsync(node, ticket, frame.Length).ConfigureAwait(false)
+                : await SubmitAsync(node, frames).ConfigureAwait(false);
+            if (response.Replies.Sum(static reply => reply?.Result.Length ?? 0) > LargeBytes) await Task.Yield();
+            byte[][] encoded = new byte[frames.Length][];
+            for (int i = 0, late = 0; i < encoded.Length; i++)
+                encoded[i] = response.Replies[i] is { } reply ? ClientCodec.Encode(reply) : ClientCodec.Late(response.Tickets[late++]);
+            Write(number, encoded);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            reply = Failed(e);
+            WriteAll(number, frames.Length, Failed(e));
         }
-
-        if (reply.Result.Length > LargeBytes) await Task.Yield();
-        Write(number, ClientCodec.Encode(reply));
     }
 
-    private async Task RespondAsync(NodeService node, long number, byte[][] frames)
+    private async Task<SubmitReplies> SubmitAsync(NodeService node, byte[][] frames)
     {
         SubmitRequests requests = new(new string[frames.Length], new SubmitRequest[frames.Length]);
         (bool isGood, int bytes) = (true, 0);
@@ -89,24 +83,15 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
             bytes += frames[i].Length;
         }
 
-        try
-        {
-            if ((isGood ? await RefuseAsync(CallGuard.RoleOf(requests), bytes).ConfigureAwait(false) : Malformed) is { } refusal)
-            {
-                WriteAll(number, frames.Length, refusal);
-                return;
-            }
+        if ((isGood ? await RefuseAsync(CallGuard.RoleOf(requests), bytes).ConfigureAwait(false) : Malformed) is { } refusal)
+            return new SubmitReplies([.. Enumerable.Repeat(refusal, frames.Length)], []);
+        return node.LateReplies.Pack(await node.Submissions.SubmitAsync(requests).ConfigureAwait(false), _user);
+    }
 
-            SubmitReplies response = await node.SubmitBatchesAsync(requests, _user).ConfigureAwait(false);
-            if (response.Replies.Sum(static reply => reply?.Result.Length ?? 0) > LargeBytes) await Task.Yield();
-            int late = 0;
-            Write(number, Array.ConvertAll(
-                response.Replies, reply => reply is null ? ClientCodec.Late(response.Tickets[late++]) : ClientCodec.Encode(reply)));
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            WriteAll(number, frames.Length, Failed(e));
-        }
+    private async Task<SubmitReplies> TakeLateAsync(NodeService node, long ticket, int bytes)
+    {
+        SubmitReply? refusal = await RefuseAsync(CallGuard.RoleOfLateReplies, bytes).ConfigureAwait(false);
+        return new SubmitReplies([refusal ?? await node.LateReplies.TakeAsync(ticket, _user).ConfigureAwait(false)], []);
     }
 
     /// <summary>Checks the user against the current list, so that a removal or a new role applies to open connections.</summary>

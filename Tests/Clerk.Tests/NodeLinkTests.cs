@@ -98,6 +98,15 @@ public sealed class NodeLinkTests : IAsyncDisposable
         Assert.InRange(_links.Calls.Count, 2, 10);
     }
 
+    [Fact]
+    public async Task ASilosClerk_SendsNoGrainCallToANodeThatIsNotUp_AndAsksTheNextNode()
+    {
+        _replicas.Leader = "g1/n3";
+        await using OrleansClerk clerk = new(_replicas, null, _time, null, null, new SiloWithoutNode(upNode: "n3"), links: null);
+        await RetriedAsync(clerk.PutAsync("a", "1"));
+        Assert.Equal(["g1/n3"], _replicas.Calls.Select(static call => call.Target).Distinct());
+    }
+
     // The Clerk pauses before it sends an operation again.
     private async Task RetriedAsync(Task operation)
     {
@@ -107,6 +116,17 @@ public sealed class NodeLinkTests : IAsyncDisposable
             return operation.IsCompleted;
         });
         await operation;
+    }
+
+    private sealed class SiloWithoutNode(string upNode) : IHomeNode
+    {
+        public string? Name => null;
+
+        public bool IsUp(string node) => node == upNode;
+
+        public Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request) => throw new NotSupportedException();
+
+        public Task<WatchReply> WatchAsync(long channel, int waitMs, byte[] request) => throw new NotSupportedException();
     }
 
     private sealed class Links(FakeReplicas replicas) : INodeLinks, INodeLink
@@ -127,7 +147,14 @@ public sealed class NodeLinkTests : IAsyncDisposable
 
         public INodeLink? Find(string node, int bytes) => IsOpen ? this : null;
 
-        public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request)
+        public async Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request)
+        {
+            Task<SubmitReply>[] replies = Array.ConvertAll(request.Batches, ServeAsync);
+            await Task.WhenAll(replies);
+            return replies;
+        }
+
+        private async Task<SubmitReply> ServeAsync(SubmitRequest request)
         {
             Thread = Environment.CurrentManagedThreadId;
             Calls.Enqueue(request);
@@ -145,9 +172,5 @@ public sealed class NodeLinkTests : IAsyncDisposable
             IsOpen = false;
             throw new IOException("The connection ended.");
         }
-
-        public async Task<SubmitReplies> SubmitAsync(SubmitRequests request) => new([.. await Task.WhenAll(request.Groups.Zip(request.Batches, SubmitAsync))], []);
-
-        public Task<SubmitReply> AwaitAsync(long ticket) => throw new NotSupportedException();
     }
 }

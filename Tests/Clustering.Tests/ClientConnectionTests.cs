@@ -30,10 +30,31 @@ public sealed class ClientConnectionTests
         Assert.Equal((OutcomeStatus.Ok, null, null), (put.Status, put.LeaderHint, put.Error));
         Assert.Equal((OperationStatus.Ok, "1"), ValueOf(await link.SubmitAsync(Group, Get("a"))));
 
-        List<SubmitReply> replies = await AllRepliesAsync(link, new SubmitRequests([Group, "g9", Group], [Put("b", "2"), Put("b", "2"), Get("a")]));
+        SubmitRequests batches = new([Group, "g9", Group], [Put("b", "2"), Put("b", "2"), Get("a")]);
+        SubmitReply[] replies = await Task.WhenAll(await link.SubmitAsync(batches));
         Assert.Equal([OutcomeStatus.Ok, OutcomeStatus.Unavailable, OutcomeStatus.Ok], replies.Select(static reply => reply.Status));
         Assert.Equal((OperationStatus.Ok, "1"), ValueOf(replies[2]));
         Assert.Equal(OutcomeStatus.Unknown, (await link.AwaitAsync(12345)).Status);
+    }
+
+    [Fact]
+    public async Task ASlowBatch_GetsNoTicketWhenItIsAlone_AndDoesNotDelayAnotherBatch()
+    {
+        await using TableCluster cluster = await TableCluster.StartAsync();
+        string leader = await LeaderAsync(cluster);
+        ClientConnection link = await ConnectAsync(cluster, leader);
+        // Longer than a call with several batches waits.
+        cluster[leader].Service.DelayOfWrites = static (_, _) => 100;
+        byte[] response = await link.SendAsync(ClientCodec.Encode(Group, Put("a", "1")));
+        Assert.False(ClientCodec.TryReadLate(response, out _));
+        Assert.Equal(OutcomeStatus.Ok, ClientCodec.Read(response).Status);
+
+        cluster[leader].Service.DelayOfWrites = static (group, _) => group == "g9" ? int.MaxValue : 0;
+        Task<SubmitReply>[] replies = await link.SubmitAsync(new SubmitRequests(["g9", Group], [Put("a", "2"), Put("a", "2")]));
+        Assert.Equal(OutcomeStatus.Ok, (await replies[1]).Status);
+        Assert.False(replies[0].IsCompleted);
+        link.Close();
+        await Assert.ThrowsAsync<IOException>(() => replies[0]);
     }
 
     [Fact]
@@ -87,7 +108,7 @@ public sealed class ClientConnectionTests
         accepted.Send(hello.AsSpan(DirectProtocol.ClientGreeting.Length)); // the same message as an answer
         ClientConnection link = (await connecting.WaitAsync(Eventually.Timeout))!;
         Task<SubmitReply> one = link.SubmitAsync(Group, Put("a", "1"));
-        Task<SubmitReplies> several = link.SubmitAsync(new SubmitRequests([Group, Group], [Put("a", "1"), Put("b", "1")]));
+        Task several = link.SubmitAsync(new SubmitRequests([Group, Group], [Put("a", "1"), Put("b", "1")]));
         accepted.Close();
         await Assert.ThrowsAsync<IOException>(() => one.WaitAsync(Eventually.Timeout));
         await Assert.ThrowsAsync<IOException>(() => several.WaitAsync(Eventually.Timeout));
@@ -127,17 +148,6 @@ public sealed class ClientConnectionTests
         Socket accepted = await node.AcceptSocketAsync();
         accepted.Send(DirectProtocol.ClientGreeting);
         return (client, accepted);
-    }
-
-    /// <summary>Sends batches, and asks for late replies as the Clerk does. On a busy machine, the node answers the call before all outcomes are known.</summary>
-    private static async Task<List<SubmitReply>> AllRepliesAsync(ClientConnection link, SubmitRequests batches)
-    {
-        SubmitReplies answer = await link.SubmitAsync(batches);
-        Queue<long> tickets = new(answer.Tickets);
-        List<SubmitReply> replies = [];
-        foreach (SubmitReply? reply in answer.Replies) replies.Add(reply ?? await link.AwaitAsync(tickets.Dequeue()));
-        Assert.Empty(tickets);
-        return replies;
     }
 
     private static SubmitReply Copy(SubmitReply reply) => ClientCodec.Read(ClientCodec.Encode(reply));

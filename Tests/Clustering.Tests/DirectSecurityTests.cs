@@ -206,8 +206,8 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         Assert.Equal((OperationStatus.Ok, "1"), ValueOf(await ann.SubmitAsync(Group, Get("a"))));
         IsForbidden("This cluster has users", await nobody.SubmitAsync(Group, Get("a")));
         IsForbidden("needs the role write", await ann.SubmitAsync(Group, Put("a", "2")));
-        SubmitReplies both = await ann.SubmitAsync(new SubmitRequests([Group, Group], [Get("a"), Put("a", "2")]));
-        Assert.All(both.Replies, static reply => IsForbidden("needs the role write", reply!));
+        SubmitReply[] both = await Task.WhenAll(await ann.SubmitAsync(new SubmitRequests([Group, Group], [Get("a"), Put("a", "2")])));
+        Assert.All(both, static reply => IsForbidden("needs the role write", reply));
         ClientConnection wrong = await ConnectAsync(Client, "ann", "another");
         IsForbidden("the password is wrong", await wrong.SubmitAsync(Group, Get("a")));
 
@@ -230,11 +230,14 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         ClientConnection ann = await ConnectAsync(Client, "ann"), bob = await ConnectAsync(Client, "bob");
         // The node never waits for delayed batches, so their responses are late.
         Node.Service.DelayOfWrites = static (_, _) => 500;
-        SubmitReplies? late = null;
+        long ticket = 0;
         await Eventually.Holds("a response is late", async () =>
-            (late = await ann.SubmitAsync(new SubmitRequests([Group, Group], [Put("a", "1"), Put("b", "1")]))).Tickets.Length > 0);
-        Assert.Equal(OutcomeStatus.Unknown, (await bob.AwaitAsync(late!.Tickets[0])).Status);
-        Assert.Equal(OutcomeStatus.Ok, (await ann.AwaitAsync(late.Tickets[0])).Status);
+        {
+            byte[][] frames = [ClientCodec.Encode(Group, Put("a", "1")), ClientCodec.Encode(Group, Put("b", "1"))];
+            return ClientCodec.TryReadLate((await ann.SendBatchAsync(frames))[0], out ticket);
+        });
+        Assert.Equal(OutcomeStatus.Unknown, (await bob.AwaitAsync(ticket)).Status);
+        Assert.Equal(OutcomeStatus.Ok, (await ann.AwaitAsync(ticket)).Status);
     }
 
     [Theory]

@@ -48,27 +48,23 @@ internal sealed class ClientConnection : OutgoingConnection, INodeLink
     }
 
     /// <inheritdoc/>
-    public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request) =>
-        ClientCodec.Read(Received(await SendAsync(ClientCodec.Encode(group, request)).ConfigureAwait(false)));
-
-    /// <inheritdoc/>
-    public async Task<SubmitReplies> SubmitAsync(SubmitRequests request)
+    public async Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request)
     {
         byte[][] frames = new byte[request.Batches.Length][];
         for (int i = 0; i < frames.Length; i++) frames[i] = ClientCodec.Encode(request.Groups[i], request.Batches[i]);
         byte[][] responses = await SendBatchAsync(frames).ConfigureAwait(false);
-        SubmitReply?[] replies = new SubmitReply?[responses.Length];
-        List<long> tickets = [];
-        for (int i = 0; i < responses.Length; i++)
+        Task<SubmitReply>[] replies = new Task<SubmitReply>[responses.Length];
+        for (int i = 0; i < replies.Length; i++)
         {
-            if (ClientCodec.TryReadLate(Received(responses[i]), out long ticket)) tickets.Add(ticket);
-            else replies[i] = ClientCodec.Read(responses[i]);
+            byte[] response = Received(responses[i]);
+            bool isLate = ClientCodec.TryReadLate(response, out long ticket);
+            replies[i] = isLate ? AwaitAsync(ticket) : Task.FromResult(ClientCodec.Read(response));
         }
 
-        return new SubmitReplies(replies, [.. tickets]);
+        return replies;
     }
 
-    /// <inheritdoc/>
+    /// <summary>Requests a reply for which the node has sent a ticket.</summary>
     public async Task<SubmitReply> AwaitAsync(long ticket) =>
         ClientCodec.Read(Received(await SendAsync(ClientCodec.Ask(ticket)).ConfigureAwait(false)));
 

@@ -11,15 +11,15 @@ internal interface INodeLinks
     INodeLink? Find(string node, int bytes);
 }
 
-/// <summary>Carries requests to one node.</summary>
+/// <summary>Carries the Clerk's reads and writes to one node: by a direct connection, by grain calls, or inside the silo.</summary>
 internal interface INodeLink
 {
-    /// <inheritdoc cref="IRaftReplicaGrain.Submit"/>
-    Task<SubmitReply> SubmitAsync(string group, SubmitRequest request);
-
-    /// <inheritdoc cref="INodeGrain.Submit"/>
-    Task<SubmitReplies> SubmitAsync(SubmitRequests request);
-
-    /// <inheritdoc cref="INodeGrain.Await"/>
-    Task<SubmitReply> AwaitAsync(long ticket);
+    /// <summary>Submits one batch or many in one call.</summary>
+    /// <param name="request">The batches.</param>
+    /// <returns>
+    /// A reply for each batch. The reply to a single batch is complete. With several batches, those of slow groups may be pending. If a
+    /// pending reply fails, the outcome of its batch is unknown.
+    /// </returns>
+    /// <exception cref="NodeUnavailableException">The call was not delivered. After other exceptions the outcomes are unknown.</exception>
+    Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request);
 }
