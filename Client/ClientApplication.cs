@@ -24,7 +24,8 @@ internal sealed class ClientApplication
             + "terminal, or line by line from a pipe.\n\n"
             + "Exit status: 0 done, 1 an error, 2 wrong usage, 3 not found or compare failed.")
         {
-            options.Gateway, options.ClusterId, options.Http, options.Config, options.SecretFile, options.Json, options.Timeout,
+            options.Gateway, options.ClusterId, options.Http, options.Config, options.Json, options.Timeout,
+            options.SecretFile, options.TlsAuthority, options.TlsCertificate, options.TlsKey,
             new PutCommand(context), new AppendCommand(context), new GetCommand(context), new DelCommand(context),
             new CasCommand(context), new TxnCommand(context), new LeaseCommand(context), new ScanCommand(context), new WatchCommand(context), new StatusCommand(context), new TransferLeaderCommand(context),
             new MembersCommand(context), new AddReplicaCommand(context), new RemoveReplicaCommand(context), new ReplaceReplicaCommand(context),

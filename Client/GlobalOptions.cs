@@ -13,6 +13,10 @@ internal sealed class GlobalOptions
     /// <summary>The address at which the embedded cluster's process accepts node commands.</summary>
     public const string DefaultHttp = "127.0.0.1:8080";
 
+    // Each secret is read once: the file may be a pipe, and the console keeps its connection while the options are equal.
+    private (string Path, ClusterSecret Secret)? _secretFile;
+    private ClusterSecret? _secretVariable;
+
     public Option<string> Gateway { get; } = new("--gateway")
     {
         Description = "The cluster's gateways; one that answers is enough.",
@@ -42,6 +46,16 @@ internal sealed class GlobalOptions
         HelpName = "ID",
         Recursive = true,
     };
+
+    public Option<string?> SecretFile { get; } =
+        FileOption("--secret-file", $"The cluster's secret. Default: that of --config, or the variable {ClusterSecret.Variable}.");
+
+    public Option<string?> TlsAuthority { get; } =
+        FileOption("--tls-ca", "The authority of the silos' certificates (PEM), as for an application with Orleans' UseTls.");
+
+    public Option<string?> TlsCertificate { get; } = FileOption("--tls-cert", "This client's certificate (PEM).");
+
+    public Option<string?> TlsKey { get; } = FileOption("--tls-key", "The private key of --tls-cert (PEM).");
 
     public Option<bool> Json { get; } = new("--json")
     {
@@ -76,14 +90,15 @@ internal sealed class GlobalOptions
         string http = parsed.GetRequiredValue(Http);
         double timeout = parsed.GetRequiredValue(Timeout);
         bool json = parsed.GetValue(Json);
-        string? config = parsed.GetValue(Config);
-        string? clusterId = parsed.GetValue(ClusterId);
         Gateway.DefaultValueFactory = _ => gateway;
         Http.DefaultValueFactory = _ => http;
         Timeout.DefaultValueFactory = _ => timeout;
         Json.DefaultValueFactory = _ => json;
-        Config.DefaultValueFactory = _ => config;
-        ClusterId.DefaultValueFactory = _ => clusterId;
+        foreach (Option<string?> option in (Option<string?>[])[Config, ClusterId, SecretFile, TlsAuthority, TlsCertificate, TlsKey])
+        {
+            string? value = parsed.GetValue(option);
+            option.DefaultValueFactory = _ => value;
+        }
     }
 
     /// <summary>The configuration file of the cluster that a command line names. A line of the console with addresses does not inherit the file with which the console was started.</summary>
@@ -101,60 +116,56 @@ internal sealed class GlobalOptions
         Gateways = AddressOf(parsed, Gateway, Http),
         Config = ConfigOf(parsed),
         ClusterId = parsed.GetValue(ClusterId),
+        Security = SecurityOf(parsed),
         Timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Timeout)),
     };
 
-    /// <summary>The file with the cluster's secret.</summary>
-    public Option<string?> SecretFile { get; } = new("--secret-file")
+    /// <summary>The secret and the certificate files that a command line and the environment name.</summary>
+    /// <exception cref="ClientException">A secret is missing or too short, or not all certificate files are named.</exception>
+    public SecurityOptions SecurityOf(ParseResult parsed)
     {
-        Description = $"A file with the cluster's secret. Default: the secret of --config, or the variable {ClusterSecret.Variable}.",
-        HelpName = "FILE",
-        Recursive = true,
-    };
+        string? authority = parsed.GetValue(TlsAuthority), certificate = parsed.GetValue(TlsCertificate), key = parsed.GetValue(TlsKey);
+        TlsConfiguration? files = (authority, certificate, key) switch
+        {
+            (null, null, null) => null,
+            (not null, not null, not null) => new TlsConfiguration { Authority = authority, Certificate = certificate, Key = key },
+            _ => throw ClientException.Usage($"{TlsAuthority.Name}, {TlsCertificate.Name} and {TlsKey.Name} must be given together"),
+        };
+        try
+        {
+            if (parsed.GetValue(SecretFile) is { } file)
+            {
+                if (_secretFile?.Path != file) _secretFile = (file, ClusterSecret.ReadFile(file));
+                return new SecurityOptions { Secret = _secretFile.Value.Secret, Files = files };
+            }
+
+            if (Environment.GetEnvironmentVariable(ClusterSecret.Variable) is { Length: > 0 } text)
+                _secretVariable ??= ClusterSecret.Parse(text, $"The variable {ClusterSecret.Variable}");
+            return new SecurityOptions { DefaultSecret = _secretVariable, Files = files };
+        }
+        catch (ClusterException e)
+        {
+            throw ClientException.Usage(e.Message);
+        }
+    }
 
     /// <summary>The secret that a command line, its configuration file or the environment names; null if there is none.</summary>
     /// <exception cref="ClientException">It is missing or too short.</exception>
-    public ClusterSecret? SecretOf(ParseResult parsed)
-    {
-        try
-        {
-            return parsed.GetValue(SecretFile) is { } file ? ClusterSecret.ReadFile(file)
-                : ConfigOf(parsed) is { } config ? ClusterConfigurationFile.Read(config).Secret
-                : Environment.GetEnvironmentVariable(ClusterSecret.Variable) is { Length: > 0 } text
-                    ? ClusterSecret.Parse(text, $"The variable {ClusterSecret.Variable}")
-                : null;
-        }
-        catch (ClusterException e)
-        {
-            throw ClientException.Usage(e.Message);
-        }
-    }
+    public ClusterSecret? SecretOf(ParseResult parsed) =>
+        ConfigOf(parsed) is { } config ? ReadConfiguration(parsed, config).Secret : SecurityOf(parsed).AnySecret;
 
-    /// <summary>The largest value that the cluster takes.</summary>
-    public int MaxValueBytes(ParseResult parsed) => ConfigOf(parsed) is { } config ? ReadConfiguration(config).MaxValueBytes : KeyValue.KeyValueLimits.Default.MaxValueBytes;
-
-    /// <summary>Reads the file of <see cref="Config"/>.</summary>
+    /// <summary>Reads the file of <see cref="Config"/>, with the secret and the certificate files of a command line.</summary>
     /// <exception cref="ClientException">It is missing or wrong.</exception>
-    public static ClusterConfiguration ReadConfiguration(string path)
-    {
-        try
-        {
-            ClusterConfiguration configuration = ClusterConfigurationFile.Read(path);
-            // Report a missing file now. Later it would look like a cluster that does not answer.
-            if (configuration.Tls is not null) _ = configuration.OpenCertificates(TimeProvider.System);
-            return configuration;
-        }
-        catch (ClusterException e)
-        {
-            throw ClientException.Usage(e.Message);
-        }
-    }
+    public ClusterConfiguration ReadConfiguration(ParseResult parsed, string path) => SecurityOf(parsed).ReadConfiguration(path);
 
     // Without the check, a line that replaces only one of the two addresses would use the default one, which belongs to another cluster.
     private string AddressOf(ParseResult parsed, Option<string> needed, Option<string> other) =>
         parsed.GetValue(Config) is { } config && IsGiven(parsed, other) && !IsGiven(parsed, needed)
             ? throw ClientException.Usage($"{other.Name} replaces --config {config}, with which the console was started; this command needs {needed.Name}, too")
             : parsed.GetRequiredValue(needed);
+
+    private static Option<string?> FileOption(string name, string description) =>
+        new(name) { Description = description, HelpName = "FILE", Recursive = true };
 
     private static bool IsGiven(ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
 

@@ -111,6 +111,9 @@ public sealed class ClerkOptions
         Require(Shards is not null, nameof(Shards), "null", "the cluster's shard function");
     }
 
+    /// <summary>Returns a copy, which can be changed without an effect on the application's options.</summary>
+    internal ClerkOptions Copy() => (ClerkOptions)MemberwiseClone();
+
     private static void RequirePositive(long value, string name) => Require(value > 0, name, value, "1 or more");
 
     private static void RequirePositive(TimeSpan value, string name) =>

@@ -14,6 +14,9 @@ internal sealed record ConnectOptions
     /// <summary>Orleans' id of the cluster; null: <c>quorleans</c>, or Orleans' own default, which an application without such a setting has.</summary>
     public string? ClusterId { get; init; }
 
+    /// <summary>The secret and the certificate files.</summary>
+    public SecurityOptions Security { get; init; } = new();
+
     /// <summary>The deadline of each operation over all its attempts.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 

@@ -54,6 +54,9 @@ internal readonly record struct Endpoint(string Host, int Port)
         return problem is null;
     }
 
+    /// <summary>The same address for the libraries.</summary>
+    public DnsEndPoint ToDns() => new(Host, Port);
+
     /// <inheritdoc/>
     public override string ToString() => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }

@@ -47,7 +47,7 @@ internal sealed class HttpNodeAdmin(Endpoint endpoint, ClusterCertificates? cert
         }
         catch (Exception e) when (e is HttpRequestException or SocketException)
         {
-            if (certificates is null) await TlsDiagnosis.CheckPlainAsync([endpoint], cancellationToken);
+            await TlsDiagnosis.CheckAsync(endpoint, certificates, cancellationToken);
             throw new ClientException(
                 $"no Quorleans silo answers at http://{endpoint}; start one with: dotnet run -c Release --project Silo, or name its port with --http", e);
         }

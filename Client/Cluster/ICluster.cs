@@ -10,6 +10,9 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The store.</summary>
     IClerk Clerk { get; }
 
+    /// <summary>The largest value that the cluster takes, in bytes.</summary>
+    int MaxValueBytes => KeyValue.KeyValueLimits.Default.MaxValueBytes;
+
     /// <summary>Changes the nodes on which groups have their replicas.</summary>
     IGroupAdministrator Members { get; }
 

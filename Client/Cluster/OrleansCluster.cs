@@ -22,6 +22,14 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     /// <inheritdoc/>
     public IClerk Clerk { get; } = host.Services.GetRequiredService<IClerk>();
 
+    /// <inheritdoc/>
+    public int MaxValueBytes => _options.Limits.MaxValueBytes;
+
+    // The Clerk's list also has the nodes that were added later.
+    private IReadOnlyList<string> InitialNodes => host.Services.GetService<ClusterDirectory>() is LearnedDirectory { Layout: { } layout }
+        ? [.. layout.Nodes.Where(static node => node.IsInitial).Select(static node => node.Name)]
+        : _options.Nodes;
+
     /// <summary>Creates another Clerk on the same connection, with its own session. The caller disposes it.</summary>
     public OrleansClerk CreateClerk() => host.Services.CreateQuorleansClerk(_options);
 
@@ -77,7 +85,8 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     public async Task<IReadOnlyList<ReplicaReport>> GetReplicasAsync(CancellationToken cancellationToken)
     {
         ClusterConfiguration? configuration = host.Services.GetService<ClusterConfiguration>();
-        List<(string Group, IReadOnlyList<string> Nodes)> groups = [(GroupNames.Controller, configuration is null ? _options.Nodes : [.. configuration.Founders.Select(static node => node.Name)])];
+        List<(string Group, IReadOnlyList<string> Nodes)> groups =
+            [(GroupNames.Controller, configuration is null ? InitialNodes : [.. configuration.Founders.Select(static node => node.Name)])];
         if (configuration is not null) groups.Insert(0, (GroupNames.Members, [.. configuration.MemberNodes.Select(static node => node.Name)]));
         ShardMap? map = await FindMapAsync(cancellationToken);
         Task<IReadOnlyList<ReplicaReport>> table = configuration is null ? FindTableAsync(map, cancellationToken) : Task.FromResult<IReadOnlyList<ReplicaReport>>([]);

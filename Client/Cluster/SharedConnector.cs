@@ -31,6 +31,8 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
     {
         public Clerk.IClerk Clerk => cluster.Clerk;
 
+        public int MaxValueBytes => cluster.MaxValueBytes;
+
         public Clerk.IGroupAdministrator Members => cluster.Members;
 
         public Clerk.IJobs Jobs => cluster.Jobs;

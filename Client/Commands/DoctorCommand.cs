@@ -61,7 +61,10 @@ internal sealed class DoctorCommand : ClientCommand
 
     private IEnumerable<ClusterAlarm> CheckOwnCertificate(ParseResult parsed)
     {
-        if (Context.Options.ConfigOf(parsed) is not { } config || GlobalOptions.ReadConfiguration(config).Tls is not { } tls) yield break;
+        GlobalOptions options = Context.Options;
+        TlsConfiguration? tls = options.SecurityOf(parsed).Files
+            ?? (options.ConfigOf(parsed) is { } config ? options.ReadConfiguration(parsed, config).Tls : null);
+        if (tls is null) yield break;
         ClusterCertificates own = new(tls, Context.Time);
         if (SecurityAlarms.FindExpiry($"The certificate '{own.OwnFile}'", own.Expiry, DateTimeOffset.UtcNow) is { } alarm) yield return alarm;
     }
@@ -71,7 +74,7 @@ internal sealed class DoctorCommand : ClientCommand
         string config = Context.Options.ConfigOf(parsed) ?? throw ClientException.Usage("doctor --node needs --config, the file with the node's address and ports");
         try
         {
-            return GlobalOptions.ReadConfiguration(config).Find(node);
+            return Context.Options.ReadConfiguration(parsed, config).Find(node);
         }
         catch (ClusterException e)
         {

@@ -23,9 +23,15 @@ internal abstract class NodeAdminCommand(ClientContext context, string name, str
     internal static async Task<INodeAdmin> ReachAsync(
         ClientContext context, ParseResult parsed, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        if (context.Options.ConfigOf(parsed) is not { } config) return context.NodeAdmin(Reach(context.Options.HttpOf(parsed)));
+        SecurityOptions security = context.Options.SecurityOf(parsed);
+        if (context.Options.ConfigOf(parsed) is not { } config)
+        {
+            Endpoint http = Reach(context.Options.HttpOf(parsed));
+            return security.Open() is { Peers: { } own } user ? new HttpNodeAdmin(http, own, user.Credentials) : context.NodeAdmin(http);
+        }
+
         timeout ??= TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout));
-        ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, timeout.Value, cancellationToken);
+        ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, security, timeout.Value, cancellationToken);
         if (cluster.OpenClientCertificates(context.Time) is not { } certificates) return new ProcessNodeAdmin(cluster, context.NodeAdmin);
         return new ProcessNodeAdmin(cluster, endpoint => new HttpNodeAdmin(endpoint, certificates, cluster.Credentials));
     }

@@ -13,7 +13,7 @@ internal static class NodeRegistryCommands
     /// <summary>Changes the cluster's list of nodes, and turns a refusal into one line.</summary>
     public static async Task ExplainAsync(ClientContext context, ParseResult parsed, string config, Func<NodeRegistry, Task> action)
     {
-        ClusterConfiguration cluster = GlobalOptions.ReadConfiguration(config);
+        ClusterConfiguration cluster = context.Options.ReadConfiguration(parsed, config);
         using NodeRegistry registry = new(cluster, TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout)), context.Time);
         try
         {

@@ -47,7 +47,7 @@ internal sealed class PutCommand : ClusterCommand
         long? lease = parsed.GetValue(_lease) is { } number ? LeaseCommand.Parse(number) : null;
         string? file = parsed.GetValue(_file), text = parsed.GetValue(_value);
         byte[] value = file is not null || text == "-"
-            ? await CommandFiles.ReadAsync(Context, file ?? "-", Context.Options.MaxValueBytes(parsed), cancellationToken)
+            ? await CommandFiles.ReadAsync(Context, file ?? "-", cluster.MaxValueBytes, cancellationToken)
             : ShellArguments.ToBytes(text!);
         long version = ttl is null && lease is null
             ? await cluster.Clerk.PutAsync(key, value, cancellationToken)

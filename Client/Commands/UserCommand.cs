@@ -26,7 +26,8 @@ internal abstract class UserAdminCommand(ClientContext context, string name, str
     {
         string config = NodeRegistryCommands.RequireConfig(Context, parsed, $"user {Name}");
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
-        ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, timeout, cancellationToken);
+        ClusterConfiguration cluster =
+            await EffectiveConfiguration.ReadAsync(config, Context.Options.SecurityOf(parsed), timeout, cancellationToken);
         ClusterCertificates? certificates = RequireUsers(cluster, config).OpenCertificates(Context.Time);
         Exception? last = null;
         foreach (ConfiguredNode node in cluster.Nodes)
@@ -125,7 +126,7 @@ internal sealed class UserAddCommand : UserAdminCommand
         {
             (ClusterUser user, UserReport report) = UserApi.Make(wanted);
             if (user.Role != (int)UserRole.Operate) throw ClientException.Usage("--as-node needs --role operate");
-            ClusterConfiguration cluster = ClusterConfigurationFile.Read(config);
+            ClusterConfiguration cluster = ClusterConfigurationFile.Read(config, Context.Options.SecurityOf(parsed).Secret);
             using NodeRegistry registry = new(RequireUsers(cluster, config).ForNode(node), timeout);
             _ = await registry.ReadAsync(cancellationToken);
             await registry.PutUserAsync(user, cancellationToken);

@@ -1,9 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Messaging;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 
@@ -14,9 +11,6 @@ namespace Quorleans.Hosting;
 /// </summary>
 public static class QuorleansClusteringExtensions
 {
-    // A client can use another provider or a configured gateway, so it need not wait as long as a silo.
-    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>Makes the silo a member of the cluster.</summary>
     /// <param name="silo">The silo's builder.</param>
     /// <param name="configuration">The cluster.</param>
@@ -26,7 +20,7 @@ public static class QuorleansClusteringExtensions
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentNullException.ThrowIfNull(configuration);
         silo.UseTransport(configuration);
-        AddTable(silo.Services, configuration with { IsSilo = true }, timeout: null);
+        AddTable(silo.Services, configuration with { IsSilo = true });
         silo.Services.AddSingleton<IMembershipTable>(static services =>
             new RaftMembershipTable(services.GetRequiredService<MembersClient>(), services.GetMembershipClock()) { Silo = services.GetRequiredService<ILocalSiloDetails>() });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinTurn.Create);
@@ -43,22 +37,7 @@ public static class QuorleansClusteringExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(configuration);
-        client.Configure<ClusterOptions>(SetIds);
-        client.Configure<GatewayOptions>(static options => options.GatewayListRefreshPeriod = TimeSpan.FromSeconds(1));
-        AddTable(client.Services, configuration, ClientTimeout);
-        client.Services.PostConfigure<ClientMessagingOptions>(options => options.MaxMessageBodySize = Math.Max(options.MaxMessageBodySize, configuration.MaxMessageBytes));
-        client.Services.PostConfigure<ClerkOptions>(clerk => (clerk.Limits, clerk.Nodes) = (configuration.Limits, configuration.NodesToAsk(clerk.Nodes)));
-        if (configuration is { SendsTls: true, Credentials: { } user }) client.AddOutgoingGrainCallFilter(new ClientLogin(user));
-        client.Services.AddSingleton<IGatewayListProvider>(static services => new RaftGatewayList(services.GetRequiredService<MembersClient>(), services.GetRequiredService<PeerClient>(), TimeProvider.System));
-        client.Services.AddSingleton(static services => new NodeGateways(
-            services.GetRequiredService<PeerClient>(), TimeProvider.System, services.GetRequiredService<ILogger<NodeGateways>>())
-        {
-            Cluster = services.GetRequiredService<IOptions<ClusterOptions>>().Value,
-        });
-        client.Services.AddSingleton<INodeLinks>(static services =>
-            new ClientConnections(services.GetRequiredService<PeerClient>(), services.GetService<ILogger<ClientConnections>>()));
-        client.Services.AddSingleton<INodeGateways>(static services => services.GetRequiredService<NodeGateways>());
-        client.Services.AddHostedService(static services => services.GetRequiredService<NodeGateways>());
+        ConfiguredDirectory.AddTo(client, configuration);
         return client;
     }
 
@@ -74,17 +53,12 @@ public static class QuorleansClusteringExtensions
 
     private static void SetIds(ClusterOptions options) => (options.ClusterId, options.ServiceId) = (OrleansIds.ClusterId, OrleansIds.ServiceId);
 
-    private static void AddTable(IServiceCollection services, ClusterConfiguration configuration, TimeSpan? timeout)
+    private static void AddTable(IServiceCollection services, ClusterConfiguration configuration)
     {
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton(configuration);
         services.AddOrleansTls();
         services.TryAddSingleton(static provider => new PeerClient(provider.GetRequiredService<ClusterConfiguration>(), TimeProvider.System));
-        services.TryAddSingleton(provider =>
-        {
-            MembersClient members = new(provider.GetRequiredService<PeerClient>(), TimeProvider.System);
-            if (timeout is { } limit) members.Timeout = limit;
-            return members;
-        });
+        services.TryAddSingleton(static provider => new MembersClient(provider.GetRequiredService<PeerClient>(), TimeProvider.System));
     }
 }

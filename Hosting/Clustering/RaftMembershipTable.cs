@@ -164,6 +164,10 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
         return isWritten;
     }
 
+    /// <summary>Returns a silo's entry from the last read of the table; null if it had none.</summary>
+    internal MembershipEntry? FindLastRead(SiloAddress silo) =>
+        _last?.Members.Select(static row => row.Item1).FirstOrDefault(entry => entry.SiloAddress.Equals(silo));
+
     private async Task<bool> WriteAsync(WriteRow write, CancellationToken cancellationToken)
     {
         if (_isCutOff) return true;

@@ -42,7 +42,10 @@ public static class ClusterConfigurationFile
     /// <summary>Reads a file.</summary>
     /// <param name="path">The file.</param>
     /// <exception cref="ClusterException">It cannot be read, or is invalid. The message names the file, the line or node, and the allowed values.</exception>
-    public static ClusterConfiguration Read(string path)
+    public static ClusterConfiguration Read(string path) => Read(path, secret: null);
+
+    /// <summary>Reads a file. A <paramref name="secret"/> replaces the one that the file names, which then need not exist.</summary>
+    internal static ClusterConfiguration Read(string path, ClusterSecret? secret)
     {
         try
         {
@@ -50,7 +53,7 @@ public static class ClusterConfigurationFile
             FileInfo file = new(path);
             if (!file.Exists) throw Wrong(path, Directory.Exists(path) ? "is a directory, not a file" : "does not exist");
             if (file.Length > MaximumBytes) throw Wrong(path, $"has {file.Length} bytes; a configuration has at most {MaximumBytes}");
-            return Parse(File.ReadAllBytes(path), file.FullName);
+            return Parse(File.ReadAllBytes(path), file.FullName, secret);
         }
         catch (Exception cause) when (cause is UnauthorizedAccessException or IOException or ArgumentException or NotSupportedException)
         {
@@ -61,8 +64,10 @@ public static class ClusterConfigurationFile
     /// <summary>Reads a configuration.</summary>
     /// <param name="json">Its text, in UTF-8 or with a byte order mark.</param>
     /// <param name="source">Its path, for messages; relative folders in it are beside it.</param>
-    /// <exception cref="ClusterException">As for <see cref="Read"/>.</exception>
-    public static ClusterConfiguration Parse(ReadOnlySpan<byte> json, string source)
+    /// <exception cref="ClusterException">As for <see cref="Read(string)"/>.</exception>
+    public static ClusterConfiguration Parse(ReadOnlySpan<byte> json, string source) => Parse(json, source, secret: null);
+
+    private static ClusterConfiguration Parse(ReadOnlySpan<byte> json, string source, ClusterSecret? secret)
     {
         ConfigurationText text;
         try
@@ -74,7 +79,7 @@ public static class ClusterConfigurationFile
             throw new ClusterException(ClusterError.Configuration, $"The configuration '{source}' is wrong in line {(cause.LineNumber ?? 0) + 1}: {Explain(cause)}", cause);
         }
 
-        return Check(text, source);
+        return Check(text, source, secret);
     }
 
     // The serializer's messages name our types and repeat the line. Report only the error and its position.
@@ -90,7 +95,7 @@ public static class ClusterConfigurationFile
         return message;
     }
 
-    private static ClusterConfiguration Check(ConfigurationText text, string source)
+    private static ClusterConfiguration Check(ConfigurationText text, string source, ClusterSecret? given)
     {
         if (text.Nodes is not { Count: > 0 } nodes) throw Wrong(source, "names no nodes; \"nodes\" must be a list of at least one");
         if (nodes.Count > ClusterConfiguration.MaximumNodes) throw Wrong(source, $"names {nodes.Count} nodes; at most {ClusterConfiguration.MaximumNodes} are possible");
@@ -98,7 +103,7 @@ public static class ClusterConfigurationFile
         if (!IsName(cluster)) throw Wrong(source, $"calls the cluster '{cluster}'; {NameRule}");
         string folder = Path.GetDirectoryName(Path.GetFullPath(source.Length == 0 ? "x" : source)) ?? Environment.CurrentDirectory;
         string data = HomeFolder.Expand(text.Data ?? "data", folder);
-        (ClusterSecret? secret, TlsMode mode) = ReadSecurity(text, folder, source);
+        (ClusterSecret? secret, TlsMode mode) = ReadSecurity(text, folder, source, given);
         bool hasTls = secret is not null || text.Tls is not null;
         ConfiguredNode[] configured = [.. nodes.Select((node, i) => Check(node, i, data, folder, source) with { HasTls = hasTls && mode != TlsMode.Allow, NamesData = (node.Data ?? text.Data) is not null })];
         Check(configured, source);
@@ -132,7 +137,8 @@ public static class ClusterConfigurationFile
         _ => throw Wrong(source, $"has '{text}' as \"raftTransport\"; it must be grainCalls or direct"),
     };
 
-    private static (ClusterSecret? Secret, TlsMode Mode) ReadSecurity(ConfigurationText text, string folder, string source)
+    private static (ClusterSecret? Secret, TlsMode Mode) ReadSecurity(
+        ConfigurationText text, string folder, string source, ClusterSecret? given)
     {
         int ways = ((object?[])[text.Tls, text.SecretFile, text.SecretVariable]).Count(static way => way is not null);
         if (ways > 1) throw Wrong(source, "has more than one of \"secretFile\", \"secretVariable\" and \"tls\"; choose one");
@@ -148,6 +154,7 @@ public static class ClusterConfigurationFile
             throw Wrong(source, "has \"users\" without \"tls\" or a secret; passwords would be sent unencrypted");
         if (text.Users == true && mode != TlsMode.Require)
             throw Wrong(source, "has \"users\", but its \"tlsMode\" admits connections without TLS; add the users after the last step");
+        if (given is not null && (text.SecretFile ?? text.SecretVariable) is not null) return (given, mode);
         if (text.SecretFile is { } file) return (ClusterSecret.ReadFile(HomeFolder.Expand(file, folder)), mode);
         if (text.SecretVariable is not { } variable) return (null, mode);
         // The message leaves out the name, in case somebody has written the secret itself there.

@@ -1,7 +1,4 @@
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
-using Orleans.Messaging;
-using Quorleans.GrainInterfaces;
+using Quorleans.Clerk;
 
 namespace Quorleans.Hosting;
 
@@ -16,13 +13,13 @@ public static class EmbeddedClusterClientExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(cluster);
-        client.Configure<ClusterOptions>(options =>
-        {
-            options.ClusterId = OrleansIds.ClusterId;
-            options.ServiceId = OrleansIds.ServiceId;
-        });
-        client.Configure<GatewayOptions>(static options => options.GatewayListRefreshPeriod = TimeSpan.FromSeconds(1));
-        client.Services.AddSingleton<IGatewayListProvider>(new ProcessGatewayList(cluster.MembershipTable));
+        ConfiguredDirectory.SetOptions(client);
+        ClusterCertificates? certificates = cluster.Configuration.OpenCertificates(TimeProvider.System);
+        ClientSecurity security = new(certificates, certificates, Credentials: null);
+        client.UseCluster(_ => new LearnedDirectory(ListGateways(cluster.MembershipTable), security), hasUser: false);
         return client;
     }
+
+    internal static TableGatewayList ListGateways(ProcessMembershipTable table) =>
+        new(_ => Task.FromResult<IEnumerable<MembershipEntry>>(table.Snapshot()), GatewayAddresses.Staleness);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.Grains.Raft;
@@ -112,8 +113,8 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
         (nameof(IJobCoordinatorGrain), nameof(IJobCoordinatorGrain.Heartbeat)) => Node,
         (nameof(ITaskTrackerGrain), nameof(ITaskTrackerGrain.ReadLog) or nameof(ITaskTrackerGrain.GetState)) => UserRole.Read,
         (nameof(ITaskTrackerGrain), _) => Node,
-        // An Orleans client asks for the list of grain types.
-        ("IClusterManifestSystemTarget", _) => null,
+        // A client asks for the list of grain types, and for the addresses that the peer ports also give without a user.
+        ("IClusterManifestSystemTarget" or nameof(IDirectoryGrain), _) => null,
         _ => method.DeclaringType is { IsPublic: true } ? UserRole.Operate : Internal,
     };
 }
@@ -128,20 +129,6 @@ internal sealed class NodeSignature(Authenticator users) : IOutgoingGrainCallFil
         // The entry may come from the call that caused this one. Clients must never see it.
         if (context.TargetId.IsClient() || users.Secret is not { } secret) RequestContext.Remove(CallGuard.NodeEntry);
         else RequestContext.Set(CallGuard.NodeEntry, secret);
-        await context.Invoke();
-    }
-}
-
-/// <summary>Adds a client's user to its calls.</summary>
-/// <param name="credentials">The user.</param>
-internal sealed class ClientLogin(ClusterCredentials credentials) : IOutgoingGrainCallFilter
-{
-    private readonly string _text = credentials.Text;
-
-    /// <inheritdoc/>
-    public async Task Invoke(IOutgoingGrainCallContext context)
-    {
-        RequestContext.Set(CallGuard.UserEntry, _text);
         await context.Invoke();
     }
 }

@@ -1,22 +1,19 @@
-using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Connections.Security;
 
 namespace Quorleans.Hosting;
 
-/// <summary>TLS on the connections of Orleans: between silos, and between clients and gateways.</summary>
+/// <summary>TLS on the connections of a silo: to and from other silos, and from clients.</summary>
 internal static class OrleansTls
 {
     /// <summary>Whether the application has called Orleans' <c>UseTls</c> for its silo or client.</summary>
     public static bool IsApplications(IServiceProvider services) =>
-        HasUseTls<SiloConnectionOptions>(services) || HasUseTls<ClientConnectionOptions>(services);
+        ClientTls.HasUseTls<SiloConnectionOptions>(services) || ClientTls.HasUseTls<ClientConnectionOptions>(services);
 
     /// <summary>
-    /// Secures the connections of a silo or client with the certificates of its <see cref="PeerClient"/>, unless it has none, or the
+    /// Secures the connections of a silo with the certificates of its <see cref="PeerClient"/>, unless it has none, or the
     /// application has its own. Only nodes may use the silo port; clients may use the gateway.
     /// </summary>
     public static void AddOrleansTls(this IServiceCollection services)
@@ -26,25 +23,9 @@ internal static class OrleansTls
             if (Find(provider) is not { } certificates) return;
             options.ConfigureSiloInboundConnection(port => Accept(port, certificates, isForClients: false));
             options.ConfigureGatewayInboundConnection(port => Accept(port, certificates, isForClients: true));
-            options.ConfigureSiloOutboundConnection(port => Connect(port, certificates));
-        });
-        services.AddOptions<ClientConnectionOptions>().Configure<IServiceProvider>(static (options, provider) =>
-        {
-            if (Find(provider) is { } certificates) options.ConfigureConnection(port => Connect(port, certificates));
+            options.ConfigureSiloOutboundConnection(port => ClientTls.Connect(port, certificates));
         });
     }
-
-    /// <summary>Secures a client's connections to gateways, and adds its user to its calls.</summary>
-    public static void UseCertificates(this IClientBuilder client, ClusterCertificates certificates, ClusterCredentials? credentials)
-    {
-        client.Configure<ClientConnectionOptions>(options => options.ConfigureConnection(port => Connect(port, certificates)));
-        if (credentials is not null && certificates.SendsTls) client.AddOutgoingGrainCallFilter(new ClientLogin(credentials));
-    }
-
-    // UseTls leaves no trace but the delegate with which it configures these options.
-    private static bool HasUseTls<T>(IServiceProvider services)
-        where T : class => services.GetServices<IConfigureOptions<T>>().OfType<ConfigureNamedOptions<T>>()
-        .Any(static configure => configure.Action?.Method.Module == typeof(TlsOptions).Module);
 
     private static ClusterCertificates? Find(IServiceProvider services)
     {
@@ -54,21 +35,5 @@ internal static class OrleansTls
     }
 
     private static void Accept(IConnectionBuilder port, ClusterCertificates certificates, bool isForClients) =>
-        port.UseTlsGate(certificates, () => port.UseServerTls(Make(certificates, isForClients)));
-
-    private static void Connect(IConnectionBuilder port, ClusterCertificates certificates)
-    {
-        if (certificates.SendsTls) port.UseClientTls(Make(certificates, isForClients: false));
-    }
-
-    private static TlsOptions Make(ClusterCertificates certificates, bool isForClients) => new()
-    {
-        LocalServerCertificateSelector = (_, _) => certificates.Own,
-        HandshakeTimeout = ClusterCertificates.HandshakeTimeout,
-        RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,
-        RemoteCertificateValidation = (certificate, chain, _) =>
-            isForClients ? certificates.IsClient(certificate, chain) : certificates.IsNode(certificate, chain),
-        OnAuthenticateAsServer = (_, tls) => certificates.Prepare((SslServerAuthenticationOptions)tls.SslServerAuthenticationOptions),
-        OnAuthenticateAsClient = (_, tls) => certificates.Prepare((SslClientAuthenticationOptions)tls.SslClientAuthenticationOptions),
-    };
+        port.UseTlsGate(certificates, () => port.UseServerTls(ClientTls.MakeOptions(certificates, isForClients)));
 }

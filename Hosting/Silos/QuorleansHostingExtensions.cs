@@ -6,7 +6,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.LeaseProviders;
-using Orleans.Messaging;
 using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Storage;
@@ -80,13 +79,8 @@ public static class QuorleansHostingExtensions
         IServiceCollection services = client.Services;
         if (!AddStore(services, client.Configuration, configure, isSilo: false)) return client;
         services.AddSingleton<SiloNodes>();
-        services.AddSingleton<IGatewayListProvider>(static provider =>
-            new TableGatewayList(FindTable(provider), provider.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod));
-        // The client has learned the names by now, unless its Clerk is created before it starts. A silo logs an error for each call to a node that does not exist.
-        services.AddOptions<ClerkOptions>().PostConfigure<PeerClient>(static (clerk, peers) =>
-        {
-            if (!peers.HasSeeds && peers.Configuration.Nodes.Count > 0) clerk.Nodes = peers.Configuration.NodesToAsk(clerk.Nodes);
-        });
+        client.UseCluster(
+            static provider => new ApplicationDirectory(FindTable(provider), provider), ClusterCredentials.FromEnvironment() is not null);
         services.TryAddSingleton<IClerk>(static provider => provider.GetService<ClerkConnection>()?.Clerk ?? provider.GetRequiredService<OrleansClerk>());
         services.AddStoreClients(static provider => provider.GetRequiredService<IOptions<ClerkOptions>>().Value);
         return client;
@@ -163,9 +157,10 @@ public static class QuorleansHostingExtensions
             Silo = provider.GetService<ILocalSiloDetails>(),
         });
         // Null when the application's own silos store the data.
-        services.AddSingleton(static provider => provider.GetRequiredService<SiloPlan>().Connection is { } connection
-            ? new ClerkConnection(connection, TimeProvider.System, provider.GetService<ILoggerFactory>())
-            : null!);
+        services.AddSingleton(static provider =>
+            provider.GetRequiredService<SiloPlan>() is { Connection: { } connection, Configuration: var own }
+                ? new ClerkConnection(connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode))
+                : null!);
     }
 
     private static IMembershipTable FindTable(IServiceProvider provider) => provider.GetService<ClerkConnection>() is { } connection

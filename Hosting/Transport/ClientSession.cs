@@ -11,10 +11,10 @@ namespace Quorleans.Hosting;
 /// grain calls, and passes the request to this process's node.
 /// </summary>
 /// <param name="channel">The connection, after the client's greeting.</param>
-/// <param name="hello">The <see cref="ClientCodec.Hello"/> for this node. Clients that expect another node or cluster are refused.</param>
+/// <param name="hellos">Each <see cref="ClientCodec.Hello"/> for this node. Clients of another node or cluster are refused.</param>
 /// <param name="service">Has the node and the users.</param>
 /// <param name="isNode">Whether the client has a node's certificate, which needs no user.</param>
-internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerService service, bool isNode)
+internal sealed class ClientSession(DirectChannel channel, byte[][] hellos, PeerService service, bool isNode)
     : DirectConnection(channel, NodeTransport.Deliver)
 {
     // Copying more would delay the node's event loop, which answers small requests itself.
@@ -34,7 +34,7 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
     /// <inheritdoc/>
     protected override void Take(long number, byte[][] frames)
     {
-        if (!_isWelcome) Write(number, Welcome(frames) ? hello : []);
+        if (!_isWelcome) Write(number, Welcome(frames) ?? []);
         // The peer port opens before the node has read the users. Until then it cannot tell whether a client needs one.
         else if (service.Node() is not { } node || (!isNode && service.Users is { Secret: null }))
             WriteAll(number, frames.Length, Starting);
@@ -45,13 +45,14 @@ internal sealed class ClientSession(DirectChannel channel, byte[] hello, PeerSer
     // The node may have logged the batch.
     private static SubmitReply Failed(Exception cause) => new(OutcomeStatus.Unknown, default) { Error = cause.Message };
 
-    private bool Welcome(byte[][] frames)
+    private byte[]? Welcome(byte[][] frames)
     {
-        if (frames is not [var frame] || !frame.AsSpan().StartsWith(hello)) return false;
-        if (frame.Length > hello.Length + MaximumCredentialsBytes) return false;
+        if (frames is not [var frame] || Array.Find(hellos, known => frame.AsSpan().StartsWith(known)) is not { } hello) return null;
+        if (frame.Length > hello.Length + MaximumCredentialsBytes) return null;
         _credentials = frame.Length == hello.Length ? null : Encoding.UTF8.GetString(frame.AsSpan(hello.Length));
         _user = NodeGrain.NameOf(_credentials);
-        return _isWelcome = true;
+        _isWelcome = true;
+        return hello;
     }
 
     private async Task RespondAsync(NodeService node, long number, byte[][] frames)

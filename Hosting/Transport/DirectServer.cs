@@ -94,6 +94,11 @@ internal sealed class DirectServer(string name, PeerClient peers, PeerService se
         return ClusterCertificates.IsOpenToNode(tls.RemoteCertificate as X509Certificate2);
     }
 
+    // A client that has learned this address from a silo names the cluster by its id.
+    private byte[][] GetHellos() => peers.ClusterId is { } id
+        ? [ClientCodec.Hello(peers.Configuration.Cluster, name), ClientCodec.Hello(id.ToString(), name)]
+        : [ClientCodec.Hello(peers.Configuration.Cluster, name)];
+
     private DirectConnection? Admit(DirectChannel channel, byte[] greeting, bool isNode, PendingHandshakes.Handshake from)
     {
         bool isRaft = DirectProtocol.RaftGreeting.SequenceEqual(greeting), isPlain = channel.Tls is null;
@@ -107,7 +112,7 @@ internal sealed class DirectServer(string name, PeerClient peers, PeerService se
         {
             DirectConnection session = isRaft
                 ? new RaftSession(channel, service)
-                : new ClientSession(channel, ClientCodec.Hello(peers.Configuration.Cluster, name), service, isNode);
+                : new ClientSession(channel, GetHellos(), service, isNode);
             int maximum = isRaft ? MaximumRaftSessions : MaximumClientSessions;
             bool isAdded;
             lock (_sessions)

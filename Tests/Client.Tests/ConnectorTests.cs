@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
+using Quorleans.Clerk;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Client.Tests;
@@ -38,10 +39,12 @@ public sealed class ConnectorTests
         using TcpListener gateway = new(IPAddress.Loopback, 0);
         gateway.Start();
         IPEndPoint listens = (IPEndPoint)gateway.LocalEndpoint;
-        Endpoint gone = new("gone..invalid", 1);
+        DnsEndPoint gone = new("gone..invalid", 1);
+        ConnectOptions options = new() { Gateways = "" };
+        GatewayAddresses both = new(() => [gone, new DnsEndPoint("127.0.0.1", listens.Port)]), only = new(() => [gone]);
         await Eventually.Holds("the gateway is found", async () =>
-            await OrleansConnector.ProbeAsync([gone, new Endpoint("127.0.0.1", listens.Port)], new ConnectOptions { Gateways = "" }, Stop) is [var found] && found.Equals(listens));
-        ClientException error = await Assert.ThrowsAsync<ClientException>(() => OrleansConnector.ProbeAsync([gone], new ConnectOptions { Gateways = "" }, Stop));
+            await OrleansConnector.ProbeAsync(both, options, Stop) is [var found] && found.Equals(listens));
+        ClientException error = await Assert.ThrowsAsync<ClientException>(() => OrleansConnector.ProbeAsync(only, options, Stop));
         Assert.Contains("gone..invalid", error.Message, StringComparison.Ordinal);
     }
 
@@ -67,7 +70,7 @@ public sealed class ConnectorTests
         foreach (StartingHost host in _hosts) await host.Disposed.WaitAsync(Stop);
     }
 
-    private Task<IHost> StartAsync(Func<int, Task> start) => OrleansConnector.StartAsync(
+    private Task<IHost> StartAsync(Func<int, Task> start) => ClusterConnector.StartAsync(
         number =>
         {
             StartingHost host = new(start(number));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.KeyValue.Members;
 
@@ -30,8 +31,11 @@ public sealed class NodeGatewaysTests
         Assert.Single(Missing(peers, first[1..]));
     }
 
-    private static string[] Missing(PeerClient peers, string[] open) =>
-        [.. NodeGateways.Missing(peers.Configuration, open.ToHashSet(StringComparer.Ordinal)).Select(static node => node.Name)];
+    private static string[] Missing(PeerClient peers, string[] open)
+    {
+        ConfiguredDirectory directory = new(new MembersClient(peers, TimeProvider.System), peers, TimeProvider.System);
+        return [.. GatewayClients.Missing(directory, open.ToHashSet(StringComparer.Ordinal)).Select(static node => node.Name)];
+    }
 
     private static ClusterConfiguration Parse(int nodes)
     {

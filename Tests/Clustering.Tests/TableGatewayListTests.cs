@@ -1,3 +1,4 @@
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Tests.Shared.Processes;
 

@@ -62,8 +62,16 @@ internal sealed class SecuredSilos(int count) : IAsyncDisposable, ILoggerProvide
             configureClient?.Invoke(client);
         });
         IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(Eventually.Timeout);
-        return host;
+        try
+        {
+            await host.StartAsync().WaitAsync(Eventually.Timeout);
+            return host;
+        }
+        catch
+        {
+            host.Dispose();
+            throw;
+        }
     }
 
     public Task LogsAsync(string text) =>
@@ -102,7 +110,7 @@ internal sealed class SecuredSilos(int count) : IAsyncDisposable, ILoggerProvide
         for (int silo = 0; silo < count; silo++) options.Nodes.Add(FormattableString.Invariant($"127.0.0.1:{PortsOf(silo)[2]}"));
     }
 
-    private async Task StopAsync(int silo)
+    public async Task StopAsync(int silo)
     {
         if (Interlocked.Exchange(ref _silos[silo], null) is not { } host) return;
         await host.StopAsync();

@@ -16,7 +16,7 @@ namespace Quorleans.Clerk;
 /// response  status  flags  u log time  u pause  [leader]  [error]  result     the texts if flags has 1 and 2; 4: forbidden
 /// ticket    ff  ticket(8)                                                     in place of a response that is late
 /// </code>
-/// Numbers are LEB128, the tickets little-endian.
+/// The hello names the cluster by its name or its id. Numbers are LEB128, the tickets little-endian.
 /// </summary>
 internal static class ClientCodec
 {

@@ -5,7 +5,7 @@ namespace Quorleans.Clerk;
 /// <summary>Tells direct connections where the nodes are, and how this process authenticates itself. Thread-safe.</summary>
 internal interface IPeerDirectory
 {
-    /// <summary>The cluster's name; null while it is unknown.</summary>
+    /// <summary>The cluster's name or id; null while it is unknown.</summary>
     string? Cluster { get; }
 
     /// <summary>The certificates of this process; null if it has none.</summary>

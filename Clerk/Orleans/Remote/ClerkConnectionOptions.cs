@@ -1,11 +1,15 @@
 using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
 
 namespace Quorleans.Clerk;
 
 /// <summary>A connection to a cluster by the addresses of its gateways.</summary>
 public sealed class ClerkConnectionOptions
 {
-    /// <summary>Gateways as <c>host:port</c>, with a DNS name or an IP address. One that is up is enough, but only those given here are used.</summary>
+    /// <summary>
+    /// Gateways as <c>host:port</c>, with a DNS name or an IP address. One that is up is enough. The client learns the nodes' addresses
+    /// from a silo, and uses those that it can reach, too.
+    /// </summary>
     public IList<string> Gateways { get; } = [];
 
     /// <summary>The cluster id of the cluster's silos. Default: that of a cluster of the program <c>Quorleans.Silo</c>.</summary>
@@ -14,6 +18,42 @@ public sealed class ClerkConnectionOptions
     /// <summary>The service id of the cluster's silos. Default: that of a cluster of the program <c>Quorleans.Silo</c>.</summary>
     public string ServiceId { get; set; } = OrleansIds.ServiceId;
 
-    /// <summary>Options of the Clerk.</summary>
+    /// <summary>
+    /// The cluster's secret, for mutual TLS; several with commas during a rotation. An empty text means none. Default: null, which means
+    /// <c>QuorleansOptions.Secret</c> for <c>options.Connect</c> without <see cref="Tls"/>, and otherwise none.
+    /// </summary>
+    public string? Secret { get; set; }
+
+    /// <summary>
+    /// The files with the client's certificate, its key and the authority of the silos. With a <see cref="Secret"/> too, the files are for
+    /// the gateways and the secret is for direct connections. Default: null, none.
+    /// </summary>
+    public TlsConfiguration? Tls { get; set; }
+
+    /// <summary>
+    /// The user, in a cluster that has users. It is sent only with TLS. Default: null, which means the environment variables
+    /// <c>QUORLEANS_USER</c> and <c>QUORLEANS_PASSWORD</c>.
+    /// </summary>
+    public ClusterCredentials? Credentials { get; set; }
+
+    /// <summary>Options of the Clerk. Its nodes, limits and shard function come from the cluster, unless they are set here.</summary>
     public ClerkOptions Clerk { get; set; } = new();
+
+    /// <summary>Checks the settings, and opens the certificates.</summary>
+    /// <param name="inherited">The application's secret, for options with neither a secret nor certificate files.</param>
+    /// <exception cref="ClusterException">The secret is too short, a file is missing or wrong, or the user's name is.</exception>
+    internal ClientSecurity OpenSecurity((ClusterSecret? Secret, TlsMode Mode) inherited)
+    {
+        // The binder of configurations does not enforce required properties.
+        if (Tls is { } files && Array.Exists([files.Authority, files.Certificate, files.Key], string.IsNullOrEmpty))
+            throw Wrong($"{nameof(Tls)} needs the paths {nameof(files.Authority)}, {nameof(files.Certificate)} and {nameof(files.Key)}");
+        if (Credentials is { } user && (string.IsNullOrEmpty(user.User) || user.User.Contains(':', StringComparison.Ordinal)))
+            throw Wrong($"{nameof(Credentials)} needs a {nameof(user.User)} without a colon");
+        (ClusterSecret? secret, TlsMode mode) = Secret is null && Tls is null ? inherited
+            : string.IsNullOrEmpty(Secret) ? default
+            : (ClusterSecret.Parse(Secret, $"The connection's option {nameof(Secret)}"), TlsMode.Require);
+        return ClientSecurity.Open(secret, Tls, Credentials ?? ClusterCredentials.FromEnvironment(), mode);
+
+        static ClusterException Wrong(string what) => new(ClusterError.Configuration, $"The connection's option {what}.");
+    }
 }

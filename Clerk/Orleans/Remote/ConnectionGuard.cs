@@ -1,37 +1,77 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 
 namespace Quorleans.Clerk;
 
-/// <summary>Detects that a gateway and the client name different clusters. Orleans ends the connection with an exception then, and tries again.</summary>
-internal sealed class ConnectionGuard
+/// <summary>Observes the connections of a starting client. Orleans only ends a refused connection, and tries again.</summary>
+internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
 {
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isClosedEarly;
+    private volatile Exception? _lastFailure;
 
-    /// <summary>Ends with Orleans' message, which names both ids.</summary>
+    /// <summary>Ends if a gateway belongs to another cluster, with Orleans' message, which names both ids.</summary>
     public Task<string> Refused => _refused.Task;
 
-    /// <summary>Whether the last gateway has closed the connection before it sent its id. On a busy machine, one with another id does so.</summary>
-    public bool IsClosedEarly => _isClosedEarly;
+    /// <summary>Ends at the first failed attempt.</summary>
+    public Task Failed => _failed.Task;
 
-    /// <summary>Watches all connections of a client.</summary>
-    /// <param name="client">The client's builder.</param>
-    public void AttachTo(IClientBuilder client) => client.Configure<ClientConnectionOptions>(options => options.ConfigureConnection(builder => builder.Use(next => async connection =>
+    /// <summary>Ends when a gateway has accepted the client.</summary>
+    public Task Connected => _connected.Task;
+
+    /// <summary>The cause of the last failure; null if there was none.</summary>
+    /// <remarks>On a busy machine, a gateway of another cluster closes the connection before it has sent its id.</remarks>
+    public string? Cause => _isClosedEarly
+        ? "the gateway closed the connection at once, which it does if its ClusterId is another one"
+        : _lastFailure?.GetBaseException().Message;
+
+    /// <summary>Records a failed attempt.</summary>
+    public void Report(Exception failure)
     {
-        _isClosedEarly = false;
-        try
+        // Some failures only say that Orleans waits after an earlier one.
+        if (failure.InnerException is not null || _lastFailure is null) _lastFailure = failure;
+        _failed.TrySetResult();
+    }
+
+    /// <summary>Observes all connections of a client.</summary>
+    /// <param name="client">The client's builder.</param>
+    public void AttachTo(IClientBuilder client)
+    {
+        client.Services.AddSingleton<IClusterConnectionStatusObserver>(this);
+        client.Configure<ClientConnectionOptions>(options => options.ConfigureConnection(port => port.Use(next => async connection =>
         {
-            await next(connection).ConfigureAwait(false);
-        }
-        catch (InvalidOperationException e) when (e.Message.Contains("cluster id", StringComparison.OrdinalIgnoreCase))
-        {
-            _refused.TrySetResult(e.Message);
-            throw;
-        }
-        catch (InvalidOperationException e) when (e.Message.Contains("terminated prematurely", StringComparison.OrdinalIgnoreCase))
-        {
-            _isClosedEarly = true;
-            throw;
-        }
-    })));
+            _isClosedEarly = false;
+            try
+            {
+                await next(connection).ConfigureAwait(false);
+            }
+            catch (InvalidOperationException e) when (e.Message.Contains("cluster id", StringComparison.OrdinalIgnoreCase))
+            {
+                _refused.TrySetResult(e.Message);
+                throw;
+            }
+            catch (InvalidOperationException e) when (e.Message.Contains("terminated prematurely", StringComparison.OrdinalIgnoreCase))
+            {
+                _isClosedEarly = true;
+                throw;
+            }
+            finally
+            {
+                _failed.TrySetResult();
+            }
+        })));
+    }
+
+    /// <inheritdoc/>
+    public void NotifyGatewayCountChanged(int currentNumberOfGateways, int previousNumberOfGateways, bool connectionRecovered)
+    {
+        if (currentNumberOfGateways > 0) _connected.TrySetResult();
+    }
+
+    /// <inheritdoc/>
+    public void NotifyClusterConnectionLost()
+    {
+    }
 }

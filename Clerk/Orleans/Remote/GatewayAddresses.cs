@@ -6,11 +6,14 @@ using Orleans.Messaging;
 
 namespace Quorleans.Clerk;
 
-/// <summary>Configured gateways. Their DNS names are looked up at each refresh, since addresses change.</summary>
+/// <summary>Gateways by their addresses. Their DNS names are looked up at each refresh, since addresses change.</summary>
 internal sealed class GatewayAddresses : IGatewayListProvider
 {
+    /// <summary>The time after which Orleans uses a gateway that has returned.</summary>
+    public static readonly TimeSpan Staleness = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
-    private readonly DnsEndPoint[] _gateways;
+    private readonly Func<IEnumerable<DnsEndPoint>> _gateways;
     private readonly Func<int, CancellationToken, Task<IPEndPoint?>> _findHere;
 
     // Found addresses of this machine by port. Each search opens connections that the silo reports as failed, so only a change of the machine's addresses repeats it.
@@ -22,13 +25,21 @@ internal sealed class GatewayAddresses : IGatewayListProvider
     /// <exception cref="ArgumentException">There are none, or one is not <c>host:port</c>.</exception>
     public GatewayAddresses(IEnumerable<string> gateways, Func<int, CancellationToken, Task<IPEndPoint?>>? findHere = null)
     {
-        _gateways = [.. gateways.Select(Parse)];
+        DnsEndPoint[] parsed = [.. gateways.Select(Parse)];
+        _gateways = () => parsed;
         _findHere = findHere ?? LocalGateway.FindAsync;
-        if (_gateways.Length == 0) throw new ArgumentException("No gateway is given; name at least one, such as kv1:30001.", nameof(gateways));
+        if (parsed.Length == 0) throw new ArgumentException("No gateway is given; name at least one, such as kv1:30001.", nameof(gateways));
     }
 
+    /// <summary>Creates the list of nodes' gateways, which may move.</summary>
+    /// <param name="gateways">Returns their current addresses.</param>
+    public GatewayAddresses(Func<IEnumerable<DnsEndPoint>> gateways) => (_gateways, _findHere) = (gateways, LocalGateway.FindAsync);
+
+    /// <summary>The addresses as they were given.</summary>
+    public IEnumerable<DnsEndPoint> Addresses => _gateways();
+
     /// <inheritdoc/>
-    public TimeSpan MaxStaleness => TimeSpan.FromSeconds(5);
+    public TimeSpan MaxStaleness => Staleness;
 
     /// <inheritdoc/>
     public bool IsUpdatable => true;
@@ -40,26 +51,41 @@ internal sealed class GatewayAddresses : IGatewayListProvider
     /// <exception cref="SiloUnavailableException">No name is known to the DNS. Orleans then keeps the gateways that it knows, or tries again.</exception>
     public async Task<IList<Uri>> GetGateways()
     {
-        List<Uri> found = [];
+        (IPEndPoint[] found, string unknown) = await ResolveAsync(CancellationToken.None).ConfigureAwait(false);
+        return found.Length > 0
+            ? Array.ConvertAll(found, static address => SiloAddress.New(address, 0).ToGatewayUri())
+            : throw new SiloUnavailableException($"No gateway's name can be resolved ({unknown}).");
+    }
+
+    /// <summary>Looks the names up.</summary>
+    /// <returns>The addresses, and the names that are unknown with their errors.</returns>
+    public async Task<(IPEndPoint[] Found, string Unknown)> ResolveAsync(CancellationToken cancellationToken)
+    {
+        List<IPEndPoint> found = [];
         List<string> unknown = [];
-        foreach (DnsEndPoint gateway in _gateways)
+        foreach (DnsEndPoint gateway in Addresses)
         {
             try
             {
-                IPEndPoint[] addresses = await FindHereAsync(gateway).ConfigureAwait(false) is { } here
-                    ? [here]
-                    : [.. (await Dns.GetHostAddressesAsync(gateway.Host).ConfigureAwait(false)).Select(address => new IPEndPoint(address, gateway.Port))];
-                found.AddRange(addresses.Select(static address => SiloAddress.New(address, 0).ToGatewayUri()));
+                IPAddress[] addresses = IPAddress.TryParse(gateway.Host, out IPAddress? literal) ? [literal]
+                    : await FindHereAsync(gateway).ConfigureAwait(false) is { } here ? [here.Address]
+                    : await Dns.GetHostAddressesAsync(gateway.Host, cancellationToken).ConfigureAwait(false);
+                found.AddRange(addresses.Select(address => new IPEndPoint(address, gateway.Port)));
             }
             catch (SocketException cause)
             {
-                // The name may be resolvable later. Meanwhile Orleans uses the other gateways.
+                // A container that is gone has no name. The other gateways still serve.
                 unknown.Add($"{gateway.Host}: {cause.Message}");
             }
         }
 
-        return found.Count > 0 ? found : throw new SiloUnavailableException($"No gateway's name can be resolved ({string.Join("; ", unknown)}).");
+        return ([.. found], string.Join("; ", unknown));
     }
+
+    /// <summary>Formats an address as <c>host:port</c>.</summary>
+    public static string Format(DnsEndPoint address) => address.Host.Contains(':', StringComparison.Ordinal)
+        ? FormattableString.Invariant($"[{address.Host}]:{address.Port}")
+        : FormattableString.Invariant($"{address.Host}:{address.Port}");
 
     private async Task<IPEndPoint?> FindHereAsync(DnsEndPoint gateway)
     {

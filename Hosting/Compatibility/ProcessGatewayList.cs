@@ -1,5 +1,5 @@
-using System.Net;
 using Orleans.Messaging;
+using Quorleans.Clerk;
 
 namespace Quorleans.Hosting;
 
@@ -7,8 +7,10 @@ namespace Quorleans.Hosting;
 /// <param name="table">The cluster's membership table.</param>
 public sealed class ProcessGatewayList(ProcessMembershipTable table) : IGatewayListProvider
 {
+    private readonly TableGatewayList _list = EmbeddedClusterClientExtensions.ListGateways(table);
+
     /// <inheritdoc/>
-    public TimeSpan MaxStaleness => TimeSpan.FromSeconds(1);
+    public TimeSpan MaxStaleness => _list.MaxStaleness;
 
     /// <inheritdoc/>
     public bool IsUpdatable => true;
@@ -17,12 +19,5 @@ public sealed class ProcessGatewayList(ProcessMembershipTable table) : IGatewayL
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
     /// <inheritdoc/>
-    public Task<IList<Uri>> GetGateways()
-    {
-        IList<Uri> gateways = [.. table.Snapshot()
-            .Where(static entry => entry is { Status: SiloStatus.Active, ProxyPort: > 0 })
-            .Select(static entry => SiloAddress
-                .New(new IPEndPoint(entry.SiloAddress.Endpoint.Address, entry.ProxyPort), entry.SiloAddress.Generation).ToGatewayUri())];
-        return Task.FromResult(gateways);
-    }
+    public Task<IList<Uri>> GetGateways() => _list.GetGateways();
 }
