@@ -38,7 +38,13 @@ public sealed class StartLogTests : IDisposable
         await Eventually.Holds("the greeting is printed", () => output().Contains("Stop with", StringComparison.Ordinal));
         Assert.Contains(data, output(), StringComparison.Ordinal);
         Assert.Contains("info: Orleans.", log(), StringComparison.Ordinal);
-        Assert.DoesNotContain(log().Split('\n'), static line => line.Contains(" fail: ", StringComparison.Ordinal)
-            || line.Contains(" crit: ", StringComparison.Ordinal) || line.Contains("   at ", StringComparison.Ordinal));
+        // With --verbose, ASP.NET Core logs each probe of /readyz that comes before the node is ready as an error.
+        string[] failures =
+        [
+            .. log().Split('\n').Where(static line => line.Contains("   at ", StringComparison.Ordinal)
+                || line.Contains(" crit: ", StringComparison.Ordinal)
+                || (line.Contains(" fail: ", StringComparison.Ordinal) && !line.Contains("HealthChecks", StringComparison.Ordinal))),
+        ];
+        Assert.True(failures.Length == 0, string.Join('\n', failures));
     }
 }
