@@ -1,8 +1,11 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using Quorleans.Clerk;
@@ -234,6 +237,26 @@ public sealed class ConnectionTests : IDisposable
         await host.StartAsync();
         await ReachesDirectlyAsync(host.Services, "n1", "n2");
         await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task AnHttpPortWithTls_AnswersTheConsoleWithTheSecret_AndTheCauseIsNamedWithoutIt()
+    {
+        await using EmbeddedCluster cluster = new(
+            new EmbeddedClusterOptions { DataDirectory = PathOf("data"), Nodes = 1, SiloPort = 0, GatewayPort = 0 });
+        ClusterCertificates certificates = new(ClusterSecret.Parse(_secret, "It"), isNode: true, TimeProvider.System);
+        int port = Ports.FindRun(1);
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => certificates.Secure(listen)));
+        await using WebApplication web = builder.Build();
+        web.MapQuorleansAdmin(cluster);
+        await web.StartAsync();
+
+        string[] http = ["--http", AddressOf(port)];
+        Assert.Contains(NoSecret, (await RunAsync(http, "node list\n")).Output, StringComparison.Ordinal);
+        (int status, string output) = await RunAsync([.. http, "--secret-file", Write("secret", _secret)], "node list\n");
+        Assert.True(status == 0 && output.Contains("n1", StringComparison.Ordinal), output);
     }
 
     private static string AddressOf(int port) => FormattableString.Invariant($"127.0.0.1:{port}");

@@ -17,7 +17,6 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
     private readonly ClusterConnector _connector;
     private readonly Lazy<Task<IClerk>> _opened;
     private IHost? _host;
-    private OrleansClerk? _clerk;
     private int _isDisposed;
 
     /// <summary>Prepares the connection.</summary>
@@ -63,7 +62,6 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_opened.IsValueCreated) await ((Task)_opened.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _clerk?.Dispose();
         if (_host is not { } host) return;
         using CancellationTokenSource limit = new(StopTimeout);
         await host.StopAsync(limit.Token).ConfigureAwait(false);
@@ -82,6 +80,6 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
         _host = await _connector.ConnectAsync(TimeSpan.MaxValue, _stopping.Token).ConfigureAwait(false);
         options.Controller ??= KeyValue.GroupNames.Controller;
         Directory.Complete(options);
-        return _clerk = _host.Services.CreateQuorleansClerk(options);
+        return _host.Services.CreateQuorleansClerk(options);
     }
 }
