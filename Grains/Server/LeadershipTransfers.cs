@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Quorleans.Raft;
-using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
 

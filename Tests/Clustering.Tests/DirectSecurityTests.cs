@@ -321,7 +321,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
 
         public int Count(string text) => _lines.Count(line => line.Contains(text, StringComparison.Ordinal));
 
-        public Task HasAsync(string text) => Eventually.Holds($"the log says: {text}", () => Count(text) > 0);
+        public Task<TimeSpan> HasAsync(string text) => Eventually.Holds($"the log says: {text}", () => Count(text) > 0);
 
         public override string ToString() => string.Join('\n', _lines);
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
-using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Controller;
 using Quorleans.KeyValue.Members;

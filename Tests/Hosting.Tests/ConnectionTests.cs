@@ -269,7 +269,7 @@ public sealed class ConnectionTests : IDisposable
         return new ClerkConnection(options, TimeProvider.System, loggers: null);
     }
 
-    private static Task HasGatewaysAsync(IServiceProvider client, params string[] nodes) => Eventually.Holds(
+    private static Task<TimeSpan> HasGatewaysAsync(IServiceProvider client, params string[] nodes) => Eventually.Holds(
         "each node has a gateway", () =>
         client.GetRequiredService<INodeGateways>().Open.Select(static gateway => gateway.Node).Distinct().Order().SequenceEqual(nodes));
 
