@@ -25,10 +25,12 @@ internal sealed class OrleansConnector : IClusterConnector
             ? Parse(options.Gateways)
             : new GatewayAddresses(() => configuration.Nodes.Select(ConfiguredDirectory.GatewayOf));
         string found = string.Join(",", (await ProbeAsync(gateways, options, cancellationToken)).AsEnumerable());
-        string[] clusterIds = options.ClusterId is { } id ? [id] : [OrleansIds.ClusterId, ClusterOptions.DefaultClusterId];
-        for (int i = 0; ; i++)
+        // The usual ids are tried quickly, and then again with patience unless a gateway has named another one.
+        Queue<(string Id, bool IsGuess)> attempts = new(
+            options.ClusterId is { } id ? [(id, false)] : [(OrleansIds.ClusterId, true), (ClusterOptions.DefaultClusterId, true)]);
+        while (true)
         {
-            string clusterId = clusterIds[i];
+            (string clusterId, bool isGuess) = attempts.Dequeue();
             ClusterConnector connector = new(gateways, security, client =>
             {
                 if (configuration is null)
@@ -40,7 +42,7 @@ internal sealed class OrleansConnector : IClusterConnector
                 client.Services.AddQuorleansClerk(clerk => Configure(clerk, options, configuration));
             })
             {
-                FailsFast = true, TlsRemedy = TlsDiagnosis.Remedy,
+                FailsFast = true, IsGuess = isGuess, TlsRemedy = TlsDiagnosis.Remedy,
             };
             try
             {
@@ -48,7 +50,8 @@ internal sealed class OrleansConnector : IClusterConnector
             }
             catch (ClusterException e) when (e.Error == ClusterError.OtherCluster)
             {
-                if (i + 1 < clusterIds.Length) continue;
+                if (isGuess && !connector.IsRefused) attempts.Enqueue((clusterId, false));
+                if (attempts.Count > 0) continue;
                 throw new ClientException(
                     $"the silos at {found} belong to another Orleans cluster: {e.Message}. Name their ClusterId with --cluster-id", e);
             }

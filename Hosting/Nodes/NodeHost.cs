@@ -127,8 +127,10 @@ internal sealed partial class NodeHost : IAsyncDisposable
             return;
         }
 
-        ConfiguredNode self = Self ??= Peers.Configuration.Find(
-            await SeedList.FindNodeAsync(Plan, Peers, OnWaiting, TimeProvider.System, either.Token).ConfigureAwait(false));
+        // The seed's list replaces the configuration, so look the node up afterwards.
+        string name = Self?.Name
+            ?? await SeedList.FindNodeAsync(Plan, Peers, OnWaiting, TimeProvider.System, either.Token).ConfigureAwait(false);
+        ConfiguredNode self = Self ??= Peers.Configuration.Find(name);
         Description = await FindClusterAsync(self, either.Token).ConfigureAwait(false);
         either.Token.ThrowIfCancellationRequested();
         await OpenNodeAsync(self, Description).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
@@ -62,12 +63,14 @@ internal static class TlsGate
         if (isTls == true)
         {
             long refusals = certificates.Refusals.Certificates;
+            long start = Stopwatch.GetTimestamp();
             await tls(connection).ConfigureAwait(false);
-            if (!connection.Items.ContainsKey(typeof(TlsGate)) && certificates.Refusals.Certificates == refusals)
-            {
-                certificates.Refusals.Report(
-                    $"the TLS handshake of {peer} at port {port} did not end. The peer has no certificate, refuses ours, or has stalled");
-            }
+            if (connection.Items.ContainsKey(typeof(TlsGate)) || certificates.Refusals.Certificates != refusals) return;
+            // Timers may fire a little early.
+            string? cause = Stopwatch.GetElapsedTime(start) > ClusterCertificates.HandshakeTimeout * 0.9 ? "The peer has stalled"
+                : HasLeft(connection.Transport.Input) ? null
+                : "The peer has sent no certificate, or refuses ours";
+            if (cause is not null) certificates.Refusals.Report($"the TLS handshake of {peer} at port {port} did not end. {cause}");
         }
         else if (isTls == false && certificates.AcceptsPlain)
         {
@@ -76,6 +79,21 @@ internal static class TlsGate
         else if (isTls == false)
         {
             certificates.Refusals.Report($"{peer} connected to port {port} without TLS. It needs the cluster's secret or certificates");
+        }
+    }
+
+    // Short-lived clients end while they still connect to further nodes. That is no refusal.
+    private static bool HasLeft(PipeReader input)
+    {
+        try
+        {
+            if (!input.TryRead(out ReadResult result)) return false;
+            input.AdvanceTo(result.Buffer.End);
+            return result.IsCompleted;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or InvalidOperationException)
+        {
+            return true;
         }
     }
 

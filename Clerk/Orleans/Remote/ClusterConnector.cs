@@ -23,6 +23,15 @@ internal sealed class ClusterConnector(GatewayAddresses gateways, ClientSecurity
     /// <summary>Whether another cluster or a failure of TLS ends the attempts. Otherwise they go on: the silos may change.</summary>
     public bool FailsFast { get; init; }
 
+    /// <summary>
+    /// Whether the ClusterId is only a guess. With <see cref="FailsFast"/>, a connection that a gateway closes at once then counts as another
+    /// cluster's. Such a gateway sends its id, too, but on a busy machine it may lose those bytes dozens of times in a row.
+    /// </summary>
+    public bool IsGuess { get; init; }
+
+    /// <summary>Whether a gateway has sent another ClusterId.</summary>
+    public bool IsRefused => _guard.Refused.IsCompleted;
+
     /// <summary>Tells the user how to give a secret or certificates, as a sentence without its full stop.</summary>
     public required string TlsRemedy { get; init; }
 
@@ -41,13 +50,14 @@ internal sealed class ClusterConnector(GatewayAddresses gateways, ClientSecurity
         using CancellationTokenSource probing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<IHost> start = StartAsync(Build, timeout, TimeProvider.System, starting.Token);
         Task probe = ProbeAsync(probing.Token);
-        if (FailsFast && await Task.WhenAny(start, probe, _guard.Refused).ConfigureAwait(false) != start)
+        Task otherCluster = IsGuess ? Task.WhenAny(_guard.Refused, _guard.ClosedEarly) : _guard.Refused;
+        if (FailsFast && await Task.WhenAny(start, probe, otherCluster).ConfigureAwait(false) != start)
             await starting.CancelAsync().ConfigureAwait(false);
         await ((Task)start).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await probing.CancelAsync().ConfigureAwait(false);
         if (!start.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested)
         {
-            if (_guard.Refused.IsCompleted) throw new ClusterException(ClusterError.OtherCluster, Cause!);
+            if (otherCluster.IsCompleted) throw new ClusterException(ClusterError.OtherCluster, Cause ?? "the gateway closed the connection");
             if (_tlsProblem is { } problem) throw new ClusterException(ClusterError.Configuration, problem);
         }
 

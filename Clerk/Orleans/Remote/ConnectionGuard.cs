@@ -9,11 +9,15 @@ internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _closedEarly = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isClosedEarly;
     private volatile Exception? _lastFailure;
 
     /// <summary>Ends if a gateway belongs to another cluster, with Orleans' message, which names both ids.</summary>
     public Task<string> Refused => _refused.Task;
+
+    /// <summary>Ends when a gateway has closed a connection before it sent its id.</summary>
+    public Task ClosedEarly => _closedEarly.Task;
 
     /// <summary>Ends at the first failed attempt.</summary>
     public Task Failed => _failed.Task;
@@ -55,6 +59,7 @@ internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
             catch (InvalidOperationException e) when (e.Message.Contains("terminated prematurely", StringComparison.OrdinalIgnoreCase))
             {
                 _isClosedEarly = true;
+                _closedEarly.TrySetResult();
                 throw;
             }
             finally
