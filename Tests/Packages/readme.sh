@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # readme.sh PACKAGES   Follows README's first screen in an empty folder, with PACKAGES (made by `dotnet pack -c Release -o PACKAGES`) as package source, and checks its result:
-# the counter goes on after kill -9, and the installed console works on the application. Then three copies of the program form a cluster and count without a pause, while each in turn is
+# the counter goes on after kill -9, and the installed console works on the application. Then three copies of the program form a cluster with a secret and count without a pause, while each in turn is
 # killed and started again: no increment is lost or doubled.
 set -euo pipefail
 packages=$(cd "$1" && pwd)
@@ -44,10 +44,11 @@ echo "README's first screen works."
 sed 's/^await host.WaitForShutdownAsync();$/while (true) try { Console.WriteLine($"added {await host.Services.GetRequiredService<IGrainFactory>().GetGrain<ICounter>("load").AddAsync()}"); } catch (Exception e) { Console.WriteLine($"unknown: {e.Message}"); await Task.Delay(100); }/' Program.cs > counting && mv counting Program.cs
 dotnet build -v q -clp:NoSummary
 rm -r quorleans
+secret=$(console secret new)
 nodes=()
 for i in 0 1 2; do nodes+=("--Orleans:Quorleans:Nodes:$i=127.0.0.1:$((port + 10 + i))"); done
 start() {
-  "$program" "${nodes[@]}" --Orleans:Quorleans:Node="n$1" --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$((port + 20 + $1)) --Orleans:Endpoints:GatewayPort=$((port + $1)) >> "output$1" 2>&1 &
+  Orleans__Quorleans__Secret=$secret "$program" "${nodes[@]}" --Orleans:Quorleans:Node="n$1" --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$((port + 20 + $1)) --Orleans:Endpoints:GatewayPort=$((port + $1)) >> "output$1" 2>&1 &
   pids[$1]=$!
 }
 count() { cat output[123] | grep -c '^added' || true; }
@@ -67,6 +68,12 @@ for i in 1 2 3; do
   start $i
   wait_for $i
 done
+if console backup refused.qbackup 2> refusal || ! grep 'uses TLS' refusal; then
+  echo "A backup without the secret should fail, and say why."; cat refusal; exit 1
+fi
+export QUORLEANS_SECRET=$secret
+console backup saved.qbackup
+! grep -F -- "$secret" output[123] saved.qbackup || { echo "The secret is in a log or in the backup."; exit 1; }
 console put cluster works && [ "$(console get cluster)" = works ] && console status
 for pid in "${pids[@]}"; do kill -9 "$pid"; wait "$pid" 2>/dev/null || true; done
 
