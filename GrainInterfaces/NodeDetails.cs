@@ -46,7 +46,9 @@ public sealed record NodeDetails
     /// <summary>The maximum number of open files and connections of the process; -1 when unknown.</summary>
     [Id(13)] public long FileLimit { get; init; } = -1;
 
-    /// <summary>The time at which its certificate or one of its authorities expires, in milliseconds since 1970; null without TLS.</summary>
+    /// <summary>
+    /// The time at which its certificate or one of its authorities expires, in milliseconds since 1970; null without TLS.
+    /// </summary>
     [Id(20)] public long? CertificateExpiresMs { get; init; }
 
     /// <summary>Whether its configuration asks for passwords, but the cluster has no user, so that no client needs one.</summary>

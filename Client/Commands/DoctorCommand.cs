@@ -66,7 +66,8 @@ internal sealed class DoctorCommand : ClientCommand
             ?? (options.ConfigOf(parsed) is { } config ? options.ReadConfiguration(parsed, config).Tls : null);
         if (tls is null) yield break;
         ClusterCertificates own = new(tls, Context.Time);
-        if (SecurityAlarms.FindExpiry($"The certificate '{own.OwnFile}'", own.Expiry, DateTimeOffset.UtcNow) is { } alarm) yield return alarm;
+        if (SecurityAlarms.FindExpiry($"The certificate '{own.OwnFile}'", own.Expiry, DateTimeOffset.UtcNow) is { } alarm)
+            yield return alarm;
     }
 
     private ConfiguredNode Find(ParseResult parsed, string node)

@@ -65,7 +65,8 @@ internal sealed class LateReplies(string node, TimeProvider time)
         lock (_lock)
         {
             while (_order.TryPeek(out (long Ticket, long At) oldest)
-                && (_order.Count >= Maximum || time.GetElapsedTime(oldest.At) > KeptFor || !_replies.ContainsKey(oldest.Ticket) || Bytes() > MaximumBytes))
+                && (_order.Count >= Maximum || time.GetElapsedTime(oldest.At) > KeptFor || !_replies.ContainsKey(oldest.Ticket)
+                    || Bytes() > MaximumBytes))
                 _replies.Remove(_order.Dequeue().Ticket);
             long ticket = Tickets.Next();
             while (!_replies.TryAdd(ticket, (reply, user))) ticket = Tickets.Next();

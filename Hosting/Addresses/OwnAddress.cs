@@ -29,7 +29,8 @@ internal static class OwnAddress
                 if (Choose(all) is { } own)
                 {
                     bool isHidden = IsHiddenByLoopback(node.Host, own, Dns.GetHostName());
-                    ConfiguredNode placed = isHidden && await FindOutwardAsync(configuration, cancellationToken).ConfigureAwait(false) is { } outward
+                    ConfiguredNode placed = isHidden
+                        && await FindOutwardAsync(configuration, cancellationToken).ConfigureAwait(false) is { } outward
                         ? node with { Address = outward, ListensEverywhere = true }
                         : node with { Address = own };
                     return configuration with { Nodes = [.. configuration.Nodes.Select(known => known == node ? placed : known)] };

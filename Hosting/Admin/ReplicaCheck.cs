@@ -60,7 +60,8 @@ internal static class ReplicaCheck
                     if (ReplicaStatus.FindLeader(states) is { } leader) committed[name] = leader.CommitIndex;
                     if (!isKnown) continue;
                     (string Node, ShardReport[]? Shards)[] replicas = await Task.WhenAll(CaughtUp(states, before)
-                        .Select(async node => (node, await AskAsync(silo, name, node, static replica => replica.GetShards(), cancellationToken)
+                        .Select(async node =>
+                            (node, await AskAsync(silo, name, node, static replica => replica.GetShards(), cancellationToken)
                             .ConfigureAwait(false)))).ConfigureAwait(false);
                     comparison.Add(name, [.. replicas.Where(static replica => replica.Shards is { Length: > 0 }).Select(static replica => (replica.Node, replica.Shards!))]);
                 }

@@ -144,7 +144,10 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
     {
         if (!AllowsInsecure && peers.Certificates is not { AcceptsPlain: false }
             && peers.Configuration.Nodes.FirstOrDefault(static node => !node.IsLocal) is { } open)
-            throw new ClusterException(ClusterError.Configuration, $"The ports of node '{open.Name}' at {open.Host ?? open.Address.ToString()} would have no TLS, so anyone in its network could read and change the data. Add \"secretFile\" (`quorleans secret new` makes one) or \"tls\" to the configuration, or start this first node with --insecure.");
+            throw new ClusterException(ClusterError.Configuration,
+                $"The ports of node '{open.Name}' at {open.Host ?? open.Address.ToString()} would have no TLS, so anyone in its network "
+                + "could read and change the data. Add \"secretFile\" (`quorleans secret new` makes one) "
+                + "or \"tls\" to the configuration, or start this first node with --insecure.");
         Guid id = await Task.Run(() => Bind(NodeDirectory.Peek(self.Data)?.ClusterId ?? Guid.NewGuid()), cancellationToken).ConfigureAwait(false);
         FoundingReport?[] reports = await Task.WhenAll(_founders.Select(founder =>
             AskAsync(founder, HttpMethod.Post, $"{PeerProtocol.FoundingPath}?id={id}&by={self.Name}", problems, cancellationToken))).ConfigureAwait(false);

@@ -129,7 +129,11 @@ public sealed record ClusterConfiguration
         [
             .. Nodes.Where(node => !nodes.Removed.Contains(node.Name)).Select(node => nodes.Nodes.FirstOrDefault(known => known.Name == node.Name) is { } place ? node.MoveTo(place) : node),
             .. nodes.Nodes.Where(added => Nodes.All(node => node.Name != added.Name))
-                .Select(added => new ConfiguredNode { Name = added.Name, Silo = 0, Gateway = 0, Http = 0, Peer = 0, HasTls = SendsTls, Data = Path.Combine(DataFolder, added.Name) }.MoveTo(added)),
+                .Select(added => new ConfiguredNode
+                {
+                    Name = added.Name, Silo = 0, Gateway = 0, Http = 0, Peer = 0, HasTls = SendsTls,
+                    Data = Path.Combine(DataFolder, added.Name),
+                }.MoveTo(added)),
         ],
         Removed = nodes.Removed,
     };

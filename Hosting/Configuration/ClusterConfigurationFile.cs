@@ -105,7 +105,13 @@ public static class ClusterConfigurationFile
         string data = HomeFolder.Expand(text.Data ?? "data", folder);
         (ClusterSecret? secret, TlsMode mode) = ReadSecurity(text, folder, source, given);
         bool hasTls = secret is not null || text.Tls is not null;
-        ConfiguredNode[] configured = [.. nodes.Select((node, i) => Check(node, i, data, folder, source) with { HasTls = hasTls && mode != TlsMode.Allow, NamesData = (node.Data ?? text.Data) is not null })];
+        ConfiguredNode[] configured =
+        [
+            .. nodes.Select((node, i) => Check(node, i, data, folder, source) with
+            {
+                HasTls = hasTls && mode != TlsMode.Allow, NamesData = (node.Data ?? text.Data) is not null,
+            }),
+        ];
         Check(configured, source);
         int count = Math.Min(configured.Length, DefaultCount);
         string[] names = [.. configured.Select(static node => node.Name)];

@@ -88,14 +88,17 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
         return this;
     }
 
-    /// <summary>The warning about ports that admit peers without a certificate, although others ask for one; null if there are none.</summary>
+    /// <summary>
+    /// The warning about ports that admit peers without a certificate, although others ask for one; null if there are none.
+    /// </summary>
     public string? DescribeOpenPorts() => Configuration switch
     {
         { IsSilo: true, TlsMode: not TlsMode.Require } =>
             $"TlsMode is {Configuration.TlsMode}, so this process accepts connections without TLS. Go on to Require.",
         { HasApplicationTls: true, Secret: null } when HostsNode && HasPeers =>
-            "The application uses Orleans' TLS, so keys and values travel only in grain calls. But the store's peer port has no TLS: anyone "
-            + $"who reaches it can read and change the list of silos and nodes. Set {QuorleansOptions.Section}:Secret to secure it.",
+            "The application uses Orleans' TLS, so keys and values travel only in grain calls. But the store's peer port has no TLS: "
+            + "anyone who reaches it can read and change the list of silos and nodes. "
+            + $"Set {QuorleansOptions.Section}:Secret to secure it.",
         _ => null,
     };
 

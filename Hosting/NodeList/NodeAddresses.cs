@@ -21,7 +21,8 @@ internal sealed record NodeAddresses(IReadOnlyList<string> Members, IReadOnlyLis
             .. Nodes.Select(node => new ConfiguredNode
             {
                 Name = node.Name, Address = IPAddress.TryParse(node.Host, out IPAddress? address) ? address : IPAddress.Any, Host = address is null ? node.Host : null,
-                Silo = node.Silo, Gateway = node.Gateway, Http = node.Http, Peer = node.Peer, HasTls = cluster.SendsTls, Data = Path.Combine(cluster.DataFolder, node.Name),
+                Silo = node.Silo, Gateway = node.Gateway, Http = node.Http, Peer = node.Peer, HasTls = cluster.SendsTls,
+                Data = Path.Combine(cluster.DataFolder, node.Name),
             }),
         ],
     };

@@ -74,7 +74,9 @@ public sealed class NodeRegistry : IDisposable
     }
 
     /// <summary>Adds or changes a user without a password of the caller. The configuration must name a node's certificate.</summary>
-    /// <exception cref="ClusterException">The certificate is a client's, there are too many users, or the group does not answer.</exception>
+    /// <exception cref="ClusterException">
+    /// The certificate is a client's, there are too many users, or the group does not answer.
+    /// </exception>
     internal async Task PutUserAsync(ClusterUser user, CancellationToken cancellationToken)
     {
         if (await _members.ExecuteAsync(new PutUser(user), cancellationToken).ConfigureAwait(false) == MembersStatus.Full)

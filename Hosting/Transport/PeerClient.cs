@@ -215,7 +215,9 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
 
     private string Explain(Exception failure)
     {
-        Exception cause = failure.InnerException is SocketException or AuthenticationException or IOException ? failure.InnerException : failure;
+        Exception cause = failure.InnerException is SocketException or AuthenticationException or IOException
+            ? failure.InnerException
+            : failure;
         if (cause is SocketException or AuthenticationException) return cause.Message;
         // A node that refuses a certificate, or a connection without TLS, only closes the connection.
         return $"{cause.Message.TrimEnd('.')} (if this repeats, "

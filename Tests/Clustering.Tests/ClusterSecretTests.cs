@@ -27,7 +27,8 @@ public sealed class ClusterSecretTests : IDisposable
     public void EachStepOfARotation_TrustsTheOneBeforeAndAfterIt()
     {
         ClusterCertificates[] steps = [Open(_old), Open($"{_old},{_new}"), Open($"{_new}\r\n{_old}\r\n"), Open(_new)];
-        Assert.All(steps.Zip(steps.Skip(1)), static pair => Assert.True(pair.First.IsNode(pair.Second.Own) && pair.Second.IsNode(pair.First.Own)));
+        Assert.All(steps.Zip(steps.Skip(1)), static pair =>
+            Assert.True(pair.First.IsNode(pair.Second.Own) && pair.Second.IsNode(pair.First.Own)));
         Assert.False(steps[^1].IsClient(steps[0].Own));
     }
 

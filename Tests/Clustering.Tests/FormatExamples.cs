@@ -141,7 +141,8 @@ internal static class FormatExamples
         return stream.ToArray();
     }
 
-    private static KeyValueStateMachine Store() => new(ShardFunction.FirstByteModulo(2), KeyValueLimits.Default) { ClusterVersion = Version };
+    private static KeyValueStateMachine Store() =>
+        new(ShardFunction.FirstByteModulo(2), KeyValueLimits.Default) { ClusterVersion = Version };
 
     private static byte[] StoreSnapshot()
     {

@@ -59,7 +59,8 @@ public sealed class SeedListTests : IDisposable
         await using Node node = await Node.StartAsync(plan);
         using PeerClient other = Client(plan);
         Assert.NotEmpty((await other.AskAtAsync(
-            IPAddress.Loopback, node.Local.Self!, PeerProtocol.AddressesPath, Eventually.Timeout, TestContext.Current.CancellationToken)).Bytes);
+            IPAddress.Loopback, node.Local.Self!, PeerProtocol.AddressesPath, Eventually.Timeout,
+            TestContext.Current.CancellationToken)).Bytes);
     }
 
     private static void Fail(string reason) => Assert.Fail(reason);

@@ -134,7 +134,8 @@ public sealed class SecretTests
             {
                 TargetHost = "", CertificateChainPolicy = CertificateTrust.OfflinePolicy(),
                 ApplicationProtocols = [SslApplicationProtocol.Http2, new("Orleans1")],
-                ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ClientCertificateContext =
+                    certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
             });
             await tls.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray());
             Assert.Equal(0, await tls.ReadAsync(new byte[1]).AsTask().WaitAsync(Eventually.Timeout));

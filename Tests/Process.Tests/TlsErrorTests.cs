@@ -4,7 +4,9 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Processes.Tests;
 
-/// <summary>What an operator learns about certificates and users, from a cluster whose certificates have an intermediate authority.</summary>
+/// <summary>
+/// What an operator learns about certificates and users, from a cluster whose certificates have an intermediate authority.
+/// </summary>
 public sealed class TlsErrorTests : IDisposable
 {
     private readonly TestDirectory _data = TestDirectory.OnDisk();
@@ -39,8 +41,12 @@ public sealed class TlsErrorTests : IDisposable
         await ErrorsAsync(cluster, issuer);
         string gateway = FormattableString.Invariant($"127.0.0.1:{places[0].FirstPort + 1}");
         string http = FormattableString.Invariant($"127.0.0.1:{places[0].FirstPort + 2}");
-        foreach (string[] command in (string[][])[["get", "k", "--config", plainConfig], ["get", "k", "--gateway", gateway], ["doctor", "--http", http]])
-            Assert.Contains("it uses TLS", (await ClientProcess.RunHereAsync([.. command, "--timeout", "3"])).Error, StringComparison.Ordinal);
+        string[][] commands = [["get", "k", "--config", plainConfig], ["get", "k", "--gateway", gateway], ["doctor", "--http", http]];
+        foreach (string[] command in commands)
+        {
+            ClientRun run = await ClientProcess.RunHereAsync([.. command, "--timeout", "3"]);
+            Assert.Contains("it uses TLS", run.Error, StringComparison.Ordinal);
+        }
     }
 
     // The test's certificates are valid for one day.

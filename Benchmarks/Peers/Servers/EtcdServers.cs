@@ -16,14 +16,16 @@ internal static class EtcdServers
 
     /// <summary>Starts it with mutual TLS for clients and peers. Its endpoints end with "|" and the folder of the certificates.</summary>
     public static async Task<IPeerServers> StartWithTlsAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
-        await StartMembersAsync(folder, await EtcdCertificates.MakeAsync(Path.Combine(folder, "tls"), cancellationToken), cancellationToken);
+        await StartMembersAsync(folder, await EtcdCertificates.MakeAsync(Path.Combine(folder, "tls"), cancellationToken),
+            cancellationToken);
 
     private static async Task<IPeerServers> StartMembersAsync(string folder, EtcdCertificates? tls, CancellationToken cancellationToken)
     {
         string scheme = tls is null ? "http" : "https";
         int first = Ports.FindRun(2 * Members);
         string[] clients = [.. Enumerable.Range(0, Members).Select(i => FormattableString.Invariant($"{scheme}://127.0.0.1:{first + i}"))];
-        string[] peers = [.. Enumerable.Range(0, Members).Select(i => FormattableString.Invariant($"{scheme}://127.0.0.1:{first + Members + i}"))];
+        string[] peers =
+            [.. Enumerable.Range(0, Members).Select(i => FormattableString.Invariant($"{scheme}://127.0.0.1:{first + Members + i}"))];
         string all = string.Join(',', peers.Select(static (peer, i) => FormattableString.Invariant($"m{i}={peer}")));
         using HttpClient web = new(tls?.CreateHandler() ?? new SocketsHttpHandler()) { Timeout = TimeSpan.FromSeconds(2) };
         return await ServerProcesses.StartAsync(

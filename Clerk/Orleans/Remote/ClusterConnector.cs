@@ -24,8 +24,8 @@ internal sealed class ClusterConnector(GatewayAddresses gateways, ClientSecurity
     public bool FailsFast { get; init; }
 
     /// <summary>
-    /// Whether the ClusterId is only a guess. With <see cref="FailsFast"/>, a connection that a gateway closes at once then counts as another
-    /// cluster's. Such a gateway sends its id, too, but on a busy machine it may lose those bytes dozens of times in a row.
+    /// Whether the ClusterId is only a guess. With <see cref="FailsFast"/>, a gateway that closes the connection at once then counts as
+    /// another cluster's. Such a gateway sends its id, too, but on a busy machine it may lose those bytes dozens of times in a row.
     /// </summary>
     public bool IsGuess { get; init; }
 
@@ -57,7 +57,8 @@ internal sealed class ClusterConnector(GatewayAddresses gateways, ClientSecurity
         await probing.CancelAsync().ConfigureAwait(false);
         if (!start.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested)
         {
-            if (otherCluster.IsCompleted) throw new ClusterException(ClusterError.OtherCluster, Cause ?? "the gateway closed the connection");
+            if (otherCluster.IsCompleted)
+                throw new ClusterException(ClusterError.OtherCluster, Cause ?? "the gateway closed the connection");
             if (_tlsProblem is { } problem) throw new ClusterException(ClusterError.Configuration, problem);
         }
 

@@ -32,7 +32,9 @@ internal sealed class CertificateTrust(X509Certificate2Collection authorities)
         TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true,
     };
 
-    /// <summary>Whether a certificate names a usage. One without usages is valid for every purpose, but must not pass as a node's.</summary>
+    /// <summary>
+    /// Whether a certificate names a usage. One without usages is valid for every purpose, but must not pass as a node's.
+    /// </summary>
     public static bool HasUsage(X509Certificate2 certificate, string usage) => UsagesOf(certificate).Contains(usage);
 
     /// <summary>Formats a certificate's time for messages.</summary>
@@ -105,5 +107,6 @@ internal sealed class CertificateTrust(X509Certificate2Collection authorities)
     ];
 
     // The names come from strangers, and go to logs and terminals.
-    private static string Quote(string name) => $"'{string.Concat(name.Take(LongestName).Select(static c => char.IsControl(c) ? '?' : c))}'";
+    private static string Quote(string name) =>
+        $"'{string.Concat(name.Take(LongestName).Select(static c => char.IsControl(c) ? '?' : c))}'";
 }

@@ -147,7 +147,8 @@ internal sealed class ClusterCertificates
                 throw new AuthenticationException(
                     problem is not null ? problem + (_files is null ? "" : $". This process trusts the authorities in '{_files.Authority}'")
                     : isAnswered ? DescribeRefusal()
-                    : $"the TLS handshake failed ({cause.Message.TrimEnd('.')}). Does the node have the secret or certificates, too?", cause);
+                    : $"the TLS handshake failed ({cause.Message.TrimEnd('.')}). Does the node have the secret or certificates, too?",
+                        cause);
             }
         }
     }

@@ -5,7 +5,9 @@ using System.Security.Authentication;
 
 namespace Quorleans;
 
-/// <summary>Finds out whether TLS is the reason why a port does not answer. Orleans and HTTP clients only report a closed connection.</summary>
+/// <summary>
+/// Finds out whether TLS is the reason why a port does not answer. Orleans and HTTP clients only report a closed connection.
+/// </summary>
 internal static class TlsProbe
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3), Pause = TimeSpan.FromMilliseconds(200);

@@ -83,7 +83,8 @@ internal sealed partial class PortableFiles(bool hasWindowsErrors) : SystemFiles
     public override bool IsForbidden(int error) => hasWindowsErrors && error is (AccessDenied or WriteProtected);
 
     /// <inheritdoc/>
-    protected override bool IsFull(int error) => hasWindowsErrors ? error is HandleDiskFull or DiskFull or QuotaExceeded : error == UnixFiles.Enospc;
+    protected override bool IsFull(int error) =>
+        hasWindowsErrors ? error is HandleDiskFull or DiskFull or QuotaExceeded : error == UnixFiles.Enospc;
 
     /// <inheritdoc/>
     /// <remarks>Windows reports "access denied" for an attempt to replace or delete a file that another program has open.</remarks>
