@@ -21,7 +21,7 @@ using static Quorleans.Clustering.Tests.ClientConnectionTests;
 
 namespace Quorleans.Clustering.Tests;
 
-/// <summary>Who may use a direct connection, and for what.</summary>
+/// <summary>The checks of certificates and roles on a direct connection.</summary>
 public sealed class DirectSecurityTests : IAsyncDisposable
 {
     private const string Group = "g1";

@@ -8,7 +8,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Clustering.Tests;
 
 /// <summary>
-/// What cluster version 3 adds to the directory of <see cref="FormatTests"/>: a prepared transaction that holds a lease whose time is over,
+/// The records of cluster version 3 in the directory of <see cref="FormatTests"/>: a prepared transaction that holds an expired lease,
 /// and the results of a transaction that another client has committed.
 /// </summary>
 internal static class OpenTransactions

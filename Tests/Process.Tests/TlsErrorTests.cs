@@ -5,7 +5,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>
-/// What an operator learns about certificates and users, from a cluster whose certificates have an intermediate authority.
+/// Errors, alarms and metrics about certificates and users, in a cluster whose certificates have an intermediate authority.
 /// </summary>
 public sealed class TlsErrorTests : IDisposable
 {

@@ -70,7 +70,7 @@ internal sealed class ObjectBinder<T> : RecordBinder<T>
         return columns;
     }
 
-    // Of "id" and "_id", the one that is spelt like the parameter wins.
+    // If several columns match, such as "id" and "_id", the one that is spelt like the parameter wins.
     private static int FindColumn(string parameter, IReadOnlyList<string> names, string[] plain)
     {
         string wanted = Plain(parameter);
