@@ -24,7 +24,7 @@ public sealed record ClusterFormats
     public const int First = 1;
 
     /// <summary>The newest version that this program supports.</summary>
-    public const int Newest = 3;
+    public const int Newest = 4;
 
     /// <summary>From this version on, the shard controller forgets commands without a deadline, and snapshots name the cluster version.</summary>
     public const int SessionsEnd = 2;
