@@ -18,6 +18,7 @@ public sealed class ProjectReferenceTests
         ["KeyValue.Controller"] = ["KeyValue.Contracts", "Raft.Core"],
         ["KeyValue.Handoff"] = ["KeyValue.Contracts"],
         ["KeyValue.Members"] = ["KeyValue.Contracts", "Raft.Core"],
+        ["KeyValue.Runs"] = ["Raft.Storage"],
         ["KeyValue.Store"] = ["KeyValue.Contracts", "Raft.Core"],
         ["GrainInterfaces"] = [],
         ["Clerk.Core"] = ["KeyValue.Contracts"],
@@ -48,6 +49,7 @@ public sealed class ProjectReferenceTests
     [
         "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Contracts", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
         "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "MapReduce.Worker",
+        "KeyValue.Runs",
     ];
 
     public static TheoryData<string> Projects => new(Allowed.Keys);
@@ -79,6 +81,7 @@ public sealed class ProjectReferenceTests
     [InlineData("KeyValue.Contracts")]
     [InlineData("KeyValue.Controller")]
     [InlineData("KeyValue.Members")]
+    [InlineData("KeyValue.Runs")]
     [InlineData("KeyValue.Store")]
     [InlineData("Clerk.Core")]
     [InlineData("Linearizability")]
