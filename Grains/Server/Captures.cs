@@ -53,7 +53,12 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
             if ((await raft.QueryAsync(group, incarnation: 0, NoReads).ConfigureAwait(false)).Status != OutcomeStatus.Ok) return none;
             ItemCapture items = await raft.LookAsync(group, static (machine, _, _) => ((KeyValueStateMachine)machine).CaptureItems())
                 .ConfigureAwait(false);
-            if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return none;
+            if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state)
+            {
+                items.Release();
+                return none;
+            }
+
             long kept;
             lock (_lock) kept = _table.Keep(group, ticket, state.Term.Value, items, Environment.TickCount64);
             if (kept == 0) return none;
@@ -77,18 +82,16 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
     /// <param name="ticket">The ticket of the capture.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="after">The last key that was read.</param>
-    public Task<CapturePage> ReadAsync(long ticket, int shard, byte[] after) => Task.Run(() =>
+    public Task<CapturePage> ReadAsync(long ticket, int shard, byte[] after) => ReadAsync(ticket, new CapturePage(null, false), kept =>
     {
-        if (UseCapture(ticket) is not (_, var kept)) return new CapturePage(null, false);
         byte[] items = kept.Read(shard, after, PageBytes, out bool isEnd);
         return new CapturePage(items, isEnd);
     });
 
     /// <summary>Reads a range of captured keys over several shards, or counts them.</summary>
     /// <param name="request">The range.</param>
-    public Task<CaptureRangePage> ReadAsync(CaptureRange request) => Task.Run(() =>
+    public Task<CaptureRangePage> ReadAsync(CaptureRange request) => ReadAsync(request.Ticket, new CaptureRangePage(null, 0, false), kept =>
     {
-        if (UseCapture(request.Ticket) is not (_, var kept)) return new CaptureRangePage(null, 0, false);
         KeyRange range = new(request.From, request.To);
         if (request.Content == CaptureContent.Count) return new CaptureRangePage([], kept.Count(request.Shards, range), true);
         bool hasValues = request.Content == CaptureContent.Items;
@@ -135,6 +138,14 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
     {
         if (!_hasHolds) return null;
         lock (_lock) return _table.WaitersOf(group)?.Task;
+    }
+
+    // A read that may wait for the disk gets a thread of its own, because the pool belongs to the application.
+    private Task<T> ReadAsync<T>(long ticket, T gone, Func<ItemCapture, T> read)
+    {
+        if (UseCapture(ticket) is not (_, var kept)) return Task.FromResult(gone);
+        TaskCreationOptions options = kept.IsPartial ? TaskCreationOptions.LongRunning : TaskCreationOptions.None;
+        return Task.Factory.StartNew(() => read(kept), CancellationToken.None, options, TaskScheduler.Default);
     }
 
     private (string Group, ItemCapture Items)? UseCapture(long ticket)

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
+using Quorleans.KeyValue.Engine;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
@@ -31,6 +32,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     /// <summary>The replicas; null if the log is corrupt.</summary>
     public RaftNode? Raft { get; private set; }
 
+    /// <summary>The files of the stores; null before the start.</summary>
+    public StorageEngine? Engine { get; private set; }
+
     /// <summary>The reason why the node cannot serve, and the remedy; null if it serves.</summary>
     public string? Problem => _refusal ?? Raft?.StopReason;
 
@@ -43,14 +47,17 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     /// <param name="options">The node's options.</param>
     /// <param name="transport">Sends the replicas' messages.</param>
     /// <param name="createMachine">Creates the state machine of a replica.</param>
-    public async Task StartAsync(NodeServiceOptions options, IRaftTransport transport, Func<GroupId, IStateMachine> createMachine)
+    public async Task StartAsync(
+        NodeServiceOptions options, IRaftTransport transport, Func<GroupId, StorageEngine, IStateMachine> createMachine)
     {
         // The directory's own flag does not tell: the bootstrap of a cluster creates the identity before the node opens.
         IsNew = !directory.Disk.List().Any(static name => LogSegmentNames.TryParse(name, out _));
         try
         {
             IDisk disk = options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk;
-            Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, createMachine, logger);
+            StorageEngine engine = Engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
+            Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, group => createMachine(group, engine), logger);
+            engine.DeleteLeftovers();
         }
         catch (Exception e)
             when (e is LogCorruptException or SnapshotCorruptException or NodeDirectoryException { Error: NodeDirectoryError.Malformed })
@@ -99,6 +106,7 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     {
         _metrics?.Dispose();
         if (Raft is { } raft) await raft.DisposeAsync().ConfigureAwait(false);
+        Engine?.Dispose();
         directory.Dispose();
     }
 

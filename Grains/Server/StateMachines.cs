@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Controller;
+using Quorleans.KeyValue.Engine;
 using Quorleans.KeyValue.Members;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
@@ -38,8 +39,10 @@ internal sealed class StateMachines(ClusterDescription cluster, ShardFunction sh
     public int VersionOf(string group) => (Find(group) as IVersionedMachine)?.ClusterVersion ?? 0;
 
     /// <summary>Creates the empty state machine of a replica.</summary>
+    /// <param name="group">The group.</param>
+    /// <param name="engine">Keeps the items of stores on the node's disk.</param>
     /// <exception cref="ArgumentException">The group's name is unknown.</exception>
-    public IStateMachine Create(GroupId group)
+    public IStateMachine Create(GroupId group, StorageEngine engine)
     {
         // The version at which the cluster was created. Entries in the log raise it.
         int version = cluster.FormatVersion;
@@ -56,6 +59,7 @@ internal sealed class StateMachines(ClusterDescription cluster, ShardFunction sh
                 },
             _ => throw new ArgumentException($"{group.Name} is not a group that this program supports.", nameof(group)),
         };
+        if (machine is KeyValueStateMachine store) engine.Attach(store);
         _machines[group.Name] = new WeakReference<IStateMachine>(machine);
         return machine;
     }

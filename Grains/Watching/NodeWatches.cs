@@ -88,14 +88,26 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         if (error.IsError) return new WatchReply([], error.Message);
         await LookAsync().ConfigureAwait(false);
         IReadOnlyList<ShardHeads> heads = await ReadHeadsAsync(request!).ConfigureAwait(false);
+        try
+        {
+            return await AnswerAsync(channel, waitMs, request!, heads).ConfigureAwait(false);
+        }
+        finally
+        {
+            foreach (ShardHeads head in heads) head.Release();
+        }
+    }
+
+    private async Task<WatchReply> AnswerAsync(long channel, int waitMs, ChangesRequest request, IReadOnlyList<ShardHeads> heads)
+    {
         Caller caller;
         lock (_lock)
         {
             if (_isEnded) return new WatchReply([], "The node stops.");
             Drain();
-            if (_desk.Answer(request!, heads, isFinal: waitMs <= 0) is { } answer) return ReplyWith(answer);
+            if (_desk.Answer(request, heads, isFinal: waitMs <= 0) is { } answer) return ReplyWith(answer);
             if (_callers.TryGetValue(channel, out Caller? earlier)) Dismiss(earlier);
-            caller = new Caller(channel, _desk.Wait(request!));
+            caller = new Caller(channel, _desk.Wait(request));
             if (caller.Wait.Tag is List<Caller> others) others.Add(caller);
             else caller.Wait.Tag = new List<Caller> { caller };
             _callers[channel] = caller;

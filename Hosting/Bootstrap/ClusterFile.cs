@@ -41,13 +41,17 @@ internal static class ClusterFile
     /// <param name="nodes">The nodes.</param>
     /// <exception cref="ClusterException">The directory cannot be written, or holds a node's data but no description.</exception>
     /// <exception cref="NodeDirectoryException">A node's directory cannot be used.</exception>
-    public static ClusterDescription Create(string directory, IReadOnlyList<NodeOptions> nodes)
+    public static ClusterDescription Create(string directory, IReadOnlyList<NodeOptions> nodes) =>
+        CreateAt(KeyValue.ClusterFormats.Newest, directory, nodes);
+
+    /// <summary>Creates a cluster that begins at a cluster version.</summary>
+    internal static ClusterDescription CreateAt(int version, string directory, IReadOnlyList<NodeOptions> nodes)
     {
         try
         {
             Directory.CreateDirectory(directory);
             RefuseOrphans(directory, nodes);
-            return Create(new LocalDisk(directory), nodes);
+            return CreateOn(new LocalDisk(directory), version, nodes);
         }
         catch (DiskFullException cause)
         {
@@ -163,7 +167,7 @@ internal static class ClusterFile
         }
     }
 
-    private static ClusterDescription Create(LocalDisk disk, IReadOnlyList<NodeOptions> nodes)
+    private static ClusterDescription CreateOn(LocalDisk disk, int version, IReadOnlyList<NodeOptions> nodes)
     {
         // An interrupted creation: its nodes have never run, but their directories already contain the cluster's id.
         Guid clusterId = nodes.Select(static node => NodeDirectory.Peek(node.DataDirectory)?.ClusterId).FirstOrDefault(static id => id is not null) ?? Guid.NewGuid();
@@ -174,7 +178,7 @@ internal static class ClusterFile
             created.Add(new ClusterNode(node.Name, directory.Identity.NodeId));
         }
 
-        ClusterDescription description = new() { ClusterId = clusterId, Nodes = created };
+        ClusterDescription description = new() { ClusterId = clusterId, Nodes = created, FormatVersion = version };
         Write(disk, description);
         return description;
     }

@@ -37,12 +37,16 @@ internal sealed class Run
     /// <param name="key">The key.</param>
     /// <param name="withValue">False to get only the head, for which a large value is not read.</param>
     /// <returns>Null if no run has the key.</returns>
-    public static RunItem? Find(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> key, bool withValue)
+    public static RunItem? Find(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> key, bool withValue) =>
+        Find(runs, key, withValue ? int.MaxValue : -1);
+
+    /// <summary>Finds the newest entry of a key. For a value of more than <paramref name="mostValueBytes"/> it returns the head.</summary>
+    public static RunItem? Find(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> key, int mostValueBytes)
     {
         uint hash = KeyFilter.HashOf(key);
         foreach (Run run in runs)
         {
-            if (run.TryLocate(key, hash, out BlockPointer block) && run.FindIn(block, key, withValue) is { } item) return item;
+            if (run.TryLocate(key, hash, out BlockPointer block) && run.FindIn(block, key, mostValueBytes) is { } item) return item;
         }
 
         return null;
@@ -113,7 +117,7 @@ internal sealed class Run
         return Info.Height > 0;
     }
 
-    private RunItem? FindIn(BlockPointer at, ReadOnlySpan<byte> key, bool withValue)
+    private RunItem? FindIn(BlockPointer at, ReadOnlySpan<byte> key, int mostValueBytes)
     {
         byte[]? bytes = Store.Cache.Find(this, at.Offset);
         if (bytes is null && Store.Cache.Admits(Info.Salt, at.Offset))
@@ -132,6 +136,7 @@ internal sealed class Run
             var head = new EntryHead(bytes, block.BodyAt(index));
             var item = new RunItem(head.IsMark, head.Version, head.Expires, head.Length, null, null);
             if (head.IsMark) return item;
+            bool withValue = head.Length <= mostValueBytes;
             if (head.IsLarge) return withValue ? item with { Value = ReadLarge(head.ValueBlock) } : item with { Hash = head.HashIn(bytes) };
             ReadOnlySpan<byte> value = bytes.AsSpan(head.RestAt, head.Length);
             return withValue ? item with { Value = value.ToArray() } : item with { Hash = Store.Hash(key, value, head.Version) };

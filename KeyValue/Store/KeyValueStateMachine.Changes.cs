@@ -35,7 +35,7 @@ public sealed partial class KeyValueStateMachine
 
         long[] revisions = new long[_state.Shards.Length];
         for (int i = 0; i < revisions.Length; i++) revisions[i] = _state.Serves(i) ? _state.Shards[i].Revision : -1;
-        return new ShardHeads(Self, revisions, withState ? _view ??= _state.Clone() : null);
+        return new ShardHeads(Self, revisions, withState ? _view ??= _state.Clone() : null, withState ? RetainFiles() : null);
     }
 
     /// <summary>A shard that the replica serves; null for any other.</summary>

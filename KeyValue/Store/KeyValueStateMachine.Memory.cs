@@ -13,11 +13,11 @@ public sealed partial class KeyValueStateMachine
         get
         {
             long bytes = 0;
+            bool usesFiles = UsesFiles;
             for (int i = 0; i < _state.Shards.Length; i++)
             {
                 if (_state.Phases[i] is ShardPhase.Absent or ShardPhase.Released) continue;
-                bytes += _state.Shards[i].MemoryBytes;
-                if (_state.Phases[i] == ShardPhase.Importing) bytes += _state.Slots[i].Import?.Shard.MemoryBytes ?? 0;
+                bytes += usesFiles ? _state.DataOf(i).ResidentBytes : _state.DataOf(i).MemoryBytes;
             }
 
             return bytes;
@@ -39,9 +39,10 @@ public sealed partial class KeyValueStateMachine
     /// <inheritdoc/>
     public MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload)
     {
-        if (!KeyValueCodec.IsInternal(payload.Span)) return BatchGrowth.Of(payload.Span, _state, _shardFunction);
+        if (!KeyValueCodec.IsInternal(payload.Span)) return BatchGrowth.Of(payload.Span, _state, _shardFunction, UsesFiles);
         // Only the copy of a shard waits for memory. The later steps of a move are small, and the source may have stopped serving.
         bool isCopy = payload.Span is [KeyValueCodec.HandoffCommand, _, (byte)HandoffKind.ImportChunk, ..];
+        if (isCopy && UsesFiles) isCopy = HasTables(payload.Span);
         return new MemoryGrowth(isCopy ? payload.Length : 0);
     }
 
@@ -49,13 +50,19 @@ public sealed partial class KeyValueStateMachine
     public long GrowthOfLog(IReadOnlyList<LogEntry> entries)
     {
         ArgumentNullException.ThrowIfNull(entries);
-        return LogGrowth.Of(entries, _state, _shardFunction);
+        return UsesFiles ? 0 : LogGrowth.Of(entries, _state, _shardFunction);
     }
 
-    private StatePin Pin()
+    /// <summary>Whether a chunk of a copy has ends or transactions, which stay in memory.</summary>
+    private bool HasTables(ReadOnlySpan<byte> chunk) =>
+        !HandoffCommand.Read(chunk, out HandoffCommand command).IsError && _handoff.Check(command, out int version) is null
+        && version >= ClusterFormats.Expiry;
+
+    /// <summary>Keeps the memory and the files of a clone in the node's books, until the pin is released.</summary>
+    internal StatePin Pin()
     {
         _pins.RemoveAll(static pin => pin.IsReleased);
-        _pins.Add(new StatePin(_state));
+        _pins.Add(new StatePin(_state, RetainFiles()));
         return _pins[^1];
     }
 }

@@ -12,9 +12,19 @@ public sealed partial class KeyValueStateMachine
     /// <inheritdoc/>
     public Func<ReadOnlyMemory<byte>>? Detach(ReadOnlyMemory<byte> request)
     {
-        if (!HasScan(request.Span)) return null;
+        if (Files is not null && KeyValueCodec.IsInternal(request.Span))
+            return PullRequest.Read(request, out PullRequest pull).IsError ? null : _handoff.Detach(_state, pull);
+        return HasScan(request.Span) ? DetachScan(request) : null;
+    }
+
+    private Func<ReadOnlyMemory<byte>> DetachScan(ReadOnlyMemory<byte> request)
+    {
         StoreState view = _view ??= _state.Clone();
-        return () => new KeyValueStateMachine(this, view).Query(request);
+        IDisposable? files = RetainFiles();
+        return () =>
+        {
+            using (files) return new KeyValueStateMachine(this, view).Query(request);
+        };
     }
 
     private static bool HasScan(ReadOnlySpan<byte> request)

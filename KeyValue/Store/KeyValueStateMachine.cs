@@ -108,8 +108,15 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
         var batch = new WriteBatchReader(payload);
         if (wantResult) _results.Begin(batch.Count);
         long bodies = 0;
+        int admitted = CountAdmitted(payload, batch.Count, isQuery: false);
         while (batch.TryRead(out WriteOperationView operation))
         {
+            if (admitted-- <= 0)
+            {
+                if (wantResult) _results.Add(OperationStatus.Busy, 0);
+                continue;
+            }
+
             // The entry's position in the log decides who owns the shard, not the time at which the operation arrived.
             int shard = _shardFunction.Of(operation.Key).Value;
             if (_state.Phases[shard] != ShardPhase.Serving && !_state.Serves(shard))
@@ -146,11 +153,13 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
         var batch = new ReadBatchReader(request.Span);
         _results.Begin(batch.Count);
         bool first = true;
+        int admitted = CountAdmitted(request.Span, batch.Count, isQuery: true);
         while (batch.TryRead(out ReadOperationView operation))
         {
             // Always answer the first read, so that a client that repeats the others makes progress.
             int room = first ? int.MaxValue : _limits.MaxReplyBytes - _results.Length;
-            if (operation.Kind == OperationKind.Get) Get(operation.Key, room);
+            if (admitted-- <= 0) _results.Add(OperationStatus.Busy, 0);
+            else if (operation.Kind == OperationKind.Get) Get(operation.Key, room);
             else if (operation.Kind == OperationKind.ReadTransaction) ReadTransaction(operation.Key, operation.Body, room);
             else if (room <= 0) _results.Add(OperationStatus.Busy, 0);
             else _scan.Run(_state, operation, _results, room);
@@ -177,14 +186,21 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
     public ISnapshotView Capture() => new StoreSnapshotView(_state.Clone(), _shardFunction.Name, Self, Pin());
 
     /// <inheritdoc/>
-    public object Load(Stream source, CancellationToken cancellationToken) =>
-        new StoreSnapshotLoader(source, _shardFunction, Self, Formats, cancellationToken).Load();
+    public object Load(Stream source, CancellationToken cancellationToken)
+    {
+        StoreState state = ReadSnapshot(source, out byte[]? catalog, cancellationToken);
+        if (catalog is null) return state;
+        if (Files is null) throw new InvalidDataException("The key/value snapshot names files, which only a Quorleans node can read.");
+        Files.Open(state, catalog);
+        return state;
+    }
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The object was not returned by <see cref="Load"/>.</exception>
     public void Install(object loaded)
     {
         if (loaded is not StoreState state) throw new ArgumentException("Only a result of Load can be installed.", nameof(loaded));
+        _state.Files?.Dispose();
         (_state, _view) = (state, null);
         _hasTold = false;
         _handoff.Reset();

@@ -39,7 +39,7 @@ internal sealed partial class Shard
         {
             steps.ReadStep(out OperationView step);
             // A version from before the capture belongs to a key that the transaction has not written.
-            if (result.Version <= _sharedRevision || Unsafe.IsNullRef(in _data.Find(step.Key))) continue;
+            if (result.Version <= _sharedRevision || Unsafe.IsNullRef(in Peek(step.Key))) continue;
             _data.FindForUpdate(step.Key).Version = result.Version;
         }
     }

@@ -139,7 +139,7 @@ internal sealed partial class Shard
         if (_expiry is null) return;
         foreach (OperationView access in new TransactionAccesses(body))
         {
-            ref readonly Item item = ref _data.Find(access.Key);
+            ref readonly Item item = ref Peek(access.Key);
             if (!System.Runtime.CompilerServices.Unsafe.IsNullRef(in item)) RemoveIfOver(access.Key, item);
         }
     }
@@ -190,7 +190,7 @@ internal sealed partial class Shard
         for (int i = 0; i < count; i++)
         {
             reader.ReadCompare(out TransactionCompareView compare);
-            long version = Read(compare.Key, out ReadOnlySpan<byte> value);
+            long version = Read(compare.Key, compare.Target == CompareTarget.Value, out ReadOnlySpan<byte> value);
             if (!compare.Holds(version, value)) return Done(OperationStatus.CompareFailed, version) with { Body = compare.Key.ToArray() };
         }
 
@@ -203,7 +203,7 @@ internal sealed partial class Shard
     /// </summary>
     private OperationReply ExecuteCommitted(in OperationView step, KeyValueLimits limits)
     {
-        OperationReply reply = OperationTable.Execute(this, step, limits.MaxValueBytes);
+        OperationReply reply = ExecuteOnKey(step, limits.MaxValueBytes);
         if (reply.Status != OperationStatus.LeaseNotFound) return reply;
         if (step.Kind != OperationKind.PutLeased) return new OperationReply(OperationStatus.Ok, 0);
         long version = Set(step.Key, step.Value);

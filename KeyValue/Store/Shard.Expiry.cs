@@ -26,6 +26,9 @@ internal sealed partial class Shard
     /// <param name="item">Its item.</param>
     public bool IsOver(ReadOnlySpan<byte> key, in Item item) => item.Expires && _expiry!.IsOver(key) && !IsLocked(key);
 
+    /// <summary>Whether the key at a cursor has expired.</summary>
+    public bool IsOver(in ItemCursor cursor) => cursor.Expires && _expiry!.IsOver(cursor.Key.Span) && !IsLocked(cursor.Key.Span);
+
     /// <inheritdoc/>
     public void ExpireAfter(ReadOnlySpan<byte> key, long timeToLiveMs)
     {
@@ -83,8 +86,9 @@ internal sealed partial class Shard
     {
         if (_expiry is not { } ends || !ends.TryImport(record, expiry, out ReadOnlySpan<byte> key)) return false;
         if (key.IsEmpty) return true;
+        if (IsPartial) Require(key, needsValue: false);
         ref Item item = ref _data.FindForUpdate(key);
-        if (Unsafe.IsNullRef(in item)) return false;
+        if (Unsafe.IsNullRef(in item) || item.IsMark) return false;
         item.Expires = true;
         return true;
     }

@@ -17,12 +17,33 @@ internal sealed partial class Shard
     public bool TryImport(ReadOnlySpan<byte> key, byte[] value, long version)
     {
         if (version < 1 || version > Revision) return false;
+        if (IsPartial) Require(key, needsValue: false);
+        if (_changes is not null && (MayBeStored(key) || !_data.Seek(key, inclusive: true).IsEnd)) _unorderedImports++;
         ref Item item = ref _data.GetOrAdd(key, out bool exists);
-        if (exists) return false;
+        if (exists && !item.IsMark) return false;
         item = new Item { Buffer = value, Length = value.Length, Version = version };
-        Bytes += key.Length + value.Length;
-        Digest += StrongHash.OfItem(key, value, version);
+        CountImported(key, item);
         return true;
+    }
+
+    /// <summary>Adds the head of a key that expires, from a manifest. The shard's sums include it already.</summary>
+    /// <returns>False if the key exists already, or if its version is invalid.</returns>
+    public bool TryAddHead(ReadOnlySpan<byte> key, in Item head)
+    {
+        ref Item item = ref _data.GetOrAdd(key, out bool exists);
+        if (exists || head.Version < 1 || head.Version > Revision) return false;
+        item = head;
+        _valueBytes += head.MemoryBytes;
+        return true;
+    }
+
+    private void CountImported(ReadOnlySpan<byte> key, in Item item)
+    {
+        Keys++;
+        Bytes += key.Length + item.Length;
+        _valueBytes += item.MemoryBytes;
+        Digest += item.HashOf(key);
+        List(key, 0, item.MemoryBytes);
     }
 
     /// <summary>
@@ -63,13 +84,13 @@ internal sealed partial class Shard
     private bool TryImport(byte[] page, ref int position, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long version)
     {
         if (version < 1 || version > Revision) return false;
+        if (MayBeStored(key)) return TryImport(key, value.ToArray(), version);
         ref Item item = ref _data.Append(ItemPages.Put(page, key, ref position));
         if (Unsafe.IsNullRef(in item)) return TryImport(key, value.ToArray(), version);
         bool isLong = value.Length > ItemPages.LongestValue;
         item = new Item { Buffer = isLong ? value.ToArray() : page, Offset = isLong ? 0 : position, Length = value.Length, Version = version };
         if (!isLong) ItemPages.Put(page, value, ref position);
-        Bytes += key.Length + value.Length;
-        Digest += StrongHash.OfItem(key, value, version);
+        CountImported(key, item);
         return true;
     }
 

@@ -5,17 +5,23 @@ namespace Quorleans.KeyValue.Store;
 /// <summary>Reads and changes keys. Every change of a key by an operation goes through <see cref="Changed"/>.</summary>
 internal sealed partial class Shard
 {
+    /// <summary>Set during an operation that reads only versions, so that heads are enough.</summary>
+    private bool _readsHeads;
+
     /// <inheritdoc/>
-    public long Read(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    public long Read(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => Read(key, !_readsHeads, out value);
+
+    /// <summary>Reads a key's version, and its value if that is needed or in memory.</summary>
+    public long Read(ReadOnlySpan<byte> key, bool needsValue, out ReadOnlySpan<byte> value)
     {
-        ref readonly Item item = ref _data.Find(key);
+        ref readonly Item item = ref Find(key, needsValue);
         if (Unsafe.IsNullRef(in item) || IsOver(key, item))
         {
             value = default;
             return 0;
         }
 
-        value = item.Value;
+        value = item.IsHead ? default : item.Value;
         return item.Version;
     }
 
@@ -27,7 +33,9 @@ internal sealed partial class Shard
 
     private long Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool keepsEnd)
     {
+        if (IsPartial) Require(key, needsValue: false);
         ref Item item = ref _data.GetOrAdd(key, out bool exists);
+        if (item.IsMark) (item, exists) = (new Item { Buffer = [] }, false);
         if (item.Expires)
         {
             // The recorded changes must show that the old value ended.
@@ -36,7 +44,7 @@ internal sealed partial class Shard
         }
 
         if (exists) Forget(key, item);
-        bool reuse = exists && item.Version > _sharedRevision && !item.IsPaged && Fits(value.Length, item.Buffer.Length);
+        bool reuse = exists && item.Version > _sharedRevision && !item.IsPaged && !item.IsHead && Fits(value.Length, item.Buffer.Length);
         if (reuse) value.CopyTo(item.Buffer);
         else item.Buffer = value.ToArray();
         item.Offset = 0;
@@ -47,8 +55,9 @@ internal sealed partial class Shard
     /// <inheritdoc/>
     public bool TryAppend(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int maxBytes, out long version)
     {
+        if (IsPartial) Require(key, needsValue: true);
         ref Item item = ref _data.FindForUpdate(key);
-        if (Unsafe.IsNullRef(in item))
+        if (Unsafe.IsNullRef(in item) || item.IsMark)
         {
             version = value.Length > maxBytes ? 0 : Set(key, value);
             return version > 0;
@@ -77,7 +86,8 @@ internal sealed partial class Shard
     /// <inheritdoc/>
     public bool Remove(ReadOnlySpan<byte> key)
     {
-        ref readonly Item item = ref _data.Find(key);
+        if (IsPartial) Require(key, needsValue: false);
+        ref readonly Item item = ref Peek(key);
         if (Unsafe.IsNullRef(in item) || RemoveIfOver(key, item)) return false;
         Remove(key, item);
         return true;
@@ -88,14 +98,15 @@ internal sealed partial class Shard
         Forget(key, item);
         Bytes -= key.Length;
         if (item.Expires) DropEnd(key);
-        _data.Remove(key);
+        if (IsPartial) _data.FindForUpdate(key) = Item.Mark(Revision + 1);
+        else _data.Remove(key);
         Changed(ChangeKind.Delete, key, default, ref Unsafe.NullRef<Item>());
     }
 
     /// <summary>Subtracts a key's old value from the sums, before it is overwritten or removed.</summary>
     private void Forget(ReadOnlySpan<byte> key, in Item item)
     {
-        Digest -= StrongHash.OfItem(key, item.Value, item.Version);
+        Digest -= item.HashOf(key);
         Bytes -= item.Length;
         ForgetMemory(key, item);
     }
@@ -112,18 +123,39 @@ internal sealed partial class Shard
         if (Unsafe.IsNullRef(ref item))
         {
             _removedAt = revision;
+            Keys--;
+            List(key, 0, 0);
         }
         else
         {
             bool isNew = item.Version == 0;
+            if (isNew) Keys++;
+            List(key, item.Version, item.MemoryBytes);
             item.Version = revision;
             Bytes += item.Length + (isNew ? key.Length : 0);
-            _spareBytes += SpareBytesOf(item);
+            _valueBytes += item.MemoryBytes;
             Digest += StrongHash.OfItem(key, item.Value, revision);
         }
 
         Recorder?.Add(Id, kind, revision, key, value);
         return revision;
+    }
+
+    /// <summary>Executes an operation on one key.</summary>
+    private OperationReply ExecuteOnKey(in OperationView operation, int maxValueBytes)
+    {
+        // Several threads may read one clone, so only a write sets the flag.
+        if (operation.Kind is not (OperationKind.CompareAndSet or OperationKind.PutIfAbsent))
+            return OperationTable.Execute(this, operation, maxValueBytes);
+        _readsHeads = true;
+        try
+        {
+            return OperationTable.Execute(this, operation, maxValueBytes);
+        }
+        finally
+        {
+            _readsHeads = false;
+        }
     }
 
     /// <summary>Whether to reuse a buffer: the value fits and uses at least half of it.</summary>

@@ -10,8 +10,8 @@ internal sealed partial class Shard
         private readonly CowTree<Item>.Builder _data = new(ItemPages.Tidy);
         private readonly SessionTable _sessions = new();
         private ClientId _client;
-        private long _bytes, _bodyBytes;
-        private int _results;
+        private long _bytes, _valueBytes, _bodyBytes;
+        private int _keys, _results;
         private UInt128 _digest;
 
         /// <summary>Adds a key with its value.</summary>
@@ -20,10 +20,13 @@ internal sealed partial class Shard
         {
             if (version < 1 || version > revision) return $"version {version} is not from 1 to the revision {revision}";
             if (!_data.TryAdd(key, new Item { Buffer = value, Length = value.Length, Version = version })) return "keys are out of order";
-            _bytes += key.Length + value.Length;
+            (_keys, _bytes, _valueBytes) = (_keys + 1, _bytes + key.Length + value.Length, _valueBytes + value.Length);
             _digest += StrongHash.OfItem(key, value, version);
             return null;
         }
+
+        /// <summary>Sets the sums of the items on disk, instead of adding the items.</summary>
+        public void SetItems(int keys, long bytes, UInt128 digest) => (_keys, _bytes, _digest) = (keys, bytes, digest);
 
         /// <summary>Adds a session. Its results must follow.</summary>
         /// <returns>The error, or null.</returns>
@@ -56,6 +59,7 @@ internal sealed partial class Shard
         public Shard Build() => new(id, _data.Build(), _sessions)
         {
             Revision = revision, _removedAt = revision, Bytes = _bytes, Digest = _digest, Results = _results, _bodyBytes = _bodyBytes,
+            Keys = _keys, _valueBytes = _valueBytes,
         };
     }
 }

@@ -6,8 +6,8 @@ internal sealed partial class Shard
     // A session's slot in its table, and its list of results; a result's slot in that list.
     private const int SessionBytes = 192, CachedResultBytes = 64;
 
-    /// <summary>The unused bytes in values' buffers, which appends and overwrites leave.</summary>
-    private long _spareBytes;
+    /// <summary>The bytes of the values' buffers in the tree, with the unused space that appends and overwrites leave.</summary>
+    private long _valueBytes;
 
     /// <summary>The bytes of the bodies of all cached results.</summary>
     private long _bodyBytes;
@@ -19,22 +19,38 @@ internal sealed partial class Shard
     public static int ItemBytes => CowTree<Item>.SlotBytes + CowTree<Item>.ArrayBytes;
 
     /// <summary>An estimate of the shard's memory in bytes, in constant time.</summary>
-    public long MemoryBytes =>
-        Bytes + _spareBytes + ((long)Keys * ItemBytes)
-        + ((long)SessionCount * SessionBytes) + ((long)Results * CachedResultBytes) + _bodyBytes
+    public long MemoryBytes => TreeBytes + TableBytes;
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that stays in memory when the items are on disk.</summary>
+    public long ResidentBytes => TableBytes + (_expiry?.HeadBytes ?? 0);
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that checkpoints and evictions can free.</summary>
+    public long CacheBytes => Math.Max(0, TreeBytes - (_expiry?.HeadBytes ?? 0));
+
+    /// <summary>The memory that loading all items would add.</summary>
+    public long UncachedBytes => Math.Max(0, Bytes + ((long)Keys * ItemBytes) - TreeBytes);
+
+    private long TreeBytes => _data.KeyBytes + _valueBytes + ((long)_data.Count * ItemBytes);
+
+    private long TableBytes =>
+        ((long)SessionCount * SessionBytes) + ((long)Results * CachedResultBytes) + _bodyBytes
         + (_expiry?.MemoryBytes ?? 0) + (Transactions?.MemoryBytes ?? 0);
 
-    /// <summary>The bytes of pinned items that were overwritten or removed. It never decreases.</summary>
+    /// <summary>The bytes of pinned items that were overwritten, removed or evicted. It never decreases.</summary>
     public long SupersededBytes { get; private set; }
 
     /// <summary>Begins to count the current items in <see cref="SupersededBytes"/>, because a clone keeps them for a long time.</summary>
     public void Pin() => _pinnedRevision = Revision;
 
-    private static int SpareBytesOf(in Item item) => item.IsPaged ? 0 : item.Buffer.Length - item.Length;
-
     private void ForgetMemory(ReadOnlySpan<byte> key, in Item item)
     {
-        _spareBytes -= SpareBytesOf(item);
-        if (item.Version <= _pinnedRevision) SupersededBytes += ItemBytes + key.Length + item.Length + SpareBytesOf(item);
+        _valueBytes -= item.MemoryBytes;
+        CountPinned(key, item);
+        if (_changes is not null && item.Version > _listedRevision) _changes.Bytes -= ItemBytes + key.Length + item.MemoryBytes;
+    }
+
+    private void CountPinned(ReadOnlySpan<byte> key, in Item item)
+    {
+        if (item.Version <= _pinnedRevision) SupersededBytes += ItemBytes + key.Length + item.MemoryBytes;
     }
 }

@@ -118,6 +118,19 @@ internal sealed partial class Shard
         return false;
     }
 
+    /// <summary>The part of <see cref="Digest"/> that belongs to the items. The time depends on the number of sessions.</summary>
+    public UInt128 SumItemHashes()
+    {
+        UInt128 sum = Digest;
+        for (SessionTable.Cursor cursor = _sessions.SeekAfter(default); !cursor.IsEnd; cursor.MoveNext())
+        {
+            sum -= cursor.Session.Hash(cursor.Client);
+            foreach (ref readonly CachedResult result in cursor.Session.Results) sum -= StrongHash.OfResult(cursor.Client, result);
+        }
+
+        return sum;
+    }
+
     /// <summary>Finds a client's session for reading.</summary>
     /// <returns>The session, or a null reference. Valid until the next change.</returns>
     public ref readonly Session FindSession(ClientId client) => ref _sessions.Find(client);
@@ -127,7 +140,7 @@ internal sealed partial class Shard
 
     private CachedResult Execute(in WriteOperationView operation, KeyValueLimits limits)
     {
-        OperationReply reply = OperationTable.Execute(this, operation.Operation, limits.MaxValueBytes);
+        OperationReply reply = ExecuteOnKey(operation.Operation, limits.MaxValueBytes);
         bool returnsValue = reply.Status == OperationStatus.Ok && OperationTable.Of(operation.Kind).ReturnsValue;
         return new CachedResult(0, reply.Version, 0, reply.Status, returnsValue ? reply.Value.ToArray() : null);
     }

@@ -29,7 +29,7 @@ internal sealed partial class Shard
         for (int i = 0; i < compares; i++)
         {
             reader.ReadCompare(out TransactionCompareView compare);
-            long version = Read(compare.Key, out ReadOnlySpan<byte> value);
+            long version = Read(compare.Key, compare.Target == CompareTarget.Value, out ReadOnlySpan<byte> value);
             holds &= compare.Holds(version, value);
         }
 
@@ -91,7 +91,7 @@ internal sealed partial class Shard
         for (int i = 0; i < plan.Count; i++)
         {
             reader.ReadStep(out OperationView step);
-            copy.Borrow(this, step.Key);
+            copy.Borrow(this, step.Key, OperationTable.Of(step.Kind).UsesValue);
         }
 
         return copy;
@@ -108,10 +108,11 @@ internal sealed partial class Shard
         {
             reader.ReadStep(out OperationView step);
             // Check the limit afterwards, because the size of the results must include the operations that follow.
-            OperationReply reply = OperationTable.Execute(copy, step, int.MaxValue);
+            OperationReply reply = copy.ExecuteOnKey(step, int.MaxValue);
             read += reply.Value.Length;
-            copy.Read(step.Key, out ReadOnlySpan<byte> value);
-            if (value.Length > limits.MaxValueBytes) plan.Problem = OperationStatus.ValueTooLarge;
+            ref readonly Item item = ref copy.Peek(step.Key);
+            int length = System.Runtime.CompilerServices.Unsafe.IsNullRef(in item) ? 0 : item.Length;
+            if (length > limits.MaxValueBytes) plan.Problem = OperationStatus.ValueTooLarge;
             else if (plan.Problem == OperationStatus.None && CachedResult.IsFailure(reply.Status)) plan.Problem = reply.Status;
         }
 
@@ -136,13 +137,13 @@ internal sealed partial class Shard
         return Done(plan.Holds ? OperationStatus.Ok : OperationStatus.CompareFailed, 0) with { Body = results.ToArray() };
     }
 
-    /// <summary>Adds another shard's value of a key without copying it, unless the key exists here.</summary>
-    private void Borrow(Shard other, ReadOnlySpan<byte> key)
+    /// <summary>Adds another shard's value of a key without copying it, unless it is here already.</summary>
+    private void Borrow(Shard other, ReadOnlySpan<byte> key, bool needsValue)
     {
-        ref readonly Item item = ref other._data.Find(key);
+        ref readonly Item item = ref other.Find(key, needsValue);
         if (System.Runtime.CompilerServices.Unsafe.IsNullRef(in item) || other.IsOver(key, item)) return;
         ref Item own = ref _data.GetOrAdd(key, out bool exists);
-        if (exists) return;
+        if (exists && !own.IsHead) return;
         own = item;
         own.Expires = false;
     }

@@ -39,7 +39,7 @@ internal sealed partial class Shard : IStoredKeys
     public long Revision { get; private set; }
 
     /// <summary>The number of keys with a value.</summary>
-    public int Keys => _data.Count;
+    public int Keys { get; private set; }
 
     /// <summary>The bytes of all keys and values.</summary>
     public long Bytes { get; private set; }
@@ -53,7 +53,7 @@ internal sealed partial class Shard : IStoredKeys
     /// <summary>
     /// Whether a snapshot may omit the shard. A shard that ever had a key must be included, because its versions must not be reused.
     /// </summary>
-    public bool IsUntouched => Revision == 0 && _data.Count == 0 && _sessions.Count == 0 && _expiry is null && Transactions is null;
+    public bool IsUntouched => Revision == 0 && Keys == 0 && _sessions.Count == 0 && _expiry is null && Transactions is null;
 
     /// <summary>Copies the shard for reading, in constant time. Later changes do not affect the copy.</summary>
     public Shard Clone()
@@ -62,19 +62,9 @@ internal sealed partial class Shard : IStoredKeys
         return new Shard(Id, _data.Clone(), _sessions.Clone())
         {
             Revision = Revision, Bytes = Bytes, Digest = Digest, Results = Results, _sharedRevision = Revision, _removedAt = _removedAt, _expiry = _expiry?.Clone(), Transactions = Transactions?.Clone(),
-            _spareBytes = _spareBytes, _bodyBytes = _bodyBytes,
+            _valueBytes = _valueBytes, _bodyBytes = _bodyBytes, Keys = Keys, IsPartial = IsPartial, Stored = IsPartial ? Stored : null,
         };
     }
-
-    /// <summary>Finds a key, even if it has expired.</summary>
-    /// <returns>The item, or a null reference. Valid until the next change.</returns>
-    public ref readonly Item Find(ReadOnlySpan<byte> key) => ref _data.Find(key);
-
-    /// <summary>Starts reading the data backwards; see <see cref="CowTree{TValue}.SeekBelow"/>.</summary>
-    public CowTree<Item>.Cursor SeekBelow(ReadOnlySpan<byte> bound) => _data.SeekBelow(bound);
-
-    /// <summary>Starts reading the data in key order; see <see cref="CowTree{TValue}.Seek"/>.</summary>
-    public CowTree<Item>.Cursor Seek(ReadOnlySpan<byte> key, bool inclusive) => _data.Seek(key, inclusive);
 
     private static CachedResult Done(OperationStatus status, long version) => new(0, version, 0, status);
 }

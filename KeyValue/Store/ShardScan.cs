@@ -1,7 +1,7 @@
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
-/// Reads one page of keys from all shards in byte order, by merging the shards' trees with a binary heap of cursors. Instances can be reused.
+/// Reads one page of keys from all shards in byte order, by merging the shards' items with a binary heap of cursors. Instances can be reused.
 /// </summary>
 /// <param name="limits">The cluster's limits, which include the size of a page.</param>
 internal sealed class ShardScan(KeyValueLimits limits)
@@ -22,7 +22,8 @@ internal sealed class ShardScan(KeyValueLimits limits)
     /// <param name="room">The maximum size of the page in bytes, if it is below the cluster's limit.</param>
     public void Run(StoreState state, in ReadOperationView scan, ResultBatchBuilder results, int room)
     {
-        Open(state, scan);
+        using var scope = new CursorScope();
+        Open(state, scan, scope);
         results.BeginScan();
         int maxBytes = Math.Min(room, limits.MaxScanBytes);
         long bytes = 0;
@@ -31,27 +32,26 @@ internal sealed class ShardScan(KeyValueLimits limits)
         bool more = false;
         while (_count > 0)
         {
-            ref CowTree<Item>.Cursor first = ref _heap[0].Cursor;
+            ref ItemCursor first = ref _heap[0].Cursor;
             ReadOnlySpan<byte> key = first.Key.Span;
             // All keys are at or after the prefix, so the first key without it ends the range.
             if (!key.StartsWith(scan.Key) || (!scan.To.IsEmpty && key.SequenceCompareTo(scan.To) >= 0)) break;
             if (_locked is not null && key.SequenceCompareTo(_locked) >= 0) break;
 
-            ref readonly Item item = ref first.Value;
-            if (_heap[0].Shard.IsOver(key, item))
+            if (_heap[0].Shard.IsOver(first))
             {
                 Advance();
                 continue;
             }
 
-            bytes += key.Length + item.Length;
+            bytes += key.Length + first.Length;
             if (items == scan.Limit || (items > 0 && bytes > maxBytes))
             {
                 more = true;
                 break;
             }
 
-            results.AddScanItem(key, item.Value, item.Version);
+            results.AddScanItem(key, first.Value, first.Version);
             items++;
             last = key;
             Advance();
@@ -68,13 +68,13 @@ internal sealed class ShardScan(KeyValueLimits limits)
 
     private void Advance()
     {
-        ref CowTree<Item>.Cursor first = ref _heap[0].Cursor;
-        first.MoveNext();
+        ref ItemCursor first = ref _heap[0].Cursor;
+        first.Move();
         if (first.IsEnd) _heap[0] = _heap[--_count];
         Sink(0);
     }
 
-    private void Open(StoreState state, in ReadOperationView scan)
+    private void Open(StoreState state, in ReadOperationView scan, CursorScope scope)
     {
         if (_heap.Length < state.Shards.Length) _heap = new Source[state.Shards.Length];
         _count = 0;
@@ -101,7 +101,7 @@ internal sealed class ShardScan(KeyValueLimits limits)
                 (_locked, _lock) = (locked, transactions.Describe(holder, shard.Id));
             }
 
-            CowTree<Item>.Cursor cursor = shard.Seek(start, inclusive);
+            ItemCursor cursor = shard.Seek(start, inclusive, scope);
             if (!cursor.IsEnd) _heap[_count++] = new Source { Cursor = cursor, Shard = shard };
         }
 
@@ -126,7 +126,7 @@ internal sealed class ShardScan(KeyValueLimits limits)
     /// <summary>A cursor at a shard's next key.</summary>
     private struct Source
     {
-        public CowTree<Item>.Cursor Cursor;
+        public ItemCursor Cursor;
         public Shard Shard;
     }
 }

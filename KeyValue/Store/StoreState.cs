@@ -1,3 +1,5 @@
+using Quorleans.Raft;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
@@ -20,6 +22,12 @@ internal sealed class StoreState
 
     /// <summary>The group's cluster version.</summary>
     public int Version = ClusterFormats.Newest;
+
+    /// <summary>False if no shard is partial (<see cref="Shard.IsPartial"/>). Not replicated.</summary>
+    public bool IsPartial;
+
+    /// <summary>The state's own reference to the files of its last checkpoint; null before the first one, and in a clone.</summary>
+    public ISnapshotFiles? Files;
 
     /// <summary>Creates an empty state.</summary>
     /// <param name="shardCount">The number of shards.</param>
@@ -53,6 +61,7 @@ internal sealed class StoreState
         NextSweepMs = other.NextSweepMs;
         TimeMs = other.TimeMs;
         Version = other.Version;
+        IsPartial = other.IsPartial;
     }
 
     /// <summary>The shards by number.</summary>
@@ -66,6 +75,9 @@ internal sealed class StoreState
 
     /// <summary>Whether the group answers clients for a shard.</summary>
     public bool Serves(int shard) => Phases[shard] is ShardPhase.Serving or ShardPhase.Exporting;
+
+    /// <summary>The object with a shard's items: the import if there is one, because the shard itself is empty then.</summary>
+    public Shard DataOf(int shard) => Slots[shard].Import?.Shard ?? Shards[shard];
 
     /// <summary>The part of the digest for the shards' moves: 0 if the group owns all shards and none ever moved.</summary>
     public UInt128 HandoffDigest()

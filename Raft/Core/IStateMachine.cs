@@ -65,6 +65,9 @@ public interface IStateMachine
     /// <param name="entries">The entries after the current state, in order.</param>
     long GrowthOfLog(IReadOnlyList<LogEntry> entries) => 0;
 
+    /// <summary>The part of the state that is in files beside the snapshots; null if there is none.</summary>
+    internal IDiskState? Disk => null;
+
     /// <summary>Checks a client's request before it is logged. May be called on any thread, concurrently with all other methods.</summary>
     /// <param name="payload">A command for <see cref="Apply"/>, or a request for <see cref="Query"/>.</param>
     /// <param name="isQuery">Whether it is a request for <see cref="Query"/>.</param>

@@ -68,6 +68,7 @@ internal sealed partial class NodeLoop
         // From time to time, and while the disk has a problem, all replicas are due.
         bool all = stalled || Log.State == LogState.Full || Ticks >= _nextLook;
         if (all) _nextLook = Ticks + LookTicks;
+        if (all) LookForMerges();
         if (all || HasLittleSpace) Log.KeptFree = LargestSnapshot();
         _fullTicks = Log.State == LogState.Full ? _fullTicks + ticks : 0;
         // Each deletion causes a snapshot, which may fail or free no space. While clients delete, MakesSpace alone would delay the transfer forever.

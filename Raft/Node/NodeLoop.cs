@@ -152,12 +152,13 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         if (HasWork) _inbox.Schedule();
     }
 
-    private bool HasWork => !_inbox.IsEmpty || _unfinished.Count > 0 || (_inbox.StopReason is not null && !_isAbandoned);
+    private bool HasWork => !_inbox.IsEmpty || _unfinished.Count > 0 || _hasMoreToEvict || (_inbox.StopReason is not null && !_isAbandoned);
 
     private void TurnOrStop()
     {
         try
         {
+            using EventLoop.Scope turn = EventLoop.Enter();
             Turn();
         }
         catch (Exception e)
@@ -196,6 +197,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         for (int i = 0; i < MaximumEventsPerTurn && (i == 0 || !IsTurnOver) && _inbox.TryTake(out NodeEvent? next); i++) next.Run(this);
 
         WatchMemory();
+        LimitChanges();
+        BeginMerges();
         if (ticks > 0) Tick(ticks);
         for (int i = 0; i < _dirty.Count; i++)
             if (_dirty[i].IsBehind) Tick(_dirty[i], stalled: false, full: false);
@@ -217,6 +220,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         }
 
         _dirty.Clear();
+        TrimCaches();
     }
 
     private void OnDurable()
@@ -327,10 +331,13 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// <param name="work">The work.</param>
     /// <param name="failed">Creates the event for an exception.</param>
     /// <param name="writes">Whether a failure of the disk stops the node; see <see cref="StopIfDiskFailed"/>.</param>
-    internal void RunAside(Func<CancellationToken, ReplicaEvent> work, Func<Exception, ReplicaEvent> failed, bool writes = true)
+    internal void RunAside(Func<CancellationToken, ReplicaEvent> work, Func<Exception, ReplicaEvent> failed, bool writes = true) =>
+        _scheduler.RunAside(Posting(work, failed, writes));
+
+    private Action Posting(Func<CancellationToken, ReplicaEvent> work, Func<Exception, ReplicaEvent> failed, bool writes)
     {
         CancellationToken cancel = _stopping.Token;
-        _scheduler.RunAside(() =>
+        return () =>
         {
             ReplicaEvent result;
             try
@@ -344,7 +351,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
             }
 
             _inbox.Post(result);
-        });
+        };
     }
 
     /// <summary>Deletes a snapshot on another thread. May be called on any thread.</summary>
@@ -402,6 +409,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         _ = TakeTicks();
         _inbox.TakeLogCompleted();
         _unfinished.Clear();
+        _hasMoreToEvict = false;
         foreach (Replica replica in _replicas)
         {
             replica.LastState ??= replica.Describe() with { Failure = replica.Failure ?? reason };

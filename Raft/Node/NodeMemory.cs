@@ -8,9 +8,10 @@ namespace Quorleans.Raft.Node;
 /// </summary>
 /// <remarks>
 /// The state machines' data may take three quarters of the budget. Logs, and old values that snapshots and captures pin, take the rest.
-/// They keep their quarter if the data exceeds its limit, because deletions need a log, too.
+/// They keep their quarter if the data exceeds its limit, because deletions need a log, too. A store with files counts only
+/// what must stay in memory as data, and caches its items in the rest of the three quarters.
 /// </remarks>
-public sealed class NodeMemory
+public sealed partial class NodeMemory
 {
     private readonly string _node;
     private long _data, _logs, _pinned, _claimed, _refused;
@@ -21,6 +22,7 @@ public sealed class NodeMemory
     internal NodeMemory(RaftNodeOptions options)
     {
         (_node, BudgetBytes, HeapBytes) = (options.Node, options.MemoryBudgetBytes, options.HeapBytes);
+        _fixedCacheLimit = options.CacheBytes;
         UsableHeapBytes = HeapBytes - Math.Max(HeapBytes / 10, Math.Min(64 << 20, HeapBytes / 4));
     }
 
@@ -30,11 +32,11 @@ public sealed class NodeMemory
     /// <summary>The value of <see cref="DataBytes"/> from which the node refuses writes that add data.</summary>
     public long DataLimitBytes => BudgetBytes / 4 * 3;
 
-    /// <summary>The memory of the state machines' data in bytes.</summary>
+    /// <summary>The memory of the state machines' data in bytes, without items that can be evicted to disk.</summary>
     public long DataBytes => Volatile.Read(ref _data);
 
-    /// <summary>The memory of data, logs and pinned values in bytes.</summary>
-    public long UsedBytes => DataBytes + Volatile.Read(ref _logs) + Volatile.Read(ref _pinned);
+    /// <summary>The memory of data, cached items, logs and pinned values in bytes.</summary>
+    public long UsedBytes => DataBytes + CacheBytes + Volatile.Read(ref _logs) + Volatile.Read(ref _pinned) + Volatile.Read(ref _cachePinned);
 
     /// <summary>Whether the node refuses writes that add data.</summary>
     public bool IsFull => DataBytes >= DataLimitBytes;
@@ -50,7 +52,7 @@ public sealed class NodeMemory
     internal long UsableHeapBytes { get; }
 
     /// <summary>The room that logs have however large the data is. It shrinks only if the data nearly fills the heap.</summary>
-    internal long LeastLogBytes => Math.Clamp((UsableHeapBytes - _data) / 2, BudgetBytes / 32, BudgetBytes / 4);
+    internal long LeastLogBytes => Math.Clamp((UsableHeapBytes - _data - CacheBytes) / 2, BudgetBytes / 32, BudgetBytes / 4);
 
     /// <summary>Whether snapshots are due to free memory. Writes can continue for a while in the remaining room.</summary>
     internal bool WantsShorterLogs => _logs > LogRoom - (LeastLogBytes / 2);
@@ -58,7 +60,7 @@ public sealed class NodeMemory
     /// <summary>The bytes by which logs and pinned values exceed their room; negative if they do not.</summary>
     internal long LogExcess => _logs + _pinned - LogRoom;
 
-    private long LogRoom => Math.Max(LeastLogBytes, BudgetBytes - _data);
+    private long LogRoom => Math.Max(LeastLogBytes, BudgetBytes - _data - CacheBytes);
 
     /// <summary>Whether the data may grow by this much without a closer look at the command.</summary>
     internal bool IsFarFromFull(long growth) => _data + _claimed + growth < DataLimitBytes / 4 * 3;
@@ -83,6 +85,7 @@ public sealed class NodeMemory
         Volatile.Write(ref _data, _data + now.Data - before.Data);
         Volatile.Write(ref _logs, _logs + now.Log - before.Log);
         Volatile.Write(ref _pinned, _pinned + now.Pinned - before.Pinned);
+        Volatile.Write(ref _cachePinned, _cachePinned + now.CachePinned - before.CachePinned);
         _claimed += now.Claimed - before.Claimed;
         _recovered = Math.Min(_data, _recovered + (isRecovering ? now.Data - before.Data : 0));
     }
@@ -102,4 +105,5 @@ public sealed class NodeMemory
 /// <param name="Log">The entries in memory.</param>
 /// <param name="Pinned">Old values that snapshots and captures keep.</param>
 /// <param name="Claimed">The growth of the commands that this leader has accepted and not yet applied.</param>
-internal readonly record struct ReplicaMemory(long Data, long Log, long Pinned, long Claimed);
+/// <param name="CachePinned">The pinned values of a state machine with files, which take the room of its cache instead of the log's.</param>
+internal readonly record struct ReplicaMemory(long Data, long Log, long Pinned, long Claimed, long CachePinned);

@@ -4,15 +4,18 @@ namespace Quorleans.Raft.Node;
 
 /// <summary>
 /// The scheduler for production. The log and the work with snapshot files have their own threads. The loop usually runs on the thread pool. If the
-/// application blocks the pool, the loop runs on its own thread, so votes and heartbeats continue. Long reads use the pool.
+/// application blocks the pool, the loop runs on its own thread, so votes and heartbeats continue. Long reads use the pool,
+/// unless they may wait for the disk.
 /// </summary>
 /// <param name="name">The node's name, for debuggers.</param>
-public sealed class NodeThreads(string name) : IClockScheduler
+public sealed class NodeThreads(string name) : IClockScheduler, IDiskScheduler
 {
-    private const int MaximumFileThreads = 8;
+    private const int MaximumFileThreads = 8, MaximumFetchThreads = 16, MaximumScanThreads = 8;
     private readonly LogThread _log = new($"{name} log");
     private readonly LoopThread _loop = new($"raft {name}");
     private readonly FileThreads _files = new($"files {name}", MaximumFileThreads);
+    private readonly FileThreads _fetches = new($"fetch {name}", MaximumFetchThreads);
+    private readonly FileThreads _scans = new($"scan {name}", MaximumScanThreads);
 
     /// <inheritdoc/>
     public TaskCreationOptions Completions => TaskCreationOptions.RunContinuationsAsynchronously;
@@ -25,6 +28,10 @@ public sealed class NodeThreads(string name) : IClockScheduler
 
     /// <inheritdoc/>
     public void RunRead(Action read) => ThreadPool.UnsafeQueueUserWorkItem(static read => read(), read, preferLocal: false);
+
+    void IDiskScheduler.RunFetch(Action read) => _fetches.Run(read);
+
+    void IDiskScheduler.RunColdRead(Action read) => _scans.Run(read);
 
     /// <inheritdoc/>
     public void Execute(LogWork work) => _log.Execute(work);
@@ -43,6 +50,8 @@ public sealed class NodeThreads(string name) : IClockScheduler
     public ValueTask DisposeAsync() => new(Task.Run(() =>
     {
         _files.Dispose();
+        _fetches.Dispose();
+        _scans.Dispose();
         _log.Dispose();
         _loop.Dispose();
     }));

@@ -3,6 +3,9 @@ namespace Quorleans.Raft.Node;
 /// <summary>Options of a node.</summary>
 public sealed record RaftNodeOptions
 {
+    /// <summary>Changed items count with their overhead in memory. A small threshold for the log must not make them cause checkpoints.</summary>
+    internal const long LeastChangedBytes = 1 << 20;
+
     /// <summary>The cluster's id; messages of another cluster are refused.</summary>
     public required Guid ClusterId { get; init; }
 
@@ -59,6 +62,9 @@ public sealed record RaftNodeOptions
     /// that cannot fit. Default: the limit of the process's heap.
     /// </summary>
     public long HeapBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>The memory for the items of state machines with files, in bytes; null for their part of the memory budget.</summary>
+    internal long? CacheBytes { get; init; }
 
     /// <summary>The maximum size of a snapshot's chunk in one message, in bytes; at most 1 MiB. Default: 512 KiB.</summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;

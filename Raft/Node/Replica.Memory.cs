@@ -25,6 +25,7 @@ internal sealed partial class Replica
     /// <summary>Updates the replica's part of the node's sums.</summary>
     internal void Measure()
     {
+        MeasureDisk();
         if (!_node.Memory.HasBudget) return;
         while (_claims.TryPeek(out (LogIndex Index, long Bytes) claim) && (claim.Index <= Core.Applied || Core.Role != RaftRole.Leader))
             _claimed -= _claims.Dequeue().Bytes;
@@ -32,16 +33,22 @@ internal sealed partial class Replica
         if (_measuredAt is null) _recoveredTo = Core.Log.LastIndex;
         bool isRecovering = _measuredAt is null || _measuredAt.Value < _recoveredTo;
         _measuredAt = Core.Applied;
+        long pinned = hasChanged || _memory.Pinned + _memory.CachePinned > 0 || _diskUse.IsPartial ? Machine.PinnedBytes : 0;
         ReplicaMemory now = new(
             hasChanged ? Machine.MemoryBytes : _memory.Data,
             Core.Log.Bytes + ((Core.Log.LastIndex - Core.Log.BaseIndex) * EntryBytes),
-            hasChanged || _memory.Pinned > 0 ? Machine.PinnedBytes : 0,
-            _claimed);
+            UsesFiles ? 0 : pinned,
+            _claimed,
+            UsesFiles ? pinned : 0);
         Report(now, isRecovering);
     }
 
     /// <summary>Takes a removed replica out of the node's sums.</summary>
-    internal void ReleaseMemory() => Report(default);
+    internal void ReleaseMemory()
+    {
+        Report(default);
+        ReportDisk(default);
+    }
 
     private void Report(in ReplicaMemory now, bool isRecovering = false)
     {
@@ -57,6 +64,12 @@ internal sealed partial class Replica
     {
         NodeMemory memory = _node.Memory;
         claim = 0;
+        if (!isUrgent && UsesFiles && (memory.AwaitsCheckpoints || HasMoreRunsThan(MostRunsOfLeader)))
+        {
+            RefuseAsBusy(proposal, Writes, memory.AwaitsCheckpoints ? WhyLogExceedsRoom : MergesAreSlow);
+            return false;
+        }
+
         if (!memory.HasBudget || (isUrgent && !proposal.IsUrgent)) return true;
         if (!isUrgent && LogExceedsRoom(by: 0))
         {
@@ -109,6 +122,7 @@ internal sealed partial class Replica
     private bool HasMemoryFor(RaftMessage request)
     {
         NodeMemory memory = _node.Memory;
+        if (HasMoreRunsThan(MostRunsOfFollower)) return false;
         if (!memory.HasBudget) return true;
         // Only committed entries are withheld. The group has stored them elsewhere, so deletions never wait behind them for a majority.
         _withholdsEntries = request.Entries[^1].Index <= request.Commit && ExceedsHeap(request.Entries);
@@ -117,7 +131,8 @@ internal sealed partial class Replica
 
     // Entries take memory in the log, and again as data.
     private bool ExceedsHeap(LogEntry[] entries) =>
-        _node.Memory.UsedBytes + Core.PendingBytes + (2L * SizeOf(entries)) > _node.Memory.UsableHeapBytes && AddsData(entries);
+        _node.Memory.UsedBytes - _node.Memory.EvictableBytes + Core.PendingBytes + (2L * SizeOf(entries)) > _node.Memory.UsableHeapBytes
+        && AddsData(entries);
 
     private bool AddsData(LogEntry[] entries) =>
         Array.Exists(entries, entry => entry.Kind == EntryKind.Command && Machine.GrowthOf(entry.Payload).Bytes > 0);

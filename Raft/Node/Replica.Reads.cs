@@ -49,14 +49,21 @@ internal sealed partial class Replica
         Outcome outcome = Answer(OutcomeStatus.Ok);
         try
         {
-            if (Machine.Detach(query.Payload) is { } read) _node.RunRead(() => Answer(query, outcome, read));
-            else query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
+            if (Machine.Detach(query.Payload) is { } read) RunDetached(query, outcome, read);
+            else if (!TryFetch(query)) query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
         }
         catch (Exception e)
         {
             query.SetResult(FailedRead(e));
             if (e is InvariantViolationException) throw;
         }
+    }
+
+    private void RunDetached(Query query, Outcome outcome, Func<ReadOnlyMemory<byte>> read)
+    {
+        // The copy of a moving shard may read the disk although the current state does not.
+        if (_diskUse.IsPartial || (UsesFiles && query.IsUrgent)) _node.RunColdRead(() => Answer(query, outcome, read));
+        else _node.RunRead(() => Answer(query, outcome, read));
     }
 
     /// <summary>Runs on another thread.</summary>

@@ -8,8 +8,11 @@ internal sealed partial class Replica
     private readonly List<RaftMessage> _unsentChunks = []; // at most one for each follower
     private SnapshotReader? _sending;
     private string? _sendingFile;
+    private readonly Dictionary<MemberId, string> _manifestsSent = []; // by follower
+    private SnapshotFile? _chunkSource;
     private bool _sendBusy;
     private SnapshotReceiver? _receiver; // while _chunkBusy is set, only another thread uses it
+    private CheckpointReceiver? _checkpointReceiver; // likewise
     private SnapshotMetadata? _receiving;
     private long _receivingBytes;
     private bool _chunkBusy;
@@ -17,6 +20,7 @@ internal sealed partial class Replica
     private long _nextReceiveTick;
     private int _retryReceiveMs = FirstRetryMs;
     private string? _installedFile;
+    private ISnapshotFiles? _installedFiles;
 
     private void SendChunk(RaftMessage template)
     {
@@ -27,7 +31,7 @@ internal sealed partial class Replica
             return;
         }
 
-        SnapshotFile? file = _snapshots.FindLast(known => known.Index == template.Snapshot!.Index);
+        SnapshotFile? file = FindSource(template);
         if (file is null)
         {
             Core.OnSnapshotUnreadable(template.To, template.Sequence);
@@ -35,9 +39,11 @@ internal sealed partial class Replica
         }
 
         _sendBusy = true;
+        _chunkSource = file;
         _node.RunAside(
             _ =>
             {
+                if (file.Files is { } files) return new ChunkRead(this, template, ReadChunk(template, file, files), null);
                 SnapshotReader source = OpenSending(file, mustVerify: template.Offset == 0 && !file.IsVerified);
                 byte[] chunk = new byte[Math.Min(_node.Options.SnapshotChunkBytes, Math.Max(0, source.Length - template.Offset))];
                 int length = source.ReadChunk(template.Offset, chunk);
@@ -47,6 +53,25 @@ internal sealed partial class Replica
             },
             failure => new ChunkRead(this, template, null, failure),
             writes: false);
+    }
+
+    /// <summary>Finds the snapshot for a chunk. Manifests of one index differ, so a transfer stays with the one that it began with.</summary>
+    private SnapshotFile? FindSource(RaftMessage template)
+    {
+        SnapshotFile? file = _snapshots.FindLast(known => known.Index == template.Snapshot!.Index);
+        if (file is null) return null;
+        string? begun = template.Offset == 0 ? null : _manifestsSent.GetValueOrDefault(template.To);
+        file = _snapshots.Find(known => known.Index == file.Index && known.Name == begun) ?? file;
+        if (file.Files is null) _manifestsSent.Remove(template.To);
+        else _manifestsSent[template.To] = file.Name;
+        return file;
+    }
+
+    private RaftMessage ReadChunk(RaftMessage template, SnapshotFile file, ISnapshotFiles files)
+    {
+        SnapshotReader manifest = OpenSending(file, mustVerify: template.Offset == 0);
+        byte[] chunk = CheckpointTransfer.Read(file.Name, manifest, files, template.Offset, _node.Options.SnapshotChunkBytes);
+        return template.WithChunk(chunk, CheckpointTransfer.LengthOf(manifest, files));
     }
 
     /// <summary>Opens a file for sending. Followers may receive different files in turn, so the file is checked once for each transfer, not each time it is opened.</summary>
@@ -87,13 +112,44 @@ internal sealed partial class Replica
         if (_receiving is null || _receiving.Index != snapshot.Index || _receiving.Term != snapshot.Term || _receivingBytes != chunk.TotalBytes)
             (replaced, _receiver, _receiving, _receivingBytes) = (_receiver, null, snapshot, chunk.TotalBytes);
         _chunkBusy = true;
+        ISnapshotFiles? own = chunk.Offset == 0 && _snapshots.Count > 0 ? _snapshots[^1].Files?.Retain() : null;
         _node.RunAside(
             cancel =>
             {
+                using ISnapshotFiles? files = own;
                 replaced?.Dispose(); // first, because the new snapshot may need its space
-                return WriteChunk(chunk, snapshot, cancel);
+                if (chunk.Offset == 0 ? CheckpointTransfer.IsHeader(chunk.Data.Span) : _checkpointReceiver?.Continues(chunk) == true)
+                    return WriteCheckpoint(chunk, files, cancel);
+
+                // Only the first chunk tells what kind of snapshot it is.
+                return chunk.Offset != 0 && _receiver is null ? new ChunkWritten(this, chunk, 0) : WriteChunk(chunk, snapshot, cancel);
             },
             failure => new ChunkFailed(this, chunk, failure));
+    }
+
+    private ReplicaEvent WriteCheckpoint(RaftMessage chunk, ISnapshotFiles? own, CancellationToken cancel)
+    {
+        try
+        {
+            IDiskState disk = _disk ?? throw new InvalidDataException("The leader's snapshot names files, but this state machine has none.");
+            CheckpointReceiver receiver = _checkpointReceiver ??= new CheckpointReceiver(_node.Snapshots, Group, disk);
+            if (!receiver.Continues(chunk))
+            {
+                receiver.Begin(chunk, own);
+                if (_node.Memory.HasBudget) RequireMemoryFor(receiver.ManifestBytes);
+            }
+
+            receiver.Write(chunk, cancel);
+            if (receiver.Next < chunk.TotalBytes) return new ChunkWritten(this, chunk, receiver.Next);
+            (string file, long bytes, object state) = receiver.Finish(cancel);
+            CloseReceiver();
+            return new SnapshotLoaded(this, chunk, file, state, bytes);
+        }
+        catch
+        {
+            CloseReceiver();
+            throw;
+        }
     }
 
     private ReplicaEvent WriteChunk(RaftMessage chunk, SnapshotMetadata snapshot, CancellationToken cancel)
@@ -125,7 +181,8 @@ internal sealed partial class Replica
     private void CloseReceiver()
     {
         _receiver?.Dispose();
-        _receiver = null;
+        _checkpointReceiver?.Dispose();
+        (_receiver, _checkpointReceiver) = (null, null);
     }
 
     /// <summary>Deletes an incomplete snapshot that nobody needs.</summary>
@@ -133,7 +190,8 @@ internal sealed partial class Replica
     {
         if (_chunkBusy) return;
         if (_receiver is { } unneeded) _node.DeleteAside(unneeded.Dispose);
-        (_receiver, _receiving) = (null, null);
+        if (_checkpointReceiver is { } incomplete) _node.DeleteAside(incomplete.Dispose);
+        (_receiver, _checkpointReceiver, _receiving) = (null, null, null);
     }
 
     /// <summary>
@@ -170,6 +228,7 @@ internal sealed partial class Replica
         if (Core.OnSnapshotReceived(request))
         {
             Machine.Install(state);
+            (_installedFiles, _isDiskChanged) = (_disk?.RetainFiles(), true);
             _snapshotBytes = bytes;
             _applyTo = LogIndex.Max(_applyTo, Core.Applied);
             return;
@@ -177,6 +236,7 @@ internal sealed partial class Replica
 
         _installedFile = null;
         _node.DeleteSnapshot(file);
+        _disk?.Discard(state);
     }
 
     private void LogInstalledSnapshot(SnapshotMetadata snapshot, bool keepsLog)
@@ -184,7 +244,8 @@ internal sealed partial class Replica
         string file = _installedFile ?? throw new InvariantViolationException($"Snapshot {snapshot.Index} is to be installed, but has no file.");
         _installedFile = null;
         _node.Log.SnapshotTaken(LogGroup, snapshot, file, installed: !keepsLog);
-        RememberSnapshot(snapshot.Index, file);
+        RememberSnapshot(snapshot.Index, file, _installedFiles);
+        _installedFiles = null;
     }
 
     /// <summary>Closes all files. Called after the last work on other threads.</summary>
@@ -257,6 +318,7 @@ internal sealed partial class Replica
         {
             replica._chunkBusy = false;
             replica._node.DeleteSnapshot(file);
+            replica._disk?.Discard(state);
         }
 
         internal override void Abandon(string reason) { }

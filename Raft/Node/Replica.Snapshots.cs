@@ -21,7 +21,8 @@ internal sealed partial class Replica
     /// <summary>A snapshot's file.</summary>
     /// <param name="Index">The last entry that the snapshot covers.</param>
     /// <param name="Name">The name of the file.</param>
-    private sealed record SnapshotFile(LogIndex Index, string Name)
+    /// <param name="Files">The snapshot's reference to the files that it names; null if it contains the whole state.</param>
+    private sealed record SnapshotFile(LogIndex Index, string Name, ISnapshotFiles? Files)
     {
         /// <summary>The log no longer refers to the file once this batch is durable; null for the newest snapshot.</summary>
         internal long? ReplacedBy { get; set; }
@@ -59,7 +60,7 @@ internal sealed partial class Replica
         {
             long bytes = LogGroup.LiveBytes, spare = _node.Log.AvailableBytes - _snapshotBytes;
             if (bytes > BytesBeforeSnapshot || _isDamaged) return true;
-            if (_isShortOfMemory) return true;
+            if (_isShortOfMemory || NeedsCheckpoint) return true;
             if (_snapshots.Count > 1) return false; // the last snapshot has not freed its space yet
             if (spare > 0 && bytes > Math.Max(_node.Options.LogSegmentBytes, spare / 2)) return true;
             // Overwritten data is worth a snapshot only if there is much of it. After deletions the snapshot itself becomes smaller.
@@ -78,7 +79,7 @@ internal sealed partial class Replica
     private void ConsiderSnapshot()
     {
         if (_snapshotBusy || !NeedsSnapshot || _node.Ticks < _nextSnapshotTick || !_node.MayBeginSnapshot) return;
-        bool isRepair = _isDamaged;
+        bool isRepair = _isDamaged || _diskUse is not { ChangedKeys: 0, ObsoleteBytes: 0 }; // these may need a second one of an index
         (_hasDeleted, _isDamaged) = (false, false);
         _isShortOfMemory = false;
         if (!isRepair && Core.Applied <= (Core.Snapshot?.Index ?? LogIndex.Zero)) return;
@@ -87,7 +88,7 @@ internal sealed partial class Replica
         ISnapshotView view;
         try
         {
-            view = Machine.Capture();
+            view = UsesFiles ? _checkpoint = _disk!.BeginCheckpoint(snapshot.Index) : Machine.Capture();
         }
         catch (Exception e)
         {
@@ -97,6 +98,8 @@ internal sealed partial class Replica
 
         _snapshotBusy = true;
         _node.SnapshotsUnderWay++;
+        _isDiskChanged = true;
+        MeasureDisk();
         _node.RunAside(
             cancel =>
             {
@@ -134,8 +137,15 @@ internal sealed partial class Replica
         _node.SnapshotsUnderWay--;
     }
 
+    private void AbortCheckpoint()
+    {
+        _checkpoint?.Abort();
+        (_checkpoint, _isDiskChanged) = (null, true);
+    }
+
     private void OnSnapshotFailed(Exception reason)
     {
+        AbortCheckpoint();
         _snapshotFailure = reason;
         // Deletions since the attempt began make the next one smaller.
         _nextSnapshotTick = _node.Ticks + ((_hasDeleted ? FirstRetryMs : _retrySnapshotMs) / _node.Options.Raft.TickMilliseconds);
@@ -151,12 +161,15 @@ internal sealed partial class Replica
         if (Core.Snapshot is { } newer && newer.Index > snapshot.Index)
         {
             _node.DeleteSnapshot(file); // a newer snapshot was received meanwhile
+            AbortCheckpoint();
             return;
         }
 
         _snapshotBytes = bytes;
+        ISnapshotFiles? files = _checkpoint?.Complete();
+        _checkpoint = null;
         _node.Log.SnapshotTaken(LogGroup, snapshot, file, installed: false);
-        RememberSnapshot(snapshot.Index, file);
+        RememberSnapshot(snapshot.Index, file, files);
         Core.OnSnapshotTaken(snapshot, KeepSome(snapshot.Index));
     }
 
@@ -171,10 +184,11 @@ internal sealed partial class Replica
         return Core.ReachedByFollowers is { } reached && reached < index && Core.Log.Bytes <= 2 * BytesBeforeSnapshot ? reached : index;
     }
 
-    private void RememberSnapshot(LogIndex index, string file)
+    private void RememberSnapshot(LogIndex index, string file, ISnapshotFiles? files)
     {
         foreach (SnapshotFile old in _snapshots) old.ReplacedBy ??= _node.Log.PendingSequence;
-        _snapshots.Add(new SnapshotFile(index, file));
+        _snapshots.Add(new SnapshotFile(index, file, files));
+        if (files is not null) OnFilesChanged();
     }
 
     /// <summary>Deletes files that neither the log nor a transfer uses.</summary>
@@ -185,6 +199,7 @@ internal sealed partial class Replica
         {
             SnapshotFile old = _snapshots[i];
             if (old.ReplacedBy is not { } batch || batch > _node.Log.DurableSequence || Core.IsSendingSnapshot(old.Index)) continue;
+            if (_sendBusy && _chunkSource == old) continue;
             if (_sendingFile == old.Name)
             {
                 if (_sendBusy) continue;
@@ -193,6 +208,7 @@ internal sealed partial class Replica
 
             _snapshots.RemoveAt(i);
             _node.DeleteSnapshot(old.Name);
+            old.Files?.Dispose();
         }
     }
 
@@ -204,7 +220,10 @@ internal sealed partial class Replica
         DropReceived();
         CloseSending();
         foreach (SnapshotFile file in _snapshots) _node.DeleteSnapshot(file.Name);
+        foreach (SnapshotFile file in _snapshots) file.Files?.Dispose();
         _snapshots.Clear();
+        _installedFiles?.Dispose();
+        _disk?.Close();
         return true;
     }
 
@@ -220,6 +239,7 @@ internal sealed partial class Replica
         internal override void Abandon(Replica replica, string reason)
         {
             replica.EndSnapshot();
+            replica.AbortCheckpoint();
             replica._node.DeleteSnapshot(file);
         }
 
@@ -235,7 +255,11 @@ internal sealed partial class Replica
             replica.OnSnapshotFailed(failure);
         }
 
-        internal override void Abandon(Replica replica, string reason) => replica.EndSnapshot();
+        internal override void Abandon(Replica replica, string reason)
+        {
+            replica.EndSnapshot();
+            replica.AbortCheckpoint();
+        }
 
         internal override void Abandon(string reason) { }
     }

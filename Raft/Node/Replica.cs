@@ -22,7 +22,10 @@ internal sealed partial class Replica : ReplicaPort
     {
         (_node, Core, LogGroup, Machine, _applyTo, _snapshotBytes) = (node, core, log, machine, core.Applied, snapshotBytes);
         _elapsedTo = _tickedTo = node.Ticks;
-        if (core.Snapshot is { } snapshot && snapshotFile is not null) _snapshots.Add(new SnapshotFile(snapshot.Index, snapshotFile));
+        _disk = machine.Disk;
+        _disk?.Start(this);
+        if (core.Snapshot is { } snapshot && snapshotFile is not null)
+            _snapshots.Add(new SnapshotFile(snapshot.Index, snapshotFile, _disk?.RetainFiles()));
     }
 
     internal RaftCore Core { get; }
@@ -44,7 +47,7 @@ internal sealed partial class Replica : ReplicaPort
     internal long LastWrote { get; private set; }
 
     /// <summary>Whether committed entries or confirmed reads are left from the last turn.</summary>
-    internal bool HasUnfinishedWork => Failure is null && (_applyTo > Core.Applied || HasReadableQuery);
+    internal bool HasUnfinishedWork => Failure is null && ((_applyTo > Core.Applied && !_waitsToApply) || HasReadableQuery);
 
     internal bool AwaitsDurability => _tokens.Count > 0;
 
@@ -141,7 +144,7 @@ internal sealed partial class Replica : ReplicaPort
     internal bool HasWork => Core.HasOutput || HasUnfinishedWork || _change is not null || Core.IsRemoved || (NeedsSnapshot && !_snapshotBusy);
 
     /// <summary>The node's tick at which <see cref="Tick"/> must be called at the latest.</summary>
-    internal long DueAt => Failure is not null ? long.MaxValue : _tickedTo + (HasWork || _proposals.Count > 0 || _snapshots.Count > 1 || NeedsSnapshot ? 1 : Core.IdleTicks);
+    internal long DueAt => Failure is not null ? long.MaxValue : _tickedTo + (HasWork || _waitsToApply || _proposals.Count > 0 || _snapshots.Count > 1 || NeedsSnapshot ? 1 : Core.IdleTicks);
 
     /// <summary>Whether the node's time has advanced since the last <see cref="Tick"/>.</summary>
     internal bool IsBehind => _tickedTo < _node.Ticks && Failure is null;
@@ -166,6 +169,8 @@ internal sealed partial class Replica : ReplicaPort
         ReleaseChunk();
         EstimateWait();
         Measure();
+        _waitsToApply = false;
+        if (_disk is not null) Preload(_disk);
         Core.OnStorageStalled(isDiskStalled);
         Core.OnStorageFull(isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead));
         for (int i = 0; i < ticks; i++) Core.Tick();
@@ -223,6 +228,12 @@ internal sealed partial class Replica : ReplicaPort
         if (_output.ApplyTo >= _output.ApplyFrom) _applyTo = _output.ApplyTo;
         Apply();
         Measure();
+        if (_disk is not null)
+        {
+            FetchAhead(_disk);
+            Preload(_disk);
+        }
+
         AdvanceChange();
         if (_output.RoleChanged) OnRoleChanged();
         foreach (ReadState read in _output.Reads) EndRead(read);
@@ -243,11 +254,16 @@ internal sealed partial class Replica : ReplicaPort
 
     private void Apply()
     {
+        _waitsToApply = false;
+        if (_disk is not null) ReleaseFetches(Core.Applied);
+
         // A snapshot that was installed meanwhile may contain entries that were returned for applying before.
         for (int i = 1; _applyTo > Core.Applied; i++)
         {
+            if (_waitsToApply = _disk is not null && !MayApply(_disk, Core.Log[Core.Applied.Next])) return;
             Apply(Core.Log[Core.Applied.Next]);
             Core.OnApplied(Core.Applied.Next);
+            if (_disk is not null) ReleaseFetches(Core.Applied);
             if (i % 16 == 0 && _node.IsTurnOver) return;
         }
     }
@@ -310,6 +326,7 @@ internal sealed partial class Replica : ReplicaPort
         Failure = reason;
         while (_proposals.TryDequeue(out Proposal? proposal)) proposal.SetResult(Answer(OutcomeStatus.Unknown, error: reason));
         AbandonReads(reason);
+        AbandonFetches(reason);
         _requests.RefuseAll(reason);
         _change?.Abandon(reason);
         Report(_memory with { Claimed = 0 });

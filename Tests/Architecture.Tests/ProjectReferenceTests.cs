@@ -16,6 +16,7 @@ public sealed class ProjectReferenceTests
         ["Raft.Node"] = ["Raft.Core", "Raft.Storage"],
         ["KeyValue.Contracts"] = [],
         ["KeyValue.Controller"] = ["KeyValue.Contracts", "Raft.Core"],
+        ["KeyValue.Engine"] = ["KeyValue.Contracts", "KeyValue.Runs", "KeyValue.Store", "Raft.Core", "Raft.Storage"],
         ["KeyValue.Handoff"] = ["KeyValue.Contracts"],
         ["KeyValue.Members"] = ["KeyValue.Contracts", "Raft.Core"],
         ["KeyValue.Runs"] = ["Raft.Storage"],
@@ -23,7 +24,7 @@ public sealed class ProjectReferenceTests
         ["GrainInterfaces"] = [],
         ["Clerk.Core"] = ["KeyValue.Contracts"],
         ["Clerk"] = ["Clerk.Core", "KeyValue.Contracts", "GrainInterfaces", "MapReduce.Jobs"],
-        ["Grains"] = ["GrainInterfaces", "Clerk", "Clerk.Core", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks", "KeyValue.Contracts", "KeyValue.Store", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node"],
+        ["Grains"] = ["GrainInterfaces", "Clerk", "Clerk.Core", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks", "KeyValue.Contracts", "KeyValue.Engine", "KeyValue.Runs", "KeyValue.Store", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node"],
         ["Providers"] = ["Clerk", "Clerk.Core", "KeyValue.Contracts", "GrainInterfaces"],
         ["Hosting"] =
         [
@@ -47,7 +48,7 @@ public sealed class ProjectReferenceTests
 
     private static readonly string[] Pure =
     [
-        "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Contracts", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
+        "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Engine", "KeyValue.Contracts", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
         "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "MapReduce.Worker",
         "KeyValue.Runs",
     ];

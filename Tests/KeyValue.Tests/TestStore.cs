@@ -33,6 +33,9 @@ internal sealed class TestStore
 
     public KeyValueStateMachine Machine { get; private set; }
 
+    /// <summary>Receives each entry with its result.</summary>
+    public Action<LogEntry, ReadOnlyMemory<byte>>? Applied { get; set; }
+
     public long Now { get; set; } = 1000;
 
     public static ClientId Client(int number) => new((UInt128)number + 1);
@@ -93,7 +96,9 @@ internal sealed class TestStore
         // Only leaders let time pass.
         if (!TimePassed.Is(payload)) Assert.Null(Machine.Validate(payload, isQuery: false));
         var entry = new LogEntry(new LogIndex(++_index), new Term(1), EntryKind.Command, new LogTime(Now), payload);
-        return Machine.Apply(entry, wantResult);
+        ReadOnlyMemory<byte> result = Machine.Apply(entry, wantResult);
+        Applied?.Invoke(entry, result);
+        return result;
     }
 
     public OperationResult[] Query(params ReadOnlySpan<ReadOperation> operations)

@@ -61,7 +61,9 @@ public sealed class MemoryFullTests(ITestOutputHelper output)
     private async Task FillAndRestartAsync(int nodes, int valueBytes)
     {
         using TestDirectory data = TestDirectory.OnDisk();
-        SiloSetup setup = WithHeap(new SiloSetup(data.Path) { Nodes = nodes }, 256);
+
+        // Up to version 3 all data is in memory.
+        SiloSetup setup = WithHeap(new SiloSetup(data.Path) { Nodes = nodes, HighestVersion = 3 }, 256);
         await using (SiloProcess silo = await SiloProcess.StartAsync(setup))
         {
             await using TestClient client = await TestClient.ConnectAsync(setup);

@@ -83,6 +83,25 @@ public sealed class FullMemoryTests : IDisposable
         await Eventually.Holds("the source has dropped its copies", () => Task.FromResult(memory.DataBytes is > 800_000 and < 900_000));
     }
 
+    [Fact]
+    public async Task StoreWithFiles_RefusesOnlyKeysThatExpire_BecauseTheyStayInMemory()
+    {
+        await using EmbeddedCluster cluster = await StartAsync(Budget, ClusterFormats.Newest);
+        IClerk clerk = Services(cluster).GetRequiredService<IClerk>();
+        string padding = new('k', 4_000);
+        ClerkException refusal = await Assert.ThrowsAsync<ClerkException>(async () =>
+        {
+            foreach (int[] keys in Enumerable.Range(0, 3_000).Chunk(20))
+                await Task.WhenAll(keys.Select(i => clerk.PutAsync($"{i}{padding}", "v", TimeSpan.FromDays(1))));
+        });
+        Assert.Equal(ClerkError.MemoryFull, refusal.Error);
+
+        for (int i = 0; i < 100; i++) await clerk.PutAsync($"fill/{i}", new string('x', 200_000));
+        Assert.Equal(200_000, (await clerk.GetAsync("fill/0")).Value.Length);
+        for (int i = 0; i < 100; i++) Assert.True(await clerk.DeleteAsync($"{i}{padding}"));
+        await clerk.PutAsync("session", "v", TimeSpan.FromDays(1));
+    }
+
     private static Task<ClerkException> FillAsync(IClerk clerk) => Assert.ThrowsAsync<ClerkException>(async () =>
     {
         for (int i = 0; i < 200; i++) await clerk.PutAsync($"fill/{i}", new string('x', 200_000));
@@ -108,11 +127,13 @@ public sealed class FullMemoryTests : IDisposable
         return values;
     }
 
-    private async Task<EmbeddedCluster> StartAsync(long budget)
+    // Up to version 3 all data is in memory.
+    private async Task<EmbeddedCluster> StartAsync(long budget, int version = 3)
     {
         EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
             DataDirectory = _directory.Path, Nodes = 1, SiloPort = 0, GatewayPort = 0, MemoryBudgetBytes = budget,
+            ConfigureNode = node => node with { HighestVersion = version },
             ConfigureSilo = static (_, silo) =>
             {
                 silo.Services.AddQuorleansClerk();

@@ -19,6 +19,8 @@ public class WrappedMachine(IStateMachine inner) : IWrappedMachine
     /// <inheritdoc/>
     public LogTime? Alarm => inner.Alarm;
 
+    IDiskState? IStateMachine.Disk => inner.Disk;
+
     /// <inheritdoc/>
     public virtual ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult) => inner.Apply(entry, wantResult);
 

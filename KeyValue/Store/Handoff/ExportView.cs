@@ -7,7 +7,7 @@ namespace Quorleans.KeyValue.Store;
 /// <param name="image">The shard at the start of the copy. It must not change.</param>
 /// <param name="attempt">The attempt.</param>
 /// <param name="budget">The maximum bytes of operations to keep.</param>
-internal sealed class ExportView(Shard image, int attempt, long budget)
+internal sealed class ExportView(Shard image, int attempt, long budget) : IDisposable
 {
     /// <summary>Precedes the cluster version whose rules apply to an operation. No kind of operation has this number.</summary>
     public const byte RulesMark = (byte)OperationKind.None;
@@ -17,6 +17,7 @@ internal sealed class ExportView(Shard image, int attempt, long budget)
     // Stored in blocks. They wait for seconds, and separate objects would be expensive for the garbage collector.
     private readonly List<Slice> _operations = [];
     private readonly PayloadWriter _record = new();
+    private readonly IDisposable? _files = image.Stored?.Retain();
     private byte[] _block = [];
     private int _used;
     private int _head;
@@ -41,6 +42,9 @@ internal sealed class ExportView(Shard image, int attempt, long budget)
 
     /// <summary>The number of requests for operations from the destination.</summary>
     public long Asked { get; set; }
+
+    /// <summary>Releases the files of the image.</summary>
+    public void Dispose() => _files?.Dispose();
 
     /// <summary>Records an operation that was applied to the shard.</summary>
     /// <param name="timeMs">The log time of the operation.</param>

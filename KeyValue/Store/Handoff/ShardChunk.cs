@@ -64,35 +64,35 @@ internal static class ShardChunk
 
     private static bool WriteItems(PayloadWriter writer, Shard image, ReadOnlySpan<byte> after, int offset, bool within, int maxBytes, ref byte[] next)
     {
-        CowTree<Item>.Cursor cursor = image.Seek(after, inclusive: within);
-        if (within && !cursor.IsEnd && offset <= cursor.Value.Length)
+        using var scope = new CursorScope();
+        ItemCursor cursor = image.Seek(after, inclusive: within, scope);
+        if (within && !cursor.IsEnd && offset <= cursor.Length)
         {
-            int rest = cursor.Value.Length - offset;
+            int rest = cursor.Length - offset;
             int count = Math.Min(rest, Math.Max(1, maxBytes - 16));
             writer.Byte(ItemMore);
-            writer.Bytes(cursor.Value.Value.Slice(offset, count));
+            writer.Bytes(cursor.Value.Slice(offset, count));
             next = count < rest ? Position(InValue, cursor.Key.Span, offset + count) : Position(AfterKey, cursor.Key.Span, -1);
             if (count < rest) return true;
-            cursor.MoveNext();
+            cursor.Move();
         }
 
         Slice last = default;
-        for (; !cursor.IsEnd; cursor.MoveNext())
+        for (; !cursor.IsEnd; cursor.Move())
         {
-            ref readonly Item item = ref cursor.Value;
-            long size = 32L + cursor.Key.Length + item.Length;
+            long size = 32L + cursor.Key.Length + cursor.Length;
             if (writer.Length + size > maxBytes)
             {
                 if (last.Length > 0) next = Position(AfterKey, last.Span, -1);
                 if (writer.Length > 0) return true;
-                if (size > maxBytes && item.Length > 1)
+                if (size > maxBytes && cursor.Length > 1)
                 {
-                    int count = Math.Clamp(maxBytes - 32 - cursor.Key.Length, 1, item.Length - 1);
+                    int count = Math.Clamp(maxBytes - 32 - cursor.Key.Length, 1, cursor.Length - 1);
                     writer.Byte(ItemHead);
                     writer.Bytes(cursor.Key.Span);
-                    writer.Varint(item.Version);
-                    writer.Varint((long)item.Length);
-                    writer.Bytes(item.Value[..count]);
+                    writer.Varint(cursor.Version);
+                    writer.Varint((long)cursor.Length);
+                    writer.Bytes(cursor.Value[..count]);
                     next = Position(InValue, cursor.Key.Span, count);
                     return true;
                 }
@@ -100,8 +100,8 @@ internal static class ShardChunk
 
             writer.Byte(Item);
             writer.Bytes(cursor.Key.Span);
-            writer.Varint(item.Version);
-            writer.Bytes(item.Value);
+            writer.Varint(cursor.Version);
+            writer.Bytes(cursor.Value);
             last = cursor.Key;
         }
 

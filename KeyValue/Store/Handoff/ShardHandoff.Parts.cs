@@ -18,23 +18,28 @@ internal sealed partial class ShardHandoff
         while (!reader.AtEnd)
         {
             byte kind = reader.Byte();
-            bool ok = kind switch
-            {
-                ShardChunk.Item => TakeItem(import, ref reader),
-                ShardChunk.ItemHead => TakeItemHead(import, ref reader),
-                ShardChunk.ItemMore => TakeItemMore(import, ref reader),
-                ShardChunk.SessionHead => TakeSession(import, ref reader, isHead: true),
-                ShardChunk.SessionMore => TakeSession(import, ref reader, isHead: false),
-                ShardChunk.OwnTime => TakeTime(import, ref reader),
-                ShardChunk.End => TakeEnd(import, ref reader, ref version),
-                ShardChunk.Transaction => TakeTransaction(import, ref reader, ref version),
-                _ => false,
-            };
-            if (!ok || reader.Failed) return false;
+            if (!TakePart(import, shardFunction, kind, ref reader, ref version)) return false;
             if (kind >= ShardChunk.OwnTime) version = Math.Max(version, ClusterFormats.Expiry);
         }
 
         return true;
+    }
+
+    private static bool TakePart(ShardImport? import, ShardFunction shards, byte kind, ref PayloadReader reader, ref int version)
+    {
+        bool ok = kind switch
+        {
+            ShardChunk.Item => TakeItem(import, shards, ref reader),
+            ShardChunk.ItemHead => TakeItemHead(import, shards, ref reader),
+            ShardChunk.ItemMore => TakeItemMore(import, ref reader),
+            ShardChunk.SessionHead => TakeSession(import, ref reader, isHead: true),
+            ShardChunk.SessionMore => TakeSession(import, ref reader, isHead: false),
+            ShardChunk.OwnTime => TakeTime(import, ref reader),
+            ShardChunk.End => TakeEnd(import, ref reader, ref version),
+            ShardChunk.Transaction => TakeTransaction(import, ref reader, ref version),
+            _ => false,
+        };
+        return ok && !reader.Failed;
     }
 
     private string? CheckChunk(ReadOnlySpan<byte> content, out int version) =>
@@ -62,16 +67,16 @@ internal sealed partial class ShardHandoff
         return !reader.Failed && (import is null || import.Shard.TryImportTransaction(record, content));
     }
 
-    private bool TakeItem(ShardImport? import, ref PayloadReader reader)
+    private static bool TakeItem(ShardImport? import, ShardFunction shards, ref PayloadReader reader)
     {
-        if (import is not null) return import.PartKey is null && import.Shard.TryImport(ref reader, shardFunction);
+        if (import is not null) return import.PartKey is null && import.Shard.TryImport(ref reader, shards);
         ReadOnlySpan<byte> key = reader.Bytes();
         reader.Varint();
         reader.Bytes();
         return !reader.Failed && !key.IsEmpty;
     }
 
-    private bool TakeItemHead(ShardImport? import, ref PayloadReader reader)
+    private static bool TakeItemHead(ShardImport? import, ShardFunction shards, ref PayloadReader reader)
     {
         ReadOnlySpan<byte> key = reader.Bytes();
         long version = reader.Varint();
@@ -79,7 +84,7 @@ internal sealed partial class ShardHandoff
         ReadOnlySpan<byte> part = reader.Bytes();
         if (reader.Failed || key.IsEmpty || part.Length >= length) return false;
         if (import is null) return true;
-        if (import.PartKey is not null || shardFunction.Of(key) != import.Shard.Id) return false;
+        if (import.PartKey is not null || shards.Of(key) != import.Shard.Id) return false;
         import.PartKey = key.ToArray();
         import.PartVersion = version;
         import.PartValue = new byte[length];

@@ -7,6 +7,37 @@ internal sealed partial class ShardHandoff
     /// </summary>
     public PullAnswer Answer(StoreState state, in PullRequest request)
     {
+        PullAnswer answer = Answer(state, request, out Shard? source);
+        return source is null ? answer : ReadChunk(source, request, answer);
+    }
+
+    /// <summary>Prepares the answer for another thread, if it is a chunk from the disk; otherwise returns null.</summary>
+    public Func<ReadOnlyMemory<byte>>? Detach(StoreState state, PullRequest request)
+    {
+        // The other stages change the view, and read no items.
+        if (request.Stage != ImportStage.Copying) return null;
+        PullAnswer answer = Answer(state, request, out Shard? source);
+        if (source is not { IsPartial: true }) return null;
+        Shard image = source == state.Shards[source.Id.Value] ? source.Clone() : source;
+        IDisposable files = image.Stored!.Retain();
+        return () =>
+        {
+            using (files) return ReadChunk(image, request, answer).Encode();
+        };
+    }
+
+    private PullAnswer ReadChunk(Shard image, in PullRequest request, in PullAnswer answer)
+    {
+        ReadOnlyMemory<byte>? chunk = ShardChunk.Read(image, request.Position.Span, sizes.ChunkBytes, out byte[] next, out bool isLast);
+        return chunk is null
+            ? Short(PullKind.WrongGroup, request.Move)
+            : answer with { Kind = PullKind.Chunk, Number = request.Next, Position = next, IsLast = isLast, Content = chunk.Value };
+    }
+
+    // Returns the shard as the source, if the answer still needs a chunk of it.
+    private PullAnswer Answer(StoreState state, in PullRequest request, out Shard? source)
+    {
+        source = null;
         ShardMove move = request.Move;
         if (move.From != Self || (uint)move.Shard.Value >= (uint)state.Slots.Length) return Short(PullKind.WrongGroup, move);
         ShardSlot slot = state.Slots[move.Shard.Value];
@@ -29,10 +60,8 @@ internal sealed partial class ShardHandoff
                 _failed[move.Shard.Value] = slot.Attempt;
                 return answer;
             case ImportStage.Copying:
-                ReadOnlyMemory<byte>? chunk = ShardChunk.Read(image, request.Position.Span, sizes.ChunkBytes, out byte[] next, out bool isLast);
-                return chunk is null
-                    ? Short(PullKind.WrongGroup, move)
-                    : answer with { Kind = PullKind.Chunk, Number = request.Next, Position = next, IsLast = isLast, Content = chunk.Value };
+                source = image;
+                return answer;
             default:
                 return AnswerOperations(view, slot, phase, answer, request.Next, state.Shards[move.Shard.Value]);
         }

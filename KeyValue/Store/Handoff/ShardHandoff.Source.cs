@@ -16,7 +16,8 @@ internal sealed partial class ShardHandoff
         slot.Start = index;
         slot.Failures = 0;
         // A frozen shard does not change, so it serves as its own view. Every replica can export it, even after a restart.
-        _views[shard] = phase == ShardPhase.Frozen ? null : new ExportView(state.Shards[shard].Clone(), attempt, sizes.BufferBytes);
+        DropView(shard);
+        if (phase != ShardPhase.Frozen) _views[shard] = new ExportView(state.Shards[shard].Clone(), attempt, sizes.BufferBytes);
         if (first) state.Phases[shard] = ShardPhase.Exporting;
         return HandoffOutcome.Done;
     }
@@ -35,7 +36,7 @@ internal sealed partial class ShardHandoff
         slot.Aborted = true;
         slot.Attempt = 0;
         slot.Start = 0;
-        _views[shard] = null;
+        DropView(shard);
         state.Phases[shard] = ShardPhase.Serving;
         return HandoffOutcome.Done;
     }
@@ -63,7 +64,7 @@ internal sealed partial class ShardHandoff
         slot.Start = 0;
         slot.FreezeIndex = 0;
         slot.FreezeTimeMs = 0;
-        _views[shard] = null;
+        DropView(shard);
         return HandoffOutcome.Done;
     }
 }

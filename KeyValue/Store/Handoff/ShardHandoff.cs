@@ -25,8 +25,14 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
     /// <summary>Clears everything that is not replicated. Called when the state was replaced.</summary>
     public void Reset()
     {
-        Array.Clear(_views);
+        for (int i = 0; i < _views.Length; i++) DropView(i);
         Array.Clear(_failed);
+    }
+
+    private void DropView(int shard)
+    {
+        _views[shard]?.Dispose();
+        _views[shard] = null;
     }
 
     /// <summary>Applies a step.</summary>
@@ -97,7 +103,7 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
         // Groups raise their versions at different times. The destination must execute a step of a commit by the source's rules.
         bool needsRules = version >= ClusterFormats.Holds && operation[0] == (byte)OperationKind.CommitStep;
         int rules = needsRules ? ClusterFormats.Holds : 0;
-        if (_views[shard] is { } view && !view.Record(timeMs, client, rules, operation)) _views[shard] = null;
+        if (_views[shard] is { } view && !view.Record(timeMs, client, rules, operation)) DropView(shard);
     }
 
     /// <summary>Records for the destination that time has passed on an exported shard.</summary>

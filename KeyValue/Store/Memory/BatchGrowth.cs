@@ -13,8 +13,8 @@ internal static class BatchGrowth
     private const int SmallResultBytes = 1 << 10;
     private const int SmallClaimBytes = 256;
 
-    /// <summary>The growth of a batch.</summary>
-    public static MemoryGrowth Of(ReadOnlySpan<byte> payload, StoreState state, ShardFunction shards)
+    /// <summary>The growth of a batch. With files, only what stays in memory counts: ends, leases and long results.</summary>
+    public static MemoryGrowth Of(ReadOnlySpan<byte> payload, StoreState state, ShardFunction shards, bool usesFiles)
     {
         long bytes = 0;
         bool isBookkeeping = true;
@@ -23,7 +23,8 @@ internal static class BatchGrowth
         {
             // An operation on another group's shard must be answered with the owner.
             int shard = shards.Of(operation.Key).Value;
-            long growth = state.Serves(shard) ? Of(operation, state.Shards[shard]) : 0;
+            if (!state.Serves(shard)) continue;
+            long growth = usesFiles ? OfResident(operation, state.Shards[shard]) : Of(operation, state.Shards[shard]);
             if (growth <= 0) continue;
             bytes += growth;
             isBookkeeping &= IsBookkeeping(operation);
@@ -34,7 +35,7 @@ internal static class BatchGrowth
 
     private static long Of(in OperationView operation, Shard shard)
     {
-        ref readonly Item item = ref shard.Find(operation.Key);
+        ref readonly Item item = ref shard.Peek(operation.Key);
         bool exists = !Unsafe.IsNullRef(in item);
         long replaced = operation.Value.Length + (exists ? -item.Length : Shard.ItemBytes + operation.Key.Length);
         return operation.Kind switch
@@ -48,6 +49,16 @@ internal static class BatchGrowth
                 replaced + (exists && item.Expires ? 0 : ExpiryTable.BytesOf(operation.Key.Length)),
             _ => OperationTable.Of(operation.Kind).FreesSpace ? 0 : replaced,
         };
+    }
+
+    private static long OfResident(in OperationView operation, Shard shard)
+    {
+        if (operation.Kind is OperationKind.Get or OperationKind.GrantLease) return Of(operation, shard);
+        if (operation.Kind is not (OperationKind.PutExpiring or OperationKind.PutLeased)) return 0;
+        ref readonly Item item = ref shard.Peek(operation.Key);
+        return !Unsafe.IsNullRef(in item) && item.Expires
+            ? 0
+            : ExpiryTable.BytesOf(operation.Key.Length) + Shard.ItemBytes + operation.Key.Length + Item.HashBytes;
     }
 
     // A value that outgrows its buffer gets one that is larger by half.

@@ -34,7 +34,7 @@ internal static class LogGrowth
 
     private static int SizeOf(ReadOnlySpan<byte> key, Shard shard)
     {
-        ref readonly Item item = ref shard.Find(key);
+        ref readonly Item item = ref shard.Peek(key);
         return Unsafe.IsNullRef(in item) ? 0 : Shard.ItemBytes + key.Length + item.Length;
     }
 

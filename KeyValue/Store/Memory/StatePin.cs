@@ -4,10 +4,14 @@ namespace Quorleans.KeyValue.Store;
 internal sealed class StatePin
 {
     private volatile Start[]? _starts;
+    private IDisposable? _files;
 
     /// <summary>Pins the current state.</summary>
-    public StatePin(StoreState state)
+    /// <param name="state">The state.</param>
+    /// <param name="files">A reference to the files that the clone reads, or null. The pin owns it.</param>
+    public StatePin(StoreState state, IDisposable? files)
     {
+        _files = files;
         var starts = new Start[state.Shards.Length];
         for (int i = 0; i < starts.Length; i++)
         {
@@ -23,7 +27,11 @@ internal sealed class StatePin
     public bool IsReleased => _starts is null;
 
     /// <summary>Records that the clone was dropped. Thread-safe.</summary>
-    public void Release() => _starts = null;
+    public void Release()
+    {
+        _starts = null;
+        Interlocked.Exchange(ref _files, null)?.Dispose();
+    }
 
     /// <summary>The pinned memory in bytes.</summary>
     /// <param name="state">The current state. A shard that has moved away, or that a snapshot has replaced, is pinned as a whole.</param>

@@ -13,22 +13,23 @@ public sealed partial class ItemCapture
     /// <exception cref="ArgumentException">A shard was not served.</exception>
     public byte[] Read(IReadOnlyList<int> shards, KeyRange range, bool isReverse, bool hasValues, int mostBytes, out bool isEnd)
     {
-        PriorityQueue<(Shard Shard, CowTree<Item>.Cursor Cursor), Slice> next = new(Comparer<Slice>.Create(
+        ExecuteCommitted();
+        using var scope = new CursorScope();
+        PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = new(Comparer<Slice>.Create(
             isReverse ? static (left, right) => right.Span.SequenceCompareTo(left.Span) : static (left, right) => left.Span.SequenceCompareTo(right.Span)));
         foreach (Shard shard in Served(shards))
         {
-            CowTree<Item>.Cursor cursor = isReverse ? shard.SeekBelow(range.To.Span) : shard.Seek(range.From.Span, inclusive: true);
+            ItemCursor cursor = isReverse ? shard.SeekBelow(range.To.Span, scope) : shard.Seek(range.From.Span, inclusive: true, scope);
             if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
         }
 
         PayloadWriter writer = new(4096);
         isEnd = true;
-        while (next.TryDequeue(out (Shard Shard, CowTree<Item>.Cursor Cursor) first, out Slice key) && range.Contains(key.Span))
+        while (next.TryDequeue(out (Shard Shard, ItemCursor Cursor) first, out Slice key) && range.Contains(key.Span))
         {
-            (Shard shard, CowTree<Item>.Cursor cursor) = first;
-            ref readonly Item item = ref cursor.Value;
-            bool isOver = shard.IsOver(key.Span, item);
-            if (!isOver && writer.Length > 0 && writer.Length + key.Length + (hasValues ? item.Length : 0) > mostBytes)
+            (Shard shard, ItemCursor cursor) = first;
+            bool isOver = shard.IsOver(cursor);
+            if (!isOver && writer.Length > 0 && writer.Length + key.Length + (hasValues ? cursor.Length : 0) > mostBytes)
             {
                 isEnd = false;
                 break;
@@ -37,12 +38,11 @@ public sealed partial class ItemCapture
             if (!isOver)
             {
                 writer.Bytes(key.Span);
-                writer.Varint(item.Version);
-                writer.Bytes(hasValues ? item.Value : default);
+                writer.Varint(cursor.Version);
+                writer.Bytes(hasValues ? cursor.Value : default);
             }
 
-            if (isReverse) cursor.MovePrevious();
-            else cursor.MoveNext();
+            cursor.Move();
             if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
         }
 
@@ -55,6 +55,7 @@ public sealed partial class ItemCapture
     /// <exception cref="ArgumentException">A shard was not served.</exception>
     public long Count(IReadOnlyList<int> shards, KeyRange range)
     {
+        ExecuteCommitted();
         long count = 0;
         foreach (Shard shard in Served(shards))
         {
@@ -64,8 +65,10 @@ public sealed partial class ItemCapture
                 continue;
             }
 
-            for (CowTree<Item>.Cursor cursor = shard.Seek(range.From.Span, inclusive: true); !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.MoveNext())
-                if (!shard.IsOver(cursor.Key.Span, cursor.Value)) count++;
+            using var scope = new CursorScope();
+            ItemCursor cursor = shard.Seek(range.From.Span, inclusive: true, scope);
+            for (; !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.Move())
+                if (!shard.IsOver(cursor)) count++;
         }
 
         return count;

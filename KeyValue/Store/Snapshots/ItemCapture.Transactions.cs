@@ -5,6 +5,9 @@ public sealed partial class ItemCapture
 {
     private readonly List<AwaitedCommit> _awaited = [];
 
+    // Executes the transactions that Complete has found. They may need keys from the disk, so the first reader does it, not the loop.
+    private volatile Lazy<bool>? _execution;
+
     /// <summary>The encoded ids of transactions that are prepared here. The captures of their primaries tell whether they are committed.</summary>
     public IReadOnlyList<byte[]> Prepared => IdsOf(TransactionTable.Prepared);
 
@@ -32,17 +35,28 @@ public sealed partial class ItemCapture
         HashSet<string> wanted = new(StringComparer.Ordinal);
         foreach (byte[] id in transactions) wanted.Add(Convert.ToHexString(id));
         CaptureProgress progress = CaptureProgress.Complete;
+        List<AwaitedCommit> executed = [];
         foreach (AwaitedCommit commit in _awaited)
         {
             if (!wanted.Contains(Convert.ToHexString(commit.Id))) continue;
             int shard = commit.Shard.Value;
-            if (commit.Results is { } results) _state.Shards[shard].CommitCaptured(commit.Id, results, _limits);
+            if (commit.Results is not null) executed.Add(commit);
             else if (live.Serves(shard) && live.Shards[shard].Delivers(commit)) progress = CaptureProgress.Waiting;
             else return CaptureProgress.Lost;
         }
 
+        Lazy<bool>? earlier = _execution;
+        if (executed.Count > 0) _execution = new Lazy<bool>(() => (earlier?.Value ?? true) && Execute(executed));
         return progress;
     }
+
+    private bool Execute(List<AwaitedCommit> commits)
+    {
+        foreach (AwaitedCommit commit in commits) _state.Shards[commit.Shard.Value].CommitCaptured(commit.Id, commit.Results!, _limits);
+        return true;
+    }
+
+    private void ExecuteCommitted() => _ = _execution?.Value;
 
     private List<byte[]> IdsOf(byte kind) => RecordsOf(_state, kind).ConvertAll(static record => record.Id);
 

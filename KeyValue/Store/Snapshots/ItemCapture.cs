@@ -20,7 +20,10 @@ public sealed partial class ItemCapture
 
     internal StatePin? Pin { get; init; }
 
-    /// <summary>Records that the capture is dropped. Until then, the values that it pins count in the node's memory budget.</summary>
+    /// <summary>Whether reads may wait for the disk.</summary>
+    internal bool IsPartial => _state.IsPartial;
+
+    /// <summary>Records that the capture is dropped. Until then it keeps its files, and its values count in the memory budget.</summary>
     internal void Release() => Pin?.Release();
 
     /// <summary>
@@ -36,6 +39,7 @@ public sealed partial class ItemCapture
     public byte[] Read(int shard, ReadOnlySpan<byte> after, int mostBytes, out bool isEnd)
     {
         if ((uint)shard >= (uint)_state.Shards.Length || !_state.Serves(shard)) throw new ArgumentException($"Shard {shard} was not served.", nameof(shard));
+        ExecuteCommitted();
         PayloadWriter writer = new(4096);
         Shard source = _state.Shards[shard];
         isEnd = false;
@@ -45,12 +49,13 @@ public sealed partial class ItemCapture
             after = default;
         }
 
-        CowTree<Item>.Cursor cursor = source.Seek(after, inclusive: after.IsEmpty);
-        for (; !cursor.IsEnd && (writer.Length == 0 || writer.Length + cursor.Key.Length + cursor.Value.Length <= mostBytes); cursor.MoveNext())
+        using var scope = new CursorScope();
+        ItemCursor cursor = source.Seek(after, inclusive: after.IsEmpty, scope);
+        for (; !cursor.IsEnd && (writer.Length == 0 || writer.Length + cursor.Key.Length + cursor.Length <= mostBytes); cursor.Move())
         {
-            if (source.IsOver(cursor.Key.Span, cursor.Value)) continue;
+            if (source.IsOver(cursor)) continue;
             writer.Bytes(cursor.Key.Span);
-            writer.Bytes(cursor.Value.Value);
+            writer.Bytes(cursor.Value);
         }
 
         isEnd = cursor.IsEnd;
@@ -65,7 +70,7 @@ public sealed partial class ItemCapture
         for (CowTree<Expiry>.Cursor cursor = expiry.Seek(start, inclusive: after.IsEmpty); !cursor.IsEnd; cursor.MoveNext())
         {
             ReadOnlySpan<byte> key = cursor.Key.Span[1..];
-            if (shard.Read(key, out _) == 0) continue;
+            if (shard.Read(key, needsValue: false, out _) == 0) continue;
             // A locked key outlives its end. Without a time to live, a restore would keep it forever.
             long left = Math.Max(1, expiry.Left(key) ?? 0);
             if (writer.Length > 0 && writer.Length + key.Length + 32 > mostBytes) return false;

@@ -19,6 +19,9 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
     private readonly SnapshotReader _reader = new(source, cancellationToken);
     private bool _hasEnds;
 
+    /// <summary>After <see cref="Load"/>: the list of files of a manifest; null if the snapshot contains the items.</summary>
+    public byte[]? Catalog { get; private set; }
+
     /// <summary>Reads the snapshot.</summary>
     /// <exception cref="InvalidDataException">It is damaged, of a newer format, or of another shard function.</exception>
     public StoreState Load()
@@ -56,6 +59,7 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
         if (hasVersion && state.Version <= ClusterFormats.First) throw _reader.Invalid($"a snapshot of format {version} is not of cluster version {state.Version}");
         if (state.Version > formats.Highest)
             throw new InvalidDataException(FileFormat.NewerCluster("The key/value snapshot", state.Version, formats.Highest));
+        if (version > StoreSnapshotView.WithItems) Catalog = _reader.Bytes("the list of files", MaxTableBytes);
         string name = Encoding.UTF8.GetString(_reader.Bytes("the shard function's name", 256));
         if (name != shardFunction.Name)
             throw new InvalidDataException($"The key/value snapshot is of a cluster with shard function {name}; this one has {shardFunction.Name}.");
@@ -114,7 +118,8 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
         var loader = new Shard.Loader(new ShardId(id), _reader.Varint("a revision"));
 
         long keys = _reader.Varint("a shard's number of keys", int.MaxValue);
-        for (long i = 0; i < keys; i++)
+        if (Catalog is not null) loader.SetItems((int)keys, _reader.Varint("a shard's bytes"), Hash());
+        for (long i = 0; i < keys && Catalog is null; i++)
         {
             byte[] key = _reader.Bytes("a key's length", MaxKeyBytes);
             long version = _reader.Varint("a version");
@@ -147,8 +152,22 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
         {
             byte[] record = _reader.Bytes("the length of an end's record", MaxKeyBytes + 1);
             var expiry = new Expiry(_reader.Varint("an end"), _reader.Varint("a lease or its time to live"));
+            if (Catalog is not null && record is [ExpiryTable.KeyRecord, ..]) LoadHead(shard, record.AsSpan(1));
             if (!shard.TryImportExpiry(record, expiry)) throw _reader.Invalid("the end of a key or a lease does not fit");
         }
+    }
+
+    private void LoadHead(Shard shard, ReadOnlySpan<byte> key)
+    {
+        Item head = Item.Head(_reader.Varint("a version"), (int)_reader.Varint("a value's length", MaxValueBytes), Hash());
+        if (!shard.TryAddHead(key, head)) throw _reader.Invalid("the head of a key does not fit");
+    }
+
+    private UInt128 Hash()
+    {
+        Span<byte> hash = stackalloc byte[16];
+        _reader.Raw(hash);
+        return BinaryPrimitives.ReadUInt128BigEndian(hash);
     }
 
     private void LoadTransactions(Shard shard)

@@ -20,6 +20,12 @@ namespace Quorleans.KeyValue.Store;
 /// ends     = u count  [u now  u at]  (bytes record  u end  u other)*                     keys that expire and leases (ExpiryTable); with a count above 0, the shard's own time
 /// transactions = u count  (bytes record  bytes content)*                                 transactions over several shards (TransactionTable)
 /// </code>
+/// Version 6 is a manifest. The items are in files, and only the heads of those that expire are here:
+/// <code>
+/// snapshot = "QKVS"  0x06  u clusterVersion  bytes catalog  bytes shard-function-name  …         the catalog lists the files
+/// shard    = u id  u revision  u keyCount  u bytes  sum of the items' hashes(16 bytes, big-endian)  u sessionCount  …
+/// ends     = u count  [u now  u at]  (bytes record  u end  u other  [u version  u length  hash(16 bytes, big-endian)])*
+/// </code>
 /// Version 4 has neither ends nor transactions, and is written as long as there are none. Version 3 has no cluster version. It is written as long as the
 /// cluster version is 1, so that a node with an older program can read it. Older versions are still read: version 2 has no bodies, version 1 also no moves
 /// and imports.
@@ -28,16 +34,19 @@ namespace Quorleans.KeyValue.Store;
 /// <param name="shardFunctionName">The cluster's shard function.</param>
 /// <param name="self">The group.</param>
 /// <param name="pin">Counts the memory that the clone keeps in use, until the view is disposed.</param>
-internal sealed class StoreSnapshotView(StoreState state, string shardFunctionName, GroupRef self, StatePin pin) : ISnapshotView
+/// <param name="catalog">The list of the files with the items, for a manifest; null to write the items.</param>
+internal sealed class StoreSnapshotView(StoreState state, string shardFunctionName, GroupRef self, StatePin? pin, byte[]? catalog = null)
+    : ISnapshotView
 {
-    public const byte Version = 5;
+    public const byte Version = 6;
+    public const byte WithItems = 5;
     public const byte WithoutEnds = 4;
     public const byte WithoutClusterVersion = 3;
     public const byte EndMark = 0xE5;
 
     private const int FlushAbove = 64 << 10;
 
-    private readonly bool _hasEnds = HasEnds(state);
+    private readonly bool _hasEnds = catalog is not null || HasEnds(state);
     private StoreState? _state = state;
 
     public static ReadOnlySpan<byte> Magic => "QKVS"u8;
@@ -46,7 +55,7 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
     public void Dispose()
     {
         _state = null;
-        pin.Release();
+        pin?.Release();
     }
 
     /// <inheritdoc/>
@@ -69,7 +78,8 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
     {
         writer.Varint((long)shard.Id.Value);
         writer.Varint(shard.Revision);
-        WriteItems(writer, shard, destination, cancellationToken);
+        if (catalog is null) WriteItems(writer, shard, destination, cancellationToken);
+        else WriteSums(writer, shard);
         WriteSessions(writer, shard, destination, cancellationToken);
         if (_hasEnds)
         {
@@ -117,8 +127,10 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
     private bool WriteHeader(PayloadWriter writer, StoreState state)
     {
         writer.Raw(Magic);
-        writer.Byte(state.Version == ClusterFormats.First ? WithoutClusterVersion : _hasEnds ? Version : WithoutEnds);
+        byte format = catalog is not null ? Version : _hasEnds ? WithItems : WithoutEnds;
+        writer.Byte(state.Version == ClusterFormats.First ? WithoutClusterVersion : format);
         if (state.Version != ClusterFormats.First) writer.Varint((long)state.Version);
+        if (catalog is not null) writer.Bytes(catalog);
         writer.Bytes(System.Text.Encoding.UTF8.GetBytes(shardFunctionName));
         writer.Varint(state.TimeMs);
         writer.Varint((long)state.SweepShard + 1);
@@ -131,13 +143,28 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
         return moves;
     }
 
+    private static void WriteSums(PayloadWriter writer, Shard shard)
+    {
+        writer.Varint((long)shard.Keys);
+        writer.Varint(shard.Bytes);
+        BinaryPrimitives.WriteUInt128BigEndian(writer.Reserve(16), shard.SumItemHashes());
+    }
+
+    private static void WriteHead(PayloadWriter writer, Shard shard, ReadOnlySpan<byte> key)
+    {
+        ref readonly Item item = ref shard.Peek(key);
+        writer.Varint(item.Version);
+        writer.Varint((long)item.Length);
+        BinaryPrimitives.WriteUInt128BigEndian(writer.Reserve(16), item.HashOf(key));
+    }
+
     private static void WriteItems(PayloadWriter writer, Shard shard, Stream destination, CancellationToken cancellationToken)
     {
         writer.Varint((long)shard.Keys);
-        for (CowTree<Item>.Cursor cursor = shard.Seek([], inclusive: true); !cursor.IsEnd; cursor.MoveNext())
+        using var scope = new CursorScope();
+        for (ItemCursor item = shard.Seek([], inclusive: true, scope); !item.IsEnd; item.Move())
         {
-            ref readonly Item item = ref cursor.Value;
-            writer.Bytes(cursor.Key.Span);
+            writer.Bytes(item.Key.Span);
             writer.Varint(item.Version);
             if (item.Length < FlushAbove)
             {
@@ -187,7 +214,7 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
         return false;
     }
 
-    private static void WriteEnds(PayloadWriter writer, Shard shard, Stream destination, CancellationToken cancellationToken)
+    private void WriteEnds(PayloadWriter writer, Shard shard, Stream destination, CancellationToken cancellationToken)
     {
         writer.Varint((long)(shard.Expiry?.Count ?? 0));
         if (shard.Expiry is not { } expiry) return;
@@ -198,6 +225,7 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
             writer.Bytes(cursor.Key.Span);
             writer.Varint(cursor.Value.EndMs);
             writer.Varint(cursor.Value.Other);
+            if (catalog is not null && cursor.Key.Span[0] == ExpiryTable.KeyRecord) WriteHead(writer, shard, cursor.Key.Span[1..]);
             if (writer.Length > FlushAbove) Flush(writer, destination, cancellationToken);
         }
     }

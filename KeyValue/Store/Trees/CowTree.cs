@@ -29,6 +29,9 @@ internal sealed partial class CowTree<TValue>
     /// <summary>The number of keys.</summary>
     public int Count { get; private set; }
 
+    /// <summary>The bytes of all keys.</summary>
+    public long KeyBytes => _keyBytes;
+
     /// <summary>The memory of a key without its bytes: its array's header, and its slot in a leaf that is two thirds full.</summary>
     public static int SlotBytes => ArrayBytes + ((sizeof(ulong) + Unsafe.SizeOf<Slice>() + Unsafe.SizeOf<TValue>()) * 3 / 2);
 

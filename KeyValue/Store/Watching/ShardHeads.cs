@@ -5,8 +5,10 @@ public sealed class ShardHeads
 {
     private const long Locked = -2;
     private readonly long[] _revisions;
+    private IDisposable? _files;
 
-    internal ShardHeads(GroupRef group, long[] revisions, StoreState? state) => (Group, _revisions, State) = (group, revisions, state);
+    internal ShardHeads(GroupRef group, long[] revisions, StoreState? state, IDisposable? files) =>
+        (Group, _revisions, State, _files) = (group, revisions, state, files);
 
     /// <summary>The replica's group.</summary>
     public GroupRef Group { get; }
@@ -21,6 +23,9 @@ public sealed class ShardHeads
 
     /// <summary>Whether the watch cannot begin in a shard, because a transaction has locked a watched key.</summary>
     internal bool IsLocked(ShardId shard) => _revisions[shard.Value] == Locked;
+
+    /// <summary>Releases the files of the state, after its last read.</summary>
+    internal void Release() => Interlocked.Exchange(ref _files, null)?.Dispose();
 
     /// <summary>Withholds a shard's revision. Called before the instance is shared.</summary>
     internal void SetLocked(ShardId shard) => _revisions[shard.Value] = Locked;

@@ -330,12 +330,13 @@ public sealed class WatchDesk
         foreach (KeyRange range in request.Ranges.All)
         {
             bool isAfter = !position.LastKey.IsEmpty && position.LastKey.Span.SequenceCompareTo(range.From.Span) >= 0;
-            CowTree<Item>.Cursor cursor = shard.Seek(isAfter ? position.LastKey.Span : range.From.Span, inclusive: !isAfter);
-            for (; !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.MoveNext())
+            using var scope = new CursorScope();
+            ItemCursor cursor = shard.Seek(isAfter ? position.LastKey.Span : range.From.Span, inclusive: !isAfter, scope);
+            for (; !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.Move())
             {
-                if (shard.IsOver(cursor.Key.Span, cursor.Value)) continue;
+                if (shard.IsOver(cursor)) continue;
                 if (hasMore = any && _builder.Length > request.MaxBytes) break;
-                _builder.Add(ChangeKind.State, cursor.Value.Version, cursor.Key.Span, cursor.Value.Value);
+                _builder.Add(ChangeKind.State, cursor.Version, cursor.Key.Span, cursor.Value);
                 any = true;
             }
 

@@ -25,6 +25,9 @@ internal sealed record SiloSetup(string Data)
 
     public bool Dashboard { get; init; }
 
+    /// <summary>The highest cluster version; null for the newest.</summary>
+    public int? HighestVersion { get; init; }
+
     public int GatewayPort => FirstPort + 1;
 
     public int SiloPort => FirstPort + 1 + MostNodes;
@@ -35,6 +38,7 @@ internal sealed record SiloSetup(string Data)
     [
         "--data", Data, "--nodes", Text(Nodes), "--http", Text(FirstPort), "--gateway-port", Text(GatewayPort), "--silo-port", Text(SiloPort),
         .. Dashboard ? (string[])[] : ["--no-dashboard"],
+        .. HighestVersion is { } version ? (string[])["--highest-version", Text(version)] : [],
     ];
 
     /// <summary>The arguments with which a client command finds the silo.</summary>

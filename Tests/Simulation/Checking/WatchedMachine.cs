@@ -32,10 +32,10 @@ internal sealed class WatchedMachine(IStateMachine machine, Func<UInt128> digest
 
     public override ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult)
     {
-        Applying?.Invoke(entry);
+        using (EventLoop.Leave()) Applying?.Invoke(entry);
         ReadOnlyMemory<byte> result = base.Apply(entry, wantResult);
         Applied.Add((entry.Index, entry.Term, PayloadHash.Of(entry.Payload.Span), digest()));
-        changed?.Invoke(entry);
+        using (EventLoop.Leave()) changed?.Invoke(entry);
         return result;
     }
 

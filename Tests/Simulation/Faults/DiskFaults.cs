@@ -22,13 +22,13 @@ internal static class DiskFaults
         return f.For(() => times.SyncUs -= by);
     }
 
-    /// <summary>Log entries overtake snapshots that were begun before them.</summary>
+    /// <summary>Log entries overtake snapshots that were begun before them, and checkpoints overtake fetches.</summary>
     private static bool SlowFiles(FaultInjector f)
     {
         DiskTimes times = f.Random.Of(f.Nodes).DiskTimes;
         long by = f.Random.Between(20_000, 1_500_000);
-        times.AsideUs += by;
-        return f.For(() => times.AsideUs -= by);
+        (times.AsideUs, times.ReadUs) = (times.AsideUs + by, times.ReadUs + (by / 4));
+        return f.For(() => (times.AsideUs, times.ReadUs) = (times.AsideUs - by, times.ReadUs - (by / 4)));
     }
 
     private static bool HungDisk(FaultInjector f)
@@ -66,7 +66,9 @@ internal static class DiskFaults
         if (f.Running() is not { } node || f.CoreOf(node) is null || node.HasStopped || !f.CanLose(node)) return false;
         if (node.Log is not { IsInFlight: false, HasPending: false, NeedsSeal: false, DurableSequence: > 1 }) return false;
         node.Crash(UnsyncedFate.Kept);
-        List<string> files = [.. node.Disk.List().Where(name => node.Disk.LengthOf(name) > 0)];
+
+        // A start does not read the runs, so it cannot find their damage.
+        List<string> files = [.. node.Disk.List().Where(name => node.Disk.LengthOf(name) > 0 && !name.StartsWith("run-", StringComparison.Ordinal))];
         if (files.Count > 0)
         {
             string file = f.Random.Of(files);

@@ -12,6 +12,12 @@ public sealed class DiskTimes
     /// <summary>The duration of work with snapshots and whole segments, in microseconds.</summary>
     public long AsideUs { get; set; } = 500;
 
+    /// <summary>The longest duration of a read of items, in microseconds. Reads take random times, so they overtake each other.</summary>
+    public long ReadUs { get; set; } = 300;
+
+    /// <summary>The time that a merge takes in addition to other work with files, in microseconds.</summary>
+    public long MergeUs { get; set; }
+
     /// <summary>Until when nothing ends, in microseconds of the world's time: the disk hangs.</summary>
     public long HangsUntilUs { get; set; }
 }

@@ -4,7 +4,7 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Simulation;
 
 /// <summary>Runs one life of a node in its world: each turn of its loop, each batch of its log and each work with files is an event.</summary>
-internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock clock) : IClockScheduler
+internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock clock) : IClockScheduler, IDiskScheduler
 {
     private readonly Queue<LogWork> _aside = new();
     private IThreadPoolWorkItem? _loop;
@@ -40,6 +40,15 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
 
     /// <inheritdoc/>
     public void RunAside(Action work) => node.After(node.DiskTimes.AsideUs, () => Touch(work));
+
+    /// <inheritdoc/>
+    public void RunFetch(Action read) => node.After(node.NextReadUs(), () => Touch(read));
+
+    /// <inheritdoc/>
+    public void RunColdRead(Action read) => RunFetch(read);
+
+    /// <inheritdoc/>
+    public void RunMerge(Action merge) => node.After(node.DiskTimes.AsideUs + node.DiskTimes.MergeUs + node.NextReadUs(), () => Touch(merge));
 
     /// <inheritdoc/>
     public void Execute(LogWork work)

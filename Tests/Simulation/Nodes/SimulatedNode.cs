@@ -1,6 +1,9 @@
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.KeyValue.Engine;
+using Quorleans.KeyValue.Runs;
+using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
@@ -51,6 +54,9 @@ public sealed class SimulatedNode : SimulatedProcess
     /// <summary>The running node, or null.</summary>
     public RaftNode? Raft { get; private set; }
 
+    /// <summary>The storage engine of its current or last life, or null.</summary>
+    internal StorageEngine? Engine { get; private set; }
+
     /// <summary>Why the last start failed, or null.</summary>
     public Exception? StartFailure { get; private set; }
 
@@ -81,11 +87,13 @@ public sealed class SimulatedNode : SimulatedProcess
         {
             ClusterId = Options.ClusterId, Node = Name, NodeId = NodeId, Raft = Options.Raft, SnapshotThresholdBytes = Options.SnapshotThresholdBytes,
             SnapshotGrowth = Options.SnapshotGrowth, LogSegmentBytes = Options.LogSegmentBytes, RetainedBytes = Options.RetainedBytes, SnapshotChunkBytes = Options.SnapshotChunkBytes,
-            NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather,
+            NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
         };
+        Engine = Options.Engine is { } sizes ? NewEngine(sizes) : null;
         try
         {
             Raft = RaftNode.Start(options, Disk, new NodeTransport(World, _network, this), MakeMachine, _log, new NodeScheduler(World, this, clock));
+            Engine?.DeleteLeftovers();
             World.Trace?.Line($"{Name} starts");
             Observer?.Started(this);
             return true;
@@ -93,7 +101,7 @@ public sealed class SimulatedNode : SimulatedProcess
         catch (Exception e) when (e is LogCorruptException or NodeDirectoryException or DiskException or SimulatedCrashException or SnapshotCorruptException)
         {
             World.Trace?.Line($"{Name} cannot start: {e.Message}");
-            StartFailure = e;
+            (StartFailure, Raft) = (e, null);
             if (Disk.IsCrashed) LosePower();
             else End();
             Observer?.StartFailed(this, e);
@@ -223,6 +231,18 @@ public sealed class SimulatedNode : SimulatedProcess
 
     internal long Elapsing(long delayUs) => delayUs * 1_000_000 / ClockRate;
 
+    /// <summary>The duration of the next read of items.</summary>
+    internal long NextReadUs() => Math.Max(0, DiskTimes.HangsUntilUs - World.NowUs) + _random.Between(1, DiskTimes.ReadUs + 1);
+
+    /// <summary>Continues outside of the loop's turn, after the time of a read. A real node's callers have threads of their own.</summary>
+    internal Task LeaveLoopAsync()
+    {
+        if (Engine is null) return Task.CompletedTask;
+        TaskCompletionSource left = new();
+        After(NextReadUs(), left.SetResult);
+        return left.Task;
+    }
+
     internal void Report(LogLevel level, Exception? reason, Func<string> text)
     {
         // Exceptions caused by a power failure are not failures of the node: it is dead.
@@ -248,6 +268,17 @@ public sealed class SimulatedNode : SimulatedProcess
 
     private IStateMachine MakeMachine(GroupId group)
     {
-        return _machines[group.Name] = Options.Machines(this, group);
+        IStateMachine machine = Options.Machines(this, group);
+        if (((machine as IWrappedMachine)?.Inner ?? machine) is KeyValueStateMachine store) Engine?.Attach(store);
+        return _machines[group.Name] = machine;
+    }
+
+    private StorageEngine NewEngine(EngineSizes sizes)
+    {
+        RunOptions options = new()
+        {
+            BlockBytes = sizes.BlockBytes, BufferBytes = 4 * sizes.BlockBytes, CacheBytes = sizes.IndexBytes, MaxOpenFiles = 4,
+        };
+        return new StorageEngine(Disk, options, _random.Next()) { FileBytes = sizes.FileBytes, LongMergeBytes = sizes.FileBytes };
     }
 }

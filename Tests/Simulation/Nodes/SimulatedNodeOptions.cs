@@ -32,6 +32,9 @@ public sealed record SimulatedNodeOptions
     /// <summary>The bytes of entries before a snapshot that stay in memory.</summary>
     public long RetainedBytes { get; init; } = 4 << 20;
 
+    /// <summary>The sizes of the storage engine; null for a node whose stores keep everything in memory.</summary>
+    public EngineSizes? Engine { get; init; }
+
     /// <summary>The largest chunk of a snapshot in one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;
 }

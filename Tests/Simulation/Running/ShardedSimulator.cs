@@ -64,7 +64,10 @@ internal sealed class ShardedSimulator
             machines => setup = new SimulatedNodeOptions { Machines = machines, Raft = _swarm.Raft, SnapshotChunkBytes = _swarm.SnapshotChunkBytes, LogSegmentBytes = _swarm.LogSegmentBytes, MaxGather = _swarm.MaxGather, ReadingUs = _swarm.ReadingUs },
             cluster, network);
         for (int i = 0; i < nodes; i++)
-            _cluster.Base.Nodes[i].Options = setup! with { SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i] };
+            _cluster.Base.Nodes[i].Options = setup! with
+            {
+                SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i], Engine = _swarm.Engines[i],
+            };
         foreach (SimulatedNode node in _cluster.Base.Nodes) node.DiskTimes.SyncUs = _swarm.SyncUs;
         SimulatedClerk[] clerks = new SimulatedClerk[_swarm.Clients];
         string[] names = [.. _cluster.Base.Nodes.Select(static node => node.Name)];

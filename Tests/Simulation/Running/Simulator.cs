@@ -34,7 +34,10 @@ public sealed class Simulator
         };
         _cluster = new SimulatedCluster(_world, _swarm.Nodes, nodes, network, spares: _swarm.Spares);
         for (int i = 0; i < _cluster.Nodes.Count; i++)
-            _cluster.Nodes[i].Options = nodes with { SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i] };
+            _cluster.Nodes[i].Options = nodes with
+            {
+                SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i], Engine = _swarm.Engines[i],
+            };
         foreach (SimulatedNode node in _cluster.Nodes) node.DiskTimes.SyncUs = _swarm.SyncUs;
         SimulatedClerk[] clerks = new SimulatedClerk[_swarm.Clients];
         for (int i = 0; i < clerks.Length; i++)

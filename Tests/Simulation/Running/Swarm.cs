@@ -44,6 +44,9 @@ internal sealed record Swarm
 
     internal required IReadOnlyList<long> RetainedBytes { get; init; }
 
+    /// <summary>One for each node; all null in a run whose stores keep everything in memory.</summary>
+    internal required IReadOnlyList<EngineSizes?> Engines { get; init; }
+
     internal required int SnapshotChunkBytes { get; init; }
 
     internal required int LogSegmentBytes { get; init; }
@@ -140,6 +143,7 @@ internal sealed record Swarm
             MaxGather = TimeSpan.FromMilliseconds(pace.Of([0, 5, 5])),
             SyncUs = pace.Of([100, 100, 3_000, 10_000]),
             ReadingUs = pace.Of([0, 0, 10, 50, 200]),
+            Engines = EnginesOf(options, nodes + spares),
             Clerk = clerk,
             HopUs = random.Of([World.HopUs, 1_000, 3_000]),
             JitterUs = random.Of([0, 200, 2_000, 8_000]),
@@ -165,6 +169,21 @@ internal sealed record Swarm
 
         swarm = HoldUp(swarm, options);
         return options.Seconds > 0 ? swarm with { SafetyUs = Math.Min(swarm.SafetyUs, options.Seconds * 1_000_000L) } : swarm;
+    }
+
+    // An item takes about 150 bytes, so most caches hold a few keys at most. Equal digests show that the cache changes no result.
+    private static EngineSizes?[] EnginesOf(SimulationOptions options, int count)
+    {
+        SimulationRandom random = new(options.Seed * 0x9E3779B97F4A7C15 + 12);
+        EngineSizes?[] engines = new EngineSizes?[count];
+        if (random.OneIn(4)) return engines;
+        for (int i = 0; i < count; i++)
+        {
+            engines[i] = new EngineSizes(
+                random.Of([100, 400, 400, 1_200, 1 << 20]), random.Of([32, 100, 4096]), random.Of([0, 500, 1 << 20]), random.Of([100, 1 << 20]));
+        }
+
+        return engines;
     }
 
     // A copy that arrives after its result was forgotten must be refused by its deadline. Mostly results are kept for seconds, which costs little time; in a few runs for a minute.

@@ -45,8 +45,11 @@ internal sealed class NodeWatching
         {
             await LookAsync(raft).ConfigureAwait(false);
             List<ShardHeads> heads = await ReadHeadsAsync(raft, request!).ConfigureAwait(false);
+            if (heads.Exists(static head => head.State is { IsPartial: true })) await _node.LeaveLoopAsync().ConfigureAwait(false);
             if (_node.Life != Life) return;
-            if (_desk.Answer(request!, heads) is { } known)
+            byte[]? known = _desk.Answer(request!, heads);
+            foreach (ShardHeads head in heads) head.Release();
+            if (known is not null)
             {
                 answer(known);
                 return;

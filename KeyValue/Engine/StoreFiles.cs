@@ -1,0 +1,197 @@
+using Quorleans.KeyValue.Runs;
+using Quorleans.KeyValue.Store;
+using Quorleans.Raft;
+using Quorleans.Raft.Storage;
+
+namespace Quorleans.KeyValue.Engine;
+
+/// <summary>The runs of one replica's store, and the node's view of them.</summary>
+internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine store) : IStoreFiles
+{
+    private readonly List<ShardMerge> _merges = [];
+    private volatile IDiskHost? _host;
+    private int _isDeleting;
+
+    /// <summary>The node's engine.</summary>
+    public StorageEngine Engine => engine;
+
+    /// <summary>The store.</summary>
+    public KeyValueStateMachine Store => store;
+
+    /// <summary>The store's items in memory, with the counters of hits and fetches.</summary>
+    public StoreCache Cache { get; } = new(store.Shards);
+
+    /// <summary>The part of the files' names that tells whose they are.</summary>
+    public string Owner { get; } = GroupNames.Of(store.Self.Gid);
+
+    /// <summary>The runs of the current state; null before its first checkpoint.</summary>
+    public Catalog? Current => (Catalog?)store.State.Files;
+
+    /// <summary>The number of completed checkpoints.</summary>
+    public long Checkpoints { get; internal set; }
+
+    /// <summary>The number of completed merges.</summary>
+    public long Merges { get; internal set; }
+
+    /// <summary>The bytes that these merges have written.</summary>
+    public long MergedBytes { get; internal set; }
+
+    /// <summary>The bytes of runs that were received from leaders.</summary>
+    public long ReceivedBytes { get; internal set; }
+
+    /// <inheritdoc/>
+    public bool IsActive => store.UsesFiles;
+
+    /// <inheritdoc/>
+    public void Start(IDiskHost host) => _host = host;
+
+    /// <inheritdoc/>
+    public DiskUse Measure()
+    {
+        if (!IsActive) return default;
+        StoreState state = store.State;
+        long cached = 0, unwritten = 0, changed = 0, keys = 0, live = 0;
+        bool isPartial = false;
+        for (int i = 0; i < state.Shards.Length; i++)
+        {
+            Shard shard = state.DataOf(i);
+            cached += shard.CacheBytes;
+            unwritten += Math.Min(shard.CacheBytes, shard.UnwrittenBytes);
+            (changed, keys, live) = (changed + shard.ChangedBytes, keys + shard.ChangedKeys, live + shard.Bytes);
+            isPartial |= shard.IsPartial;
+        }
+
+        if (state.IsPartial && !isPartial) store.DropView();
+        state.IsPartial = isPartial;
+        Catalog? files = Current;
+        long obsolete = files is null ? 0 : files.MergedBytes + Math.Max(0, files.LiveBytes - live);
+        return new DiskUse(
+            cached, unwritten, changed, keys, engine.Runs.Cache.Bytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial);
+    }
+
+    /// <inheritdoc/>
+    public IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose) => Cache.Prefetch(store.State, payload.Span, purpose);
+
+    /// <inheritdoc/>
+    public IFetch? Preload(long roomBytes) => StoreCache.Preload(store.State, roomBytes);
+
+    /// <inheritdoc/>
+    public bool Evict(long bytes)
+    {
+        store.DropView();
+        return Cache.Evict(store.State, bytes);
+    }
+
+    /// <inheritdoc/>
+    public ICheckpoint BeginCheckpoint(LogIndex index) => new Checkpoint(this, index.Value);
+
+    /// <inheritdoc/>
+    public IMerge? BeginMerge(long roomBytes, bool isSending)
+    {
+        DeleteUnused();
+        if (Current is not { } catalog) return null;
+        foreach (ShardMerge running in _merges) roomBytes -= running.InputBytes;
+        (int Shard, MergePlan Plan)? best = null;
+        for (int i = 0; i < catalog.Sets.Length; i++)
+        {
+            RunSet set = catalog.Sets[i];
+            if (best is { Shard: var other } && catalog.Sets[other].Runs.Length >= set.Runs.Length) continue;
+            if (store.State.DataOf(i).Stored == set && Plan(set, roomBytes, isSending) is { } plan) best = (i, plan);
+        }
+
+        if (best is not { } chosen) return null;
+        _merges.Add(new ShardMerge(this, chosen.Shard, catalog.Sets[chosen.Shard], chosen.Plan));
+        return _merges[^1];
+    }
+
+    /// <inheritdoc/>
+    public ISnapshotFiles? RetainFiles() => Current?.Retain();
+
+    /// <inheritdoc/>
+    public IIncomingFiles Receive(Stream manifest, ISnapshotFiles? own, CancellationToken cancellationToken)
+    {
+        StoreState state = store.ReadSnapshot(manifest, out byte[]? catalog, cancellationToken);
+        if (catalog is null) throw new InvalidDataException("The leader has announced files, but its snapshot names none.");
+        return new IncomingRuns(this, state, CatalogCodec.Decode(catalog, state.Shards.Length), (Catalog?)own);
+    }
+
+    /// <inheritdoc/>
+    public void Open(StoreState state, byte[] catalog)
+    {
+        (long index, ShardRuns[] shards) = CatalogCodec.Decode(catalog, state.Shards.Length);
+        foreach (string file in shards.SelectMany(static shard => shard.Runs).Select(static run => run.File).Distinct())
+        {
+            if (!engine.Runs.Disk.Exists(file))
+                throw new SnapshotCorruptException($"The file '{file}' is missing, which the last snapshot of {Owner} names.");
+        }
+
+        RunSet[] sets = Array.ConvertAll(shards, shard => new RunSet(this, shard, Array.ConvertAll(shard.Runs, engine.Runs.Open)));
+        Open(state, new Catalog(this, sets, index));
+        foreach (Run run in sets.SelectMany(static set => set.Runs)) run.Release();
+    }
+
+    /// <inheritdoc/>
+    public void Discard(object loaded) => ((StoreState)loaded).Files?.Dispose();
+
+    /// <inheritdoc/>
+    public void Close() => store.ReleaseFiles();
+
+    /// <summary>Gives a state from a manifest its runs. The state takes over the reference.</summary>
+    internal static void Open(StoreState state, Catalog catalog)
+    {
+        state.Files = catalog;
+        for (int i = 0; i < state.Shards.Length; i++)
+        {
+            state.DataOf(i).Open(catalog.Sets[i]);
+            state.IsPartial |= state.DataOf(i).IsPartial;
+        }
+    }
+
+    /// <summary>Replaces the runs of the current state, which takes over the reference. The shards must name the new sets.</summary>
+    internal void Replace(Catalog catalog)
+    {
+        Catalog? old = Current;
+        store.State.Files = catalog;
+        store.DropView();
+        old?.Dispose();
+    }
+
+    internal void OnEnded(ShardMerge merge) => _merges.Remove(merge);
+
+    /// <summary>Deletes the files without references on another thread. Thread-safe.</summary>
+    internal void DeleteUnused()
+    {
+        if (_host is not { } host || !engine.Runs.HasUnused || Interlocked.Exchange(ref _isDeleting, 1) != 0) return;
+        host.DeleteAside(() =>
+        {
+            Volatile.Write(ref _isDeleting, 0);
+            engine.Runs.DeleteUnused();
+        });
+    }
+
+    /// <summary>Stops the replica, whichever thread has found the damage.</summary>
+    internal void OnDamaged(RunDamagedException reason) => _host?.OnDamaged(reason);
+
+    private MergePlan? Plan(RunSet set, long roomBytes, bool isSending)
+    {
+        // The runs that are newer than a merge in progress can be merged among themselves. The policy spares the oldest run that it sees.
+        int busy = Array.FindIndex(set.Runs, run => _merges.Exists(merge => merge.Uses(run)));
+        if (busy >= 0)
+        {
+            MergePlan? newer = MergePolicy.Choose(set.Runs.AsSpan(0, busy + 1), set.LiveBytes, allowsWhole: false);
+            return newer is { } above && above.Start + above.Count <= busy && Fits(above) ? above : null;
+        }
+
+        bool allowsWhole = !isSending || set.Runs.Sum(static run => run.Info.Bytes) > 3 * set.LiveBytes;
+        if (MergePolicy.Choose(set.Runs, set.LiveBytes, allowsWhole) is not { } plan) return null;
+        if (Fits(plan)) return plan;
+        return plan.IsWhole && MergePolicy.Choose(set.Runs, set.LiveBytes, allowsWhole: false) is { } part && Fits(part) ? part : null;
+
+        bool Fits(MergePlan merge)
+        {
+            long bytes = set.Runs.Skip(merge.Start).Take(merge.Count).Sum(static run => run.Info.Length);
+            long written = merge.IsWhole ? Math.Min(bytes, set.EstimateLiveLength()) : bytes;
+            return written <= roomBytes && !(bytes > engine.LongMergeBytes && engine.HasLongMerge);
+        }
+    }
+}

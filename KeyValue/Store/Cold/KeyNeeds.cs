@@ -1,0 +1,156 @@
+using System.Runtime.CompilerServices;
+
+namespace Quorleans.KeyValue.Store;
+
+/// <summary>
+/// Walks over the keys that a command or a read may use, and tells for each whether its value is needed or only its head. The keys that
+/// time and leases remove are not among them, because keys with an end never leave memory. Instances can be reused.
+/// </summary>
+/// <remarks>
+/// A short batch can use many long values, which must all be in memory at once. So the walk ends when the values exceed
+/// <see cref="MostValueBytes"/>, and the store answers the remaining operations as busy. This limit depends only on the batch and on the
+/// state before it, and not on the cache.
+/// </remarks>
+internal sealed class KeyNeeds(ShardFunction shards)
+{
+    /// <summary>The bytes of stored values after which a batch's further operations are not executed.</summary>
+    public const long MostValueBytes = 16 << 20;
+
+    // A longer value counts once, however often the batch uses it.
+    private const int ShortValueBytes = 4 << 10;
+
+    private readonly HashSet<ulong> _counted = [];
+    private Mode _mode;
+    private KeyFetch? _fetch;
+    private long _valueBytes;
+    private bool _isMissing;
+
+    private enum Mode
+    {
+        Count,
+        Check,
+        Collect,
+    }
+
+    /// <summary>The cluster's shard function.</summary>
+    public ShardFunction Shards => shards;
+
+    /// <summary>The number of a batch's operations that stay within <see cref="MostValueBytes"/>; at least 1.</summary>
+    public int CountAdmitted(StoreState state, ReadOnlySpan<byte> payload, bool isQuery) => Walk(state, payload, isQuery, Mode.Count);
+
+    /// <summary>Whether something is not in memory. Also marks the keys that are there as recently used.</summary>
+    public bool IsMissing(StoreState state, ReadOnlySpan<byte> payload, bool isQuery)
+    {
+        Walk(state, payload, isQuery, Mode.Check);
+        return _isMissing;
+    }
+
+    /// <summary>Lets a fetch hold all keys, and read the missing ones.</summary>
+    public void Collect(StoreState state, ReadOnlySpan<byte> payload, bool isQuery, KeyFetch fetch)
+    {
+        _fetch = fetch;
+        Walk(state, payload, isQuery, Mode.Collect);
+        _fetch = null;
+    }
+
+    /// <summary>Notes that a key is needed.</summary>
+    public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue)
+    {
+        if (_mode == Mode.Count)
+        {
+            if (needsValue) Count(key, shard.Find(key, needsValue: false));
+            return;
+        }
+
+        _fetch?.Hold(key);
+        if (!needsValue && !shard.IsPartial) return;
+        ref readonly Item item = ref shard.Touch(key);
+        if (needsValue) Count(key, item);
+        bool isKnown = !Unsafe.IsNullRef(in item);
+        if (isKnown ? !(needsValue && item.IsHead) : !shard.MayBeStored(key)) return;
+        _isMissing = true;
+        _fetch?.Add(shard, key, needsValue, isKnown ? item.Length : -1);
+    }
+
+    /// <summary>Notes the keys of a write.</summary>
+    public void Add(Shard shard, in WriteOperationView operation)
+    {
+        switch (operation.Kind)
+        {
+            case OperationKind.Transaction:
+                AddTransaction(shard, operation.Value);
+                break;
+            case OperationKind.CommitStep:
+                if (CommitStep.Read(operation.Operation, out CommitStep step) is not null) break;
+
+                // If the same entry prepares the transaction, that step has named its keys.
+                byte[]? prepared = step.Phase == CommitPhase.Commit ? shard.Transactions?.Find(TransactionTable.Prepared, step.Id) : null;
+                AddTransaction(shard, prepared is null ? step.Body : TransactionTable.BodyOf(prepared));
+                break;
+            case OperationKind.GrantLease or OperationKind.RenewLease or OperationKind.RevokeLease or OperationKind.PassTime:
+                // Their key only selects the shard.
+                break;
+            default:
+                Add(shard, operation.Key, OperationTable.Of(operation.Kind).UsesValue);
+                break;
+        }
+    }
+
+    private int Walk(StoreState state, ReadOnlySpan<byte> payload, bool isQuery, Mode mode)
+    {
+        (_mode, _valueBytes, _isMissing) = (mode, 0, false);
+        if (_counted.Count > 0) _counted.Clear();
+        if (!KeyValueCodec.IsInternal(payload)) return isQuery ? WalkReads(state, payload) : WalkWrites(state, payload);
+        if (!isQuery && payload[0] == KeyValueCodec.HandoffCommand) ShardHandoff.AddNeeds(state, payload, this);
+        return 1;
+    }
+
+    private int WalkWrites(StoreState state, ReadOnlySpan<byte> payload)
+    {
+        int count = 0;
+        var batch = new WriteBatchReader(payload);
+        for (; _valueBytes <= MostValueBytes && batch.TryRead(out WriteOperationView operation); count++)
+        {
+            if (_mode == Mode.Count && operation.Kind is OperationKind.Put or OperationKind.Delete or OperationKind.CompareAndSet) continue;
+            int shard = shards.Of(operation.Key).Value;
+            if (state.Serves(shard)) Add(state.Shards[shard], operation);
+        }
+
+        return count;
+    }
+
+    private int WalkReads(StoreState state, ReadOnlySpan<byte> payload)
+    {
+        int count = 0;
+        var batch = new ReadBatchReader(payload);
+        for (; _valueBytes <= MostValueBytes && batch.TryRead(out ReadOperationView operation); count++)
+        {
+            if (operation.Kind == OperationKind.Scan) continue;
+            int shard = shards.Of(operation.Key).Value;
+            if (!state.Serves(shard)) continue;
+            if (operation.Kind == OperationKind.Get) Add(state.Shards[shard], operation.Key, needsValue: true);
+            else AddTransaction(state.Shards[shard], operation.Body);
+        }
+
+        return count;
+    }
+
+    private void AddTransaction(Shard shard, ReadOnlySpan<byte> body)
+    {
+        if (body.IsEmpty) return;
+        var reader = new TransactionReader(body);
+        for (int i = reader.Count(); i > 0 && reader.ReadCompare(out TransactionCompareView compare) is null; i--)
+            Add(shard, compare.Key, compare.Target == CompareTarget.Value);
+        for (int part = 1; part < TransactionReader.Parts; part++)
+        {
+            for (int i = reader.Count(); i > 0 && reader.ReadStep(out OperationView step) is null; i--)
+                Add(shard, step.Key, OperationTable.Of(step.Kind).UsesValue);
+        }
+    }
+
+    private void Count(ReadOnlySpan<byte> key, in Item item)
+    {
+        if (Unsafe.IsNullRef(in item)) return;
+        if (item.Length <= ShortValueBytes || _counted.Add(HeldKeys.HashOf(key))) _valueBytes += item.Length;
+    }
+}

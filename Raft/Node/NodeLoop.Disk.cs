@@ -1,0 +1,103 @@
+using Microsoft.Extensions.Logging;
+
+namespace Quorleans.Raft.Node;
+
+// The replicas with files share the node's cache and its disk: the loop decides which of them evicts, writes a checkpoint or merges.
+internal sealed partial class NodeLoop
+{
+    // Two, so that a long merge does not hold up the short ones.
+    private const int MaximumMergesAtOnce = 2;
+
+    private bool _hasMoreToEvict;
+    private bool _looksForMerges = true;
+
+    /// <summary>The number of merges in progress.</summary>
+    internal int MergesUnderWay { get; set; }
+
+    /// <summary>Posts an event from any thread.</summary>
+    internal void Post(NodeEvent next) => _inbox.Post(next);
+
+    /// <summary>Reads a few items on another thread.</summary>
+    internal void RunFetch(Action read)
+    {
+        if (_scheduler is IDiskScheduler scheduler) scheduler.RunFetch(read);
+        else _scheduler.RunAside(read);
+    }
+
+    /// <summary>Runs a long read that waits for the disk on another thread.</summary>
+    internal void RunColdRead(Action read)
+    {
+        if (_scheduler is IDiskScheduler scheduler) scheduler.RunColdRead(read);
+        else _scheduler.RunRead(read);
+    }
+
+    /// <summary>Runs a merge on another thread, like <see cref="RunAside"/>.</summary>
+    internal void RunMerge(Func<CancellationToken, ReplicaEvent> work, Func<Exception, ReplicaEvent> failed)
+    {
+        if (_scheduler is IDiskScheduler scheduler) scheduler.RunMerge(Posting(work, failed, writes: true));
+        else RunAside(work, failed);
+    }
+
+    /// <summary>Lets this turn look for merges, because files have changed.</summary>
+    internal void LookForMerges() => _looksForMerges = true;
+
+    internal void ReportMergeFailure(GroupId group, Exception reason) => LogMergeFailed(_logger, group, Options.Node, reason);
+
+    /// <summary>Gives the free threads for merges to the replicas with the most runs.</summary>
+    private void BeginMerges()
+    {
+        if (!_looksForMerges) return;
+        _looksForMerges = false;
+        while (MergesUnderWay < MaximumMergesAtOnce)
+        {
+            Replica? next = null;
+            foreach (Replica replica in _replicas)
+                if (replica.MayMerge && replica.DiskUse.MostRuns > (next?.DiskUse.MostRuns ?? 0)) next = replica;
+            if (next is null) return;
+            Attempt(next, static (replica, _) => replica.BeginMerge(), 0);
+            if (next.HasWork) Guard(next, static (_, _) => { }, 0);
+        }
+    }
+
+    /// <summary>Asks for a checkpoint if changed items, which cannot be evicted, fill half of the cache.</summary>
+    private void LimitChanges()
+    {
+        if (Memory.ChangedBytes <= Memory.CacheLimit / 2) return;
+        Replica? most = null;
+        foreach (Replica replica in _replicas)
+            if (replica.Failure is null && replica.DiskUse.ChangedBytes > (most?.DiskUse.ChangedBytes ?? 0)) most = replica;
+        if (most is not null && most.RequestSnapshot()) Guard(most, static (_, _) => { }, 0);
+    }
+
+    /// <summary>Evicts from the largest caches until all fit, or the turn's time is over.</summary>
+    private void TrimCaches()
+    {
+        _hasMoreToEvict = false;
+
+        // Finding the last evictable items would take a pass over all others.
+        while (Memory.CacheExcess > 0 && Memory.EvictableBytes > Memory.CacheLimit / 32)
+        {
+            Replica? largest = null;
+            foreach (Replica replica in _replicas)
+                if (replica.EvictableBytes > (largest?.EvictableBytes ?? 0)) largest = replica;
+            if (largest is null || !TryEvict(largest)) return;
+            if (_hasMoreToEvict = IsTurnOver) return;
+        }
+    }
+
+    private bool TryEvict(Replica replica)
+    {
+        try
+        {
+            return replica.Evict(Memory.CacheExcess + (Memory.CacheLimit / 256));
+        }
+        catch (Exception e)
+        {
+            Fail(replica, e);
+            return false;
+        }
+    }
+
+    [LoggerMessage(380, LogLevel.Warning, "A merge of the files of {Group} on {Node} failed and will be tried again.")]
+    private static partial void LogMergeFailed(ILogger logger, GroupId group, string node, Exception reason);
+}

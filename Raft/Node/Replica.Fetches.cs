@@ -1,0 +1,217 @@
+using Quorleans.Raft.Storage;
+
+namespace Quorleans.Raft.Node;
+
+// Items that are only on disk. Other threads read them before an entry is applied or a read is answered. Meanwhile the loop continues with
+// votes, replication, other reads and other groups.
+internal sealed partial class Replica
+{
+    private const int MostEntriesAhead = 256, MostKeysAhead = 8192, MostColdReads = 64;
+
+    private readonly Queue<PendingFetch> _ahead = new(); // for entries that are not applied yet, in their order
+    private readonly List<Query> _fetchingReads = [];
+    private readonly Queue<Query> _waitingReads = new(); // cold reads beyond the limit
+    private PendingFetch? _due; // for the next entry to apply
+    private PendingFetch? _preload;
+    private LogIndex _fetchedTo;
+    private int _keysAhead;
+    private long _nextFetchTick;
+    private bool _waitsToApply;
+
+    /// <summary>The number of times that an entry had to wait for the disk.</summary>
+    internal long ApplyWaits { get; private set; }
+
+    /// <summary>Whether the next entry can be applied. If it lacks keys, they are fetched.</summary>
+    private bool MayApply(IDiskState disk, in LogEntry entry)
+    {
+        if (entry.Kind != EntryKind.Command) return true;
+        if (WaitsForCheckpoint || _due is { IsDone: false }) return false;
+        if (_ahead.TryPeek(out PendingFetch? early) && early.Index == entry.Index && !early.IsDone) return false;
+        if (disk.Prefetch(entry.Payload, FetchPurpose.Apply) is not { } fetch) return true;
+        if (_node.Ticks < _nextFetchTick)
+        {
+            fetch.Dispose();
+            return false;
+        }
+
+        // The earlier fetch holds its keys until this one does.
+        _due?.Release();
+        _due = new PendingFetch(this, fetch) { Index = entry.Index }.Start();
+        ApplyWaits++;
+        return false;
+    }
+
+    /// <summary>Lets the keys of applied entries be evicted again.</summary>
+    private void ReleaseFetches(LogIndex through)
+    {
+        if (_due is { } due && due.Index <= through)
+        {
+            due.Release();
+            _due = null;
+        }
+
+        while (_ahead.TryPeek(out PendingFetch? early) && early.Index <= through)
+        {
+            _keysAhead -= early.Keys;
+            _ahead.Dequeue().Release();
+        }
+    }
+
+    /// <summary>
+    /// Fetches the keys of the next entries, while they are synced and replicated, and during the replay at a start. This is only a guess:
+    /// an entry may be replaced, and earlier entries may change what it needs.
+    /// </summary>
+    private void FetchAhead(IDiskState disk)
+    {
+        ReleaseFetches(Core.Applied);
+        if (!_diskUse.IsPartial || _node.Memory.IsCacheOverrun) return;
+        _fetchedTo = LogIndex.Max(LogIndex.Min(_fetchedTo, Core.Log.LastIndex), _due?.Index ?? Core.Applied);
+        while (_fetchedTo < Core.Log.LastIndex && _fetchedTo - Core.Applied < MostEntriesAhead && _keysAhead < MostKeysAhead)
+        {
+            _fetchedTo = _fetchedTo.Next;
+            ref readonly LogEntry entry = ref Core.Log[_fetchedTo];
+            if (entry.Kind == EntryKind.Command && disk.Prefetch(entry.Payload, FetchPurpose.Ahead) is { } fetch)
+            {
+                _keysAhead += fetch.Keys;
+                _ahead.Enqueue(new PendingFetch(this, fetch) { Index = _fetchedTo }.Start());
+            }
+
+            if (_fetchedTo.Value % 8 == 0 && _node.IsTurnOver) return;
+        }
+    }
+
+    /// <summary>Loads a state that fits into the cache, part by part, so that it is as fast after a start as it was before.</summary>
+    private void Preload(IDiskState disk)
+    {
+        if (!_diskUse.IsPartial || _preload is not null || _node.Ticks < _nextFetchTick) return;
+        long room = _node.Memory.PreloadRoom;
+        if (room > 0 && disk.Preload(room) is { } fetch) _preload = new PendingFetch(this, fetch).Start();
+    }
+
+    /// <summary>Fetches the keys of a read that lacks some. It is answered afterwards, from a state that can only be newer.</summary>
+    /// <returns>False if the read can be answered now.</returns>
+    private bool TryFetch(Query query)
+    {
+        if (_disk?.Prefetch(query.Payload, FetchPurpose.Query) is not { } fetch) return false;
+        if (_fetchingReads.Count >= MostColdReads)
+        {
+            fetch.Dispose();
+            _waitingReads.Enqueue(query);
+            return true;
+        }
+
+        _fetchingReads.Add(query);
+        new PendingFetch(this, fetch) { Query = query }.Start();
+        return true;
+    }
+
+    private void OnFetched(PendingFetch fetch, Exception? failure)
+    {
+        _isDiskChanged = true;
+        if (failure is not null) _nextFetchTick = _node.Ticks + (FirstRetryMs / _node.Options.Raft.TickMilliseconds);
+        if (fetch == _preload)
+        {
+            _preload = null;
+            fetch.Release();
+        }
+
+        if (fetch.Query is not { } query) return;
+        _fetchingReads.Remove(query);
+        try
+        {
+            if (failure is null) Answer(query);
+            else query.SetResult(FailedRead(failure));
+        }
+        finally
+        {
+            fetch.Release();
+        }
+
+        while (_fetchingReads.Count < MostColdReads && _waitingReads.TryDequeue(out Query? next)) Answer(next);
+    }
+
+    private void AbandonFetches(string reason)
+    {
+        ReleaseFetches(new LogIndex(long.MaxValue));
+        foreach (Query query in _fetchingReads) query.Abandon(reason);
+        _fetchingReads.Clear();
+        while (_waitingReads.TryDequeue(out Query? query)) query.Abandon(reason);
+    }
+
+    /// <summary>A fetch from its start until its keys were used. It is posted to the loop when its last part was read.</summary>
+    private sealed class PendingFetch(Replica owner, IFetch fetch) : ReplicaEvent(owner)
+    {
+        private int _partsLeft = fetch.Parts;
+        private volatile Exception? _failure;
+        private bool _isReleased;
+
+        /// <summary>The entry that needs it, or zero.</summary>
+        internal LogIndex Index { get; init; }
+
+        /// <summary>The read that needs it, or null.</summary>
+        internal Query? Query { get; init; }
+
+        internal int Keys { get; } = fetch.Keys;
+
+        internal bool IsDone { get; private set; }
+
+        internal PendingFetch Start()
+        {
+            for (int i = 0, parts = fetch.Parts; i < parts; i++)
+            {
+                int part = i;
+                owner._node.RunFetch(() => Read(part));
+            }
+
+            return this;
+        }
+
+        /// <summary>Disposes the fetch as soon as no other thread reads for it.</summary>
+        internal void Release()
+        {
+            if (!_isReleased && IsDone) fetch.Dispose();
+            _isReleased = true;
+        }
+
+        internal override void Run(Replica replica)
+        {
+            // Too many open files end by themselves. Any other failure means that the replica cannot know the item.
+            if (_isReleased || _failure is not (null or FileUnavailableException))
+            {
+                End();
+                if (_failure is not (null or FileUnavailableException)) System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(_failure);
+                return;
+            }
+
+            IsDone = true;
+            if (_failure is null) fetch.Accept();
+            replica.OnFetched(this, _failure);
+        }
+
+        internal override void Abandon(Replica replica, string reason) => End();
+
+        internal override void Abandon(string reason)
+        {
+        }
+
+        private void End()
+        {
+            (IsDone, _isReleased) = (true, true);
+            fetch.Dispose();
+        }
+
+        private void Read(int part)
+        {
+            try
+            {
+                fetch.Read(part);
+            }
+            catch (Exception e)
+            {
+                if (_failure is null or FileUnavailableException) _failure = e;
+            }
+
+            if (Interlocked.Decrement(ref _partsLeft) == 0) owner._node.Post(this);
+        }
+    }
+}

@@ -1,0 +1,295 @@
+using Quorleans.KeyValue.Runs;
+using Quorleans.KeyValue.Store;
+using Quorleans.Raft;
+using Quorleans.Raft.Storage;
+using Quorleans.Simulation;
+using static System.Text.Encoding;
+using static Quorleans.KeyValue.Tests.ColdStore;
+using static Quorleans.KeyValue.Tests.TestStore;
+
+namespace Quorleans.KeyValue.Tests;
+
+/// <summary>A store with files, beside one that keeps everything in memory.</summary>
+public sealed class ColdStoreTests : IDisposable
+{
+    private static readonly ShardFunction Shards = ShardFunction.HashTag(4);
+    private static readonly string Kilobyte = new('k', 1024);
+    private readonly TestStore _memory = new(shardFunction: Shards);
+    private readonly ColdStore _cold = NewStore();
+    private readonly List<LogEntry> _log = [];
+    private long _sequence;
+
+    public ColdStoreTests() => _memory.Applied = (entry, result) =>
+    {
+        _log.Add(entry);
+        Assert.Equal(result.ToArray(), _cold.Apply(entry));
+        Assert.Equal(_memory.Machine.Digest, _cold.Machine.Digest);
+    };
+
+    public void Dispose() => _cold.Dispose();
+
+    [Fact]
+    public void Checkpoint_WritesOnlyTheChanges()
+    {
+        Fill(0, 1000);
+        _cold.Checkpoint();
+        long before = _cold.Engine.Runs.BytesWritten;
+        Fill(0, 50);
+        _cold.Checkpoint();
+        Assert.InRange(_cold.Engine.Runs.BytesWritten - before, 50 * 1024, 50 * 1024 * 1.2);
+    }
+
+    [Fact]
+    public void Restart_ReadsNoRun_AndKnowsTheSums()
+    {
+        Fill(0, 1000);
+        _cold.Checkpoint();
+        long read = _cold.Disk.BytesRead;
+        _cold.Restart(UnsyncedFate.Lost);
+        Assert.Equal(read, _cold.Disk.BytesRead);
+        Assert.Equal(_memory.Machine.Statistics, _cold.Machine.Statistics);
+        Assert.Equal(0, _cold.Files.Measure().CacheBytes);
+        Assert.Equal(Kilobyte, Get("key-7"));
+    }
+
+    [Fact]
+    public void StoreThatFits_IsLoadedAfterARestart_AndThenReadsNothing()
+    {
+        Fill(0, 3000);
+        _cold.Checkpoint();
+        _cold.Restart(UnsyncedFate.Lost);
+        Assert.Null(_cold.Files.Preload(roomBytes: 1 << 20));
+        while (_cold.Files.Preload(roomBytes: 8 << 20) is { } part)
+        {
+            Read(part);
+            part.Accept();
+            part.Dispose();
+        }
+
+        long read = _cold.Disk.BytesRead;
+        Assert.False(_cold.Files.Measure().IsPartial);
+        Fill(2990, 20);
+        Assert.Null(Get("absent"));
+        Assert.Equal(read, _cold.Disk.BytesRead);
+    }
+
+    [Fact]
+    public void KeyThatWasNotFetched_IsAnInvariantViolationOnTheLoop()
+    {
+        Fill(0, 10);
+        Freeze();
+        byte[] read = GetOf("key-1");
+        Assert.Throws<InvariantViolationException>(() => OnLoop(() => _cold.Machine.Query(read)));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("new")]
+    public void Fetch_ChangesNothing_WhenItsKeyWasWrittenAndCheckpointedMeanwhile(string? value)
+    {
+        Fill(0, 10);
+        Freeze();
+        using IFetch late = _cold.Files.Prefetch(GetOf("key-1"), FetchPurpose.Query)!;
+        Read(late);
+        _memory.Apply1(1, value is null ? Delete(++_sequence, "key-1") : Put(++_sequence, "key-1", value));
+        Freeze();
+        late.Accept();
+        Assert.Equal(value, Get("key-1"));
+    }
+
+    [Fact]
+    public void RemovedKey_StaysRemoved_WhenItsShardBeginsToEvictBeforeTheNextCheckpoint()
+    {
+        Fill(0, 100);
+        _cold.Checkpoint();
+        _memory.Apply1(1, Delete(++_sequence, "key-1"));
+        _cold.EvictAll();
+        Assert.Null(Get("key-1"));
+    }
+
+    [Fact]
+    public void Put_ReadsOnlyTheHeadOfALongValue()
+    {
+        _memory.Apply1(1, Put(++_sequence, "long", new string('x', 1 << 20)));
+        Freeze();
+        long read = _cold.Disk.BytesRead;
+        _memory.Apply1(1, CompareAndSet(++_sequence, "long", 1, "short"));
+        Assert.InRange(_cold.Disk.BytesRead - read, 1, 16 << 10);
+    }
+
+    [Fact]
+    public void BatchOfAppends_UsesALimitedAmountOfStoredValues_WithAndWithoutFiles()
+    {
+        for (int i = 0; i < 40; i++) _memory.Apply1(1, Put(++_sequence, $"long-{i}", new string('x', 1_000_000)));
+        Freeze();
+        OperationResult[] results = _memory.Apply(1, [.. Enumerable.Range(0, 40).Select(i => Append(++_sequence, $"long-{i}", "y"))]);
+        Assert.Equal([.. Enumerable.Repeat(OperationStatus.Ok, 17), .. Enumerable.Repeat(OperationStatus.Busy, 23)], results.Select(r => r.Status));
+        Assert.InRange(_cold.Files.Measure().CacheBytes, 17_000_000, 27_000_000);
+
+        // One value counts once.
+        results = _memory.Apply(1, [.. Enumerable.Range(0, 40).Select(_ => Append(++_sequence, "long-39", "y"))]);
+        Assert.All(results, static result => Assert.Equal(OperationStatus.Ok, result.Status));
+    }
+
+    [Fact]
+    public void BatchOfAppends_IsNotLimited_BelowClusterVersion4()
+    {
+        TestStore store = new(version: 3);
+        for (int i = 0; i < 20; i++) store.Apply1(1, Put(++_sequence, $"long-{i}", new string('x', 1_000_000)));
+        OperationResult[] results = store.Apply(1, [.. Enumerable.Range(0, 20).Select(i => Append(++_sequence, $"long-{i}", "y"))]);
+        Assert.All(results, static result => Assert.Equal(OperationStatus.Ok, result.Status));
+    }
+
+    [Fact]
+    public void ColdKeys_ExpireWithoutARead_AfterARestart()
+    {
+        for (int i = 0; i < 20; i++) _memory.Apply1(1, Of(OperationKind.PutExpiring, ++_sequence, $"key-{i}", Kilobyte, 100));
+        _cold.Checkpoint();
+        _cold.Restart(UnsyncedFate.Lost);
+        long read = _cold.Disk.BytesRead;
+        _memory.Pass(1000);
+        Assert.Equal(0, _cold.Machine.Statistics.Keys);
+        Assert.Equal(read, _cold.Disk.BytesRead);
+    }
+
+    [Fact]
+    public void Capture_ExecutesACommittedTransactionOnColdKeys_OutsideOfTheLoop()
+    {
+        _memory.Apply1(1, Put(++_sequence, "a", "5"));
+        TransactionId id = new(5000, Client(1), 1);
+        byte[] body = TransactionCodec.Encode([], [Transactions.Step(OperationKind.Increment, "a", number: 2)], []);
+        WriteOperation step = new() { Kind = OperationKind.CommitStep, Sequence = 0, Key = "a"u8.ToArray() };
+        _memory.Apply1(1, step with { Sequence = ++_sequence, Number = (long)CommitPhase.Prepare, Value = CommitStep.Encode(id, new ShardId(1), body) });
+        Freeze();
+        ItemCapture capture = OnLoop(_cold.Machine.CaptureItems);
+        _memory.Apply1(1, step with { Sequence = ++_sequence, Number = (long)CommitPhase.Commit, Value = CommitStep.Encode(id) });
+
+        Assert.Equal(CaptureProgress.Complete, OnLoop(() => _cold.Machine.Complete(capture, capture.Prepared)));
+        Assert.Equal([1, (byte)'a', 2, 1, (byte)'7'], capture.Read([0, 1, 2, 3], KeyRange.All, isReverse: false, hasValues: true, 100, out _));
+    }
+
+    [Fact]
+    public void Capture_KeepsItsFiles_UntilItIsReleased()
+    {
+        Fill(0, 100);
+        Freeze();
+        ItemCapture capture = _cold.Machine.CaptureItems();
+        for (int i = 0; i < 100; i++) _memory.Apply1(1, Delete(++_sequence, $"key-{i}"));
+        Freeze();
+        _cold.DeleteFiles();
+        Assert.Equal(100, capture.Count([0, 1, 2, 3], KeyRange.OfPrefix("key"u8)));
+
+        capture.Release();
+        _cold.DeleteFiles();
+        Assert.Empty(_cold.RunFiles);
+    }
+
+    [Fact]
+    public void FollowerThatWasAway_ReceivesOnlyWhatItMissed()
+    {
+        using ColdStore follower = NewStore();
+        Fill(0, 2000);
+        _cold.Checkpoint();
+        foreach (LogEntry entry in _log) follower.Apply(entry);
+        follower.Checkpoint();
+        for (int round = 0; round < 5; round++)
+        {
+            Fill(round * 20, 20);
+            _memory.Apply1(1, Delete(++_sequence, $"key-{1000 + round}"));
+            _cold.Checkpoint();
+            _cold.MergeAll();
+        }
+
+        Assert.InRange(follower.Receive(_cold), 100 * 1024, 150 * 1024);
+        Assert.Equal(_memory.Machine.Digest, follower.Machine.Digest);
+        Assert.Equal(OperationStatus.NotFound, Read(follower.Query(GetOf("key-1003")))[0].Status);
+        Assert.Equal(OperationStatus.Ok, Read(follower.Query(GetOf("key-1500")))[0].Status);
+    }
+
+    [Fact]
+    public void InterruptedTransfer_KeepsItsCompleteShards()
+    {
+        using ColdStore follower = NewStore();
+        Fill(0, 2000);
+        _cold.Checkpoint();
+        long length = _cold.Files.Current!.Length;
+        Assert.InRange(follower.Receive(_cold, chunkBytes: (int)length / 100, interruptAfter: 90), length, length * 1.3);
+    }
+
+    [Fact]
+    public void DamagedBlock_IsReportedWithFileAndOffset_AndIsNeverAResult()
+    {
+        Fill(0, 200);
+        _cold.Checkpoint();
+        string file = _cold.RunFiles[0];
+        _cold.Disk.Corrupt(file, 5000, 1);
+        _cold.Restart(UnsyncedFate.Lost);
+        int failures = 0;
+        for (int i = 0; i < 200; i++)
+        {
+            try
+            {
+                Assert.Equal(Kilobyte, Get($"key-{i}"));
+            }
+            catch (RunDamagedException e)
+            {
+                Assert.Equal(file, e.File);
+                Assert.InRange(e.Offset, 1, 5000);
+                failures++;
+            }
+        }
+
+        Assert.InRange(failures, 1, 5);
+        Assert.Equal(failures, _cold.Damage.Count);
+    }
+
+    [Fact]
+    public void MissingFile_IsFoundAtTheStart()
+    {
+        Fill(0, 10);
+        _cold.Checkpoint();
+        string file = _cold.RunFiles[0];
+        _cold.Disk.Lose(name => name == file);
+        Assert.Contains(file, Assert.Throws<SnapshotCorruptException>(() => _cold.Restart(UnsyncedFate.Lost)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void FilesOfAnUnfinishedCheckpoint_AreDeletedAtTheStart()
+    {
+        Fill(0, 10);
+        _cold.BeginCheckpoint();
+        _cold.ContinueCheckpoint();
+        Assert.NotEmpty(_cold.RunFiles);
+        _cold.Restart(UnsyncedFate.Kept);
+        Assert.Empty(_cold.RunFiles);
+    }
+
+    private static ColdStore NewStore() => new(static () => new KeyValueStateMachine(Shards, KeyValueLimits.Default));
+
+    private static void Read(IFetch fetch) => ColdStore.Read(fetch);
+
+    private static OperationResult[] Read(byte[] answer) => TestStore.Read(answer);
+
+    private static byte[] GetOf(string key)
+    {
+        ReadBatchBuilder builder = new(KeyValueLimits.Default);
+        builder.Begin();
+        builder.TryAdd(ReadOperation.Get(UTF8.GetBytes(key)));
+        return builder.ToArray();
+    }
+
+    private string? Get(string key) => Read(_cold.Query(GetOf(key)))[0] is { Status: OperationStatus.Ok } found ? UTF8.GetString(found.Value.Span) : null;
+
+    private void Fill(int first, int count)
+    {
+        foreach (int[] keys in Enumerable.Range(first, count).Chunk(100))
+            _memory.Apply(1, [.. keys.Select(i => Put(++_sequence, $"key-{i}", Kilobyte, floor: _sequence - 1))]);
+    }
+
+    /// <summary>Moves all items to the disk.</summary>
+    private void Freeze()
+    {
+        _cold.Checkpoint();
+        _cold.EvictAll();
+    }
+}

@@ -1,0 +1,226 @@
+using System.Text;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+using Quorleans.KeyValue.Engine;
+using Quorleans.KeyValue.Store;
+using Quorleans.Raft;
+using Quorleans.Tests.Shared;
+using Xunit;
+
+namespace Quorleans.Simulation.Tests;
+
+/// <summary>Nodes whose data is larger than their caches, in virtual time.</summary>
+public sealed class EngineTests
+{
+    private const int ValueBytes = 500;
+    private const long CacheBytes = 40_000, LogBytes = 20_000;
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    private readonly Dictionary<string, string> _values = [];
+    private World _world = null!;
+    private SimulatedCluster _cluster = null!;
+    private SimulatedClerk _clerk = null!;
+    private int _writes;
+
+    private SimulatedNode Leader => _cluster.Leader!;
+
+    private SimulatedNode Follower => _cluster.Nodes.First(node => node != Leader);
+
+    [Fact]
+    public void CachesAndLogs_StayBounded_AndIdleGroupsMergeAndDeleteTheirFiles()
+    {
+        Start();
+        long mostCached = 0, mostLogged = 0;
+        _world.AfterEvent = () =>
+        {
+            foreach (SimulatedNode node in _cluster.Nodes)
+            {
+                mostCached = Math.Max(mostCached, node.ReplicaOf("g1")!.DiskUse.CacheBytes);
+                mostLogged = Math.Max(mostLogged, node.Core("g1")!.Log.Bytes);
+            }
+        };
+        for (int round = 0; round < 3; round++) Write(0, 1000);
+        _world.RunFor(TimeSpan.FromSeconds(5));
+
+        Assert.InRange(mostCached, CacheBytes / 2, 2 * CacheBytes);
+        Assert.InRange(mostLogged, LogBytes / 2, 4 * LogBytes);
+        Assert.All(_cluster.Nodes, node => Assert.InRange(RunBytes(node), 900 * ValueBytes, 2 * 1000 * ValueBytes));
+        Assert.All(_cluster.Nodes, node => Assert.InRange(node.ReplicaOf("g1")!.DiskUse.MostRuns, 1, 10));
+        ReadAll();
+    }
+
+    [Fact]
+    public void FollowerThatWasAway_ReceivesWhatItMissed()
+    {
+        Start();
+        Write(0, 3000);
+        Settle();
+        SimulatedNode away = Follower;
+        away.Crash(UnsyncedFate.Random);
+        Write(0, 150);
+        Assert.True(_cluster.Start(away));
+        Settle();
+
+        // A shard that was merged whole meanwhile has a quarter of the data.
+        Assert.InRange(FilesOf(away).ReceivedBytes, 100 * ValueBytes, 3000 * ValueBytes / 2);
+    }
+
+    [Fact]
+    public void NewFollower_CatchesUp_WhileClientsWrite()
+    {
+        Start();
+        Assert.True(_world.RunUntil(() => _cluster.Nodes.All(static node => node.Core("g1") is not null), Limit));
+        SimulatedNode late = Follower;
+        late.Crash(UnsyncedFate.Lost);
+        Write(0, 2000);
+        late.DiskTimes.AsideUs = 2_000;
+        Assert.True(_cluster.Start(late));
+        for (int i = 0; late.Core("g1")!.Applied.Value < Leader.Core("g1")!.Applied.Value - 5; i++)
+        {
+            Assert.InRange(i, 0, 2000);
+            Write(5 * i % 2000, 5);
+            _world.RunFor(TimeSpan.FromMilliseconds(5));
+        }
+
+        Assert.InRange(FilesOf(late).ReceivedBytes, 2000 * ValueBytes, 3 * 2000 * ValueBytes);
+        Settle();
+    }
+
+    [Fact]
+    public void ColdKey_DelaysNeitherHotReadsNorHeartbeats()
+    {
+        Start();
+        Write(0, 1000);
+        Settle();
+        Assert.Equal(_values["k1"], Get("k1"));
+        (SimulatedNode leader, Term term) = (Leader, Leader.Core("g1")!.Term);
+        foreach (SimulatedNode node in _cluster.Nodes) node.DiskTimes.ReadUs = 1_000_000_000_000;
+
+        bool isAnswered = false;
+        leader.Submit("g1", isQuery: true, GetOf("k2"), _ => isAnswered = true);
+        Assert.Equal(_values["k1"], Get("k1"));
+        _world.RunFor(TimeSpan.FromSeconds(5));
+        Assert.False(isAnswered);
+        Assert.Equal((leader, term), (Leader, Leader.Core("g1")!.Term));
+    }
+
+    [Fact]
+    public void SlowMerges_SlowTheClientsDown_InsteadOfPilingUpRuns()
+    {
+        Start(nodes: 1);
+        Leader.DiskTimes.MergeUs = 300_000;
+        int mostRuns = 0;
+        _world.AfterEvent = () => mostRuns = Math.Max(mostRuns, _cluster.Nodes[0].ReplicaOf("g1")!.DiskUse.MostRuns);
+        Write(0, 3000);
+        Assert.InRange(mostRuns, 25, 28);
+    }
+
+    [Fact]
+    public void DamagedBlock_StopsItsReplicaWithFileAndOffset_AndTheOthersServe()
+    {
+        Start();
+        Write(0, 1000);
+        Settle();
+        SimulatedNode damaged = Leader;
+        foreach (string file in RunFiles(damaged)) damaged.Disk.Corrupt(file, damaged.Disk.LengthOf(file) / 2, 4);
+        ReadAll();
+        Assert.Matches(@"run-g1-[0-9a-f]{16}' is damaged at offset \d+", damaged.Failure("g1"));
+    }
+
+    [Fact]
+    public void BelowVersion4_NoRunIsWritten_AndTheMigrationSurvivesAPowerFailureAtAnyOperation()
+    {
+        for (int crashAt = 0; Migrate(crashAt); crashAt += Depth.IsThorough ? 1 : 3) Assert.InRange(crashAt, 0, 2000);
+    }
+
+    private static StoreFiles FilesOf(SimulatedNode node) => (StoreFiles)node.Machine("g1")!.Disk!;
+
+    private static string[] RunFiles(SimulatedNode node) => [.. node.Disk.List().Where(static name => name.StartsWith("run-", StringComparison.Ordinal))];
+
+    private static long RunBytes(SimulatedNode node) => RunFiles(node).Sum(node.Disk.LengthOf);
+
+    private static byte[] GetOf(string key)
+    {
+        ReadBatchBuilder builder = new(KeyValueLimits.Default);
+        builder.Begin();
+        builder.TryAdd(ReadOperation.Get(Encoding.ASCII.GetBytes(key)));
+        return builder.ToArray();
+    }
+
+    /// <returns>Whether the power has failed before the migration was complete.</returns>
+    private bool Migrate(int crashAt)
+    {
+        _values.Clear();
+        Start(nodes: 1, version: 3, seed: (ulong)crashAt);
+        SimulatedNode node = Leader;
+        Write(0, 120);
+        _world.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Empty(RunFiles(node));
+        Assert.NotNull(node.Core("g1")!.Snapshot);
+
+        node.Disk.CrashAt(node.Disk.Operations + crashAt, (CrashMoment)(crashAt / 3 % 3));
+        node.Submit("g1", isQuery: false, RaiseVersion.Encode(4), static _ => { });
+        _world.RunFor(TimeSpan.FromSeconds(2));
+        bool hasCrashed = !node.IsUp;
+        if (hasCrashed) Assert.True(_cluster.Start(node), node.StartFailure?.ToString());
+        else node.Disk.CrashAt(-1, CrashMoment.Before);
+        Assert.True(_world.RunUntil(() => _cluster.Leader is not null, Limit));
+        node.Submit("g1", isQuery: false, RaiseVersion.Encode(4), static _ => { });
+        _world.RunFor(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(FilesOf(node).Current!.Length, RunBytes(node));
+        ReadAll();
+        return hasCrashed;
+    }
+
+    private void Start(int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1)
+    {
+        _world = new World(seed);
+        _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
+        {
+            Machines = (_, _) => new KeyValueStateMachine(ShardFunction.HashTag(4), KeyValueLimits.Default) { ClusterVersion = version },
+            SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000, Engine = new EngineSizes(CacheBytes, FileBytes: 30_000),
+        });
+        _cluster.Start();
+        string[] names = [.. _cluster.Nodes.Select(static node => node.Name)];
+        _clerk = new SimulatedClerk(_world, _cluster.Network, "c1", new ClerkOptions { Nodes = names, OperationTimeout = Limit });
+        Assert.True(_world.RunUntil(() => _cluster.Leader is not null, Limit));
+    }
+
+    private void Write(int first, int count)
+    {
+        foreach (int[] keys in Enumerable.Range(first, count).Chunk(10))
+        {
+            Run([.. keys.Select(i => new ClerkOperation(
+                OperationKind.Put, Encoding.ASCII.GetBytes($"k{i}"), Encoding.ASCII.GetBytes(_values[$"k{i}"] = $"{++_writes}".PadRight(ValueBytes))))]);
+        }
+    }
+
+    private string Get(string key)
+    {
+        ClerkOperation get = new(OperationKind.Get, Encoding.ASCII.GetBytes(key));
+        Run([get]);
+        return Encoding.ASCII.GetString(get.ResultValue.Span);
+    }
+
+    private void ReadAll()
+    {
+        foreach ((string key, string value) in _values) Assert.Equal(value, Get(key));
+    }
+
+    private void Run(ClerkOperation[] operations)
+    {
+        int left = operations.Length;
+        foreach (ClerkOperation operation in operations) _clerk.Submit(operation, _ => left--);
+        Assert.True(_world.RunUntil(() => left == 0, 2 * Limit));
+        Assert.All(operations, static operation => Assert.Null(operation.ErrorMessage));
+    }
+
+    /// <summary>Waits until all replicas have the leader's state.</summary>
+    private void Settle()
+    {
+        _world.RunFor(TimeSpan.FromSeconds(3));
+        Assert.True(_world.RunUntil(() => _cluster.Nodes.All(node => node.Core("g1")!.Applied == Leader.Core("g1")!.Log.LastIndex), Limit));
+        Assert.Single(_cluster.Nodes.Select(static node => ((KeyValueStateMachine)node.Machine("g1")!).Digest).Distinct());
+    }
+}
