@@ -100,23 +100,8 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     }
 
     /// <inheritdoc/>
-    public async Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken)
-    {
-        IEnumerable<string> configured = host.Services.GetService<ClusterConfiguration>()?.Nodes.Select(static node => node.Name) ?? [];
-        NodeOverview[] expected = [.. configured.Select(static node => new NodeOverview(node, "", null, null, null))];
-        ClusterSurvey survey = new(
-            node => CallAsync(node, route => route.GetGrain<INodeGrain>(node).GetDetails()),
-            (group, node) => CallAsync(node, route => Replica(route, group, node).GetState()), TimeProvider.System);
-        ClusterReports reports = await survey.CollectAsync(self: null, expected, _options.Nodes, AskControllerAsync());
-        // The survey takes a cancelled call for a node that does not answer.
-        cancellationToken.ThrowIfCancellationRequested();
-        return reports;
-
-        Task<T> CallAsync<T>(string node, Func<IGrainFactory, Task<T>> call) =>
-            _calls.CallAsync(node, call, HedgedCalls.QuestionSilence, StatusTimeout, cancellationToken);
-
-        async Task<ControllerReport> AskControllerAsync() => await FindMapAsync(cancellationToken) is { } map ? new(map, true) : default;
-    }
+    public Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken) =>
+        ClientSurvey.CollectAsync(host.Services, cancellationToken);
 
     // The silos of an application keep their membership table in a group, too. An embedded cluster has no such group.
     private async Task<IReadOnlyList<ReplicaReport>> FindTableAsync(ShardMap? map, CancellationToken cancellationToken)

@@ -7,56 +7,80 @@ using Quorleans.MapReduce.Jobs;
 namespace Quorleans.Hosting;
 
 /// <summary>Creates the overview. It asks all nodes at the same time for their reports and does not wait for silent ones. Concurrent readers share one overview.</summary>
-/// <param name="silo">The services of a running silo, or null while there is none.</param>
-/// <param name="known">The expected nodes. Their state is empty if this process must ask for it.</param>
-/// <param name="name">The node that answers.</param>
-/// <param name="cluster">The cluster's name; null for an embedded cluster.</param>
-/// <param name="time">The clock.</param>
-public sealed class ClusterObserver(Func<IServiceProvider?> silo, Func<IReadOnlyList<NodeOverview>> known, Func<string> name, string? cluster, TimeProvider time)
+public sealed class ClusterObserver
 {
     private const int MostJobs = 20;
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(300);
     private readonly Lock _lock = new();
+    private readonly Func<Task<ClusterOverview>> _make;
+    private readonly TimeProvider _time;
     private Task<ClusterOverview>? _look;
     private long _lookedAt;
+
+    /// <summary>Creates the observer of a process that runs nodes and no application.</summary>
+    /// <param name="silo">The services of a running silo, or null while there is none.</param>
+    /// <param name="known">The expected nodes. Their state is empty if this process must ask for it.</param>
+    /// <param name="name">The node that answers.</param>
+    /// <param name="cluster">The cluster's name; null for an embedded cluster.</param>
+    /// <param name="time">The clock.</param>
+    public ClusterObserver(
+        Func<IServiceProvider?> silo, Func<IReadOnlyList<NodeOverview>> known, Func<string> name, string? cluster, TimeProvider time)
+        : this(() => MakeAsync(known(), silo(), name(), cluster, time), time)
+    {
+    }
+
+    /// <summary>Creates an observer that shares the results of a function.</summary>
+    internal ClusterObserver(Func<Task<ClusterOverview>> make, TimeProvider time) => (_make, _time) = (make, time);
 
     /// <summary>The overview, at most 300 ms old.</summary>
     public Task<ClusterOverview> LookAsync()
     {
         lock (_lock)
         {
-            if (_look is { IsCompleted: false } || (_look is { IsCompletedSuccessfully: true } && time.GetElapsedTime(_lookedAt) < Freshness)) return _look;
-            _lookedAt = time.GetTimestamp();
-            return _look = Task.Run(MakeAsync);
+            if (_look is { IsCompleted: false }) return _look;
+            if (_look is { IsCompletedSuccessfully: true } && _time.GetElapsedTime(_lookedAt) < Freshness) return _look;
+            _lookedAt = _time.GetTimestamp();
+            // Several requests share the survey, so it belongs to the trace of none.
+            using (ExecutionContext.SuppressFlow()) return _look = Task.Run(_make);
         }
     }
 
-    private async Task<ClusterOverview> MakeAsync()
+    /// <summary>Assesses the cluster from a silo; without one, only from the expected nodes' states.</summary>
+    internal static async Task<ClusterOverview> AssessAsync(
+        IServiceProvider? silo, IReadOnlyList<NodeOverview> expected, string name, TimeProvider time)
     {
-        IReadOnlyList<NodeOverview> expected = known();
-        if (silo() is not { } services)
+        if (silo is not { } services)
         {
             NodeOverview[] nodes = [.. expected.Select(static node => node.State.Length > 0 ? node : node with { State = "Unknown" })];
-            ClusterReports none = new() { Node = name(), ClockMs = time.GetUtcNow().ToUnixTimeMilliseconds(), Nodes = nodes };
-            return ClusterAssessment.Of(none) with { Cluster = cluster };
+            ClusterReports none = new() { Node = name, ClockMs = time.GetUtcNow().ToUnixTimeMilliseconds(), Nodes = nodes };
+            return ClusterAssessment.Of(none);
         }
 
-        Task<IReadOnlyList<JobView>?> jobs = ListJobsAsync(services);
         IEnumerable<NodeOverview> unlisted = services.GetRequiredService<SiloLocator>().Nodes
             .Except(expected.Select(static node => node.Name)).Select(static node => new NodeOverview(node, "", null, null, null));
         ClusterSurvey survey = new(
             node => NodeCalls.AskNodeAsync(services, node),
             (group, node) => NodeCalls.AskReplicaAsync(services, group, node, CancellationToken.None), time);
         ClusterReports reports = await survey
-            .CollectAsync(name(), [.. expected, .. unlisted], [], AskControllerAsync(services)).ConfigureAwait(false);
-        return ClusterAssessment.Of(reports) with { Cluster = cluster, Jobs = await jobs.ConfigureAwait(false) };
+            .CollectAsync(name.Length > 0 ? name : null, [.. expected, .. unlisted], [], AskControllerAsync(services))
+            .ConfigureAwait(false);
+        return ClusterAssessment.Of(reports);
+    }
+
+    private static async Task<ClusterOverview> MakeAsync(
+        IReadOnlyList<NodeOverview> expected, IServiceProvider? silo, string name, string? cluster, TimeProvider time)
+    {
+        Task<IReadOnlyList<JobView>?>? jobs = silo is null ? null : ListJobsAsync(silo);
+        ClusterOverview overview = await AssessAsync(silo, expected, name, time).ConfigureAwait(false);
+        return overview with { Cluster = cluster, Jobs = jobs is null ? null : await jobs.ConfigureAwait(false) };
     }
 
     private static async Task<ControllerReport> AskControllerAsync(IServiceProvider silo)
     {
         try
         {
-            return await NodeCalls.AskControllerAsync(silo, silo.GetRequiredService<NodeService>(), null, default).ConfigureAwait(false);
+            NodeService? node = silo.GetRequiredService<NodeHost>().Service;
+            return await NodeCalls.AskControllerAsync(silo, node, null, default).ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
         {
@@ -65,7 +89,8 @@ public sealed class ClusterObserver(Func<IServiceProvider?> silo, Func<IReadOnly
         }
     }
 
-    private static async Task<IReadOnlyList<JobView>?> ListJobsAsync(IServiceProvider silo)
+    /// <summary>The newest jobs; null if their coordinator does not answer.</summary>
+    internal static async Task<IReadOnlyList<JobView>?> ListJobsAsync(IServiceProvider silo)
     {
         using CancellationTokenSource limit = new(NodeCalls.Timeout);
         try

@@ -39,6 +39,14 @@ public sealed record ClusterOverview
     [JsonInclude]
     internal int AssessmentVersion { get; init; }
 
+    /// <summary>Whether an application serves the page. It has none of the other pages of the program <c>Quorleans.Silo</c>.</summary>
+    [JsonInclude]
+    internal bool IsOfApplication { get; init; }
+
+    /// <summary>Whether the process runs no jobs, and so has not asked for <see cref="Jobs"/>.</summary>
+    [JsonInclude]
+    internal bool OmitsJobs { get; init; }
+
     /// <summary>Whether the cluster needs a group. While the controller does not answer, any group may own shards.</summary>
     internal bool Needs(GroupOverview group) => group.Shards > 0 || Shards == 0 || !GroupNames.TryParse(group.Name, out _);
 }

@@ -18,6 +18,17 @@ internal sealed class ReadinessMonitor(
     private Task _running = Task.CompletedTask;
     private volatile bool _hasJoined;
 
+    /// <summary>Whether the silo starts, runs or stops.</summary>
+    public NodeState State => _stopping.IsCancellationRequested ? NodeState.Stopping : _hasJoined ? NodeState.Running : NodeState.Starting;
+
+    /// <summary>Checks the silo now, in any state.</summary>
+    public Task<Readiness> CheckAsync(CancellationToken cancellationToken) => State switch
+    {
+        NodeState.Running => ReadinessSurvey.CheckAsync(services, judgesNode: true, cancellationToken),
+        NodeState.Starting => ReadinessSurvey.CheckStartingAsync(services.GetRequiredService<NodeHost>().Service),
+        _ => Task.FromResult(new Readiness([], ["the silo is stopping"])),
+    };
+
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -56,19 +67,18 @@ internal sealed class ReadinessMonitor(
         while (true)
         {
             await Task.Delay(Pause, time, stopping).ConfigureAwait(false);
-            log.Record(await CheckAsync(node, stopping).ConfigureAwait(false));
+            log.Record(await TryCheckAsync(stopping).ConfigureAwait(false));
         }
     }
 
-    private async Task<Readiness> CheckAsync(NodeService? node, CancellationToken stopping)
+    private async Task<Readiness> TryCheckAsync(CancellationToken stopping)
     {
         try
         {
-            Task<Readiness> check = _hasJoined
-                ? ReadinessSurvey.CheckAsync(services, judgesNode: true, stopping)
-                : ReadinessSurvey.CheckStartingAsync(node);
             // Only the questions to the node's own event loop have no timeout.
-            return await check.WaitAsync(Pause, time, stopping).ConfigureAwait(false);
+            Readiness readiness = await CheckAsync(stopping).WaitAsync(Pause, time, stopping).ConfigureAwait(false);
+            stopping.ThrowIfCancellationRequested();
+            return readiness;
         }
         catch (Exception e) when (!stopping.IsCancellationRequested)
         {

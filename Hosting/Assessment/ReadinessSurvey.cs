@@ -48,7 +48,8 @@ internal sealed class ReadinessSurvey
         return Readiness.Of(ClusterAssessment.Of(reports), node.Node);
     }
 
-    private static async Task<Readiness> AskStoreAsync(IClerk store, CancellationToken cancellationToken)
+    /// <summary>Checks whether a store answers a read.</summary>
+    public static async Task<Readiness> AskStoreAsync(IClerk store, CancellationToken cancellationToken)
     {
         try
         {

@@ -86,7 +86,9 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<GroupCaller>();
         silo.Services.AddSingleton<ShardingService>();
         silo.Services.AddSingleton<VersionService>();
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ReadinessMonitor>();
+        silo.Services.AddSingleton<ReadinessMonitor>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static services => services.GetRequiredService<ReadinessMonitor>());
         silo.Services.AddJobs();
         silo.AddNodePlacement();
     }

@@ -9,8 +9,13 @@ builder.UseOrleans(silo =>
     // The stream keeps its messages in memory, and its subscriptions in the store.
     silo.AddMemoryStreams(Orders.Provider);
 });
+builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
 
 WebApplication app = builder.Build();
+app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
+app.MapHealthChecks("/may-stop", new() { Predicate = check => check.Tags.Contains("may-stop") });
+// The store's status page. Outside Development it needs .RequireAuthorization(…).
+app.MapQuorleans("/quorleans");
 app.UseDefaultFiles();
 app.UseStaticFiles();
 

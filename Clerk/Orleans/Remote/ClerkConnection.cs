@@ -56,6 +56,9 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
     /// <summary>The services of the Orleans client; null until it is connected.</summary>
     public IServiceProvider? Services => _host?.Services;
 
+    /// <summary>Begins to connect, unless an operation has done that.</summary>
+    public void Open() => _ = _opened.Value;
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
