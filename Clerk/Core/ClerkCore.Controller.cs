@@ -58,6 +58,7 @@ public sealed partial class ClerkCore
         }
         else
         {
+            if (locator.ProbeAtMs <= nowMs && _options.LiveNodes is { } live) locator.AddNodes(live());
             AskReplicas(group, AttemptKind.Map, MapQueryPayload(), nowMs);
         }
     }

@@ -29,6 +29,9 @@ public sealed class ClerkOptions
     /// </summary>
     public IReadOnlyList<string> Nodes { get; set; } = ["n1", "n2", "n3"];
 
+    /// <summary>Returns the nodes that run now. The controller may move to nodes that have joined after the Clerk's creation.</summary>
+    internal Func<IReadOnlyList<string>>? LiveNodes { get; set; }
+
     /// <summary>
     /// The timeout of an operation over all its attempts. Default: 10 s. The caller then gets
     /// <see cref="ClerkError.DeadlineExceeded"/>, and the cluster refuses attempts that arrive later.

@@ -85,6 +85,12 @@ internal sealed class LeaderLocator
         if (_next >= _replicas.Count) _next = 0;
     }
 
+    /// <summary>Adds nodes to ask.</summary>
+    public void AddNodes(IReadOnlyList<string> nodes)
+    {
+        for (int i = 0; i < nodes.Count; i++) Find(nodes[i]);
+    }
+
     /// <summary>Starts to ask the other replicas because the leader does not answer. It remains the leader until another one proves itself.</summary>
     public void Suspect(long nowMs)
     {

@@ -69,6 +69,9 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         Watch(own);
     }
 
+    /// <summary>Lets a Clerk with these options search for the shard controller on nodes that join later.</summary>
+    internal static void FollowNodes(ClerkOptions options, Func<IReadOnlyList<string>> live) => options.LiveNodes = live;
+
     /// <summary>The Clerk's id in the replicas' session tables.</summary>
     public ClientId Client => _core.Client;
 

@@ -26,10 +26,34 @@ internal static class DuplicateNode
         foreach (IPAddress address in addresses.Distinct())
         {
             if (await FindDiskAsync(self, address, peers, cancellationToken).ConfigureAwait(false) is not { } other || other == disk) continue;
-            throw new ClusterException(ClusterError.WrongState,
-                $"Node '{self.Name}' already runs at {address}, with another disk. Give this process the name of another node, or first stop the process at {address}.");
+            throw Runs(self, address.ToString());
         }
     }
+
+    /// <summary>Sends a request to the address that the node has announced, which may have another port than this process.</summary>
+    /// <inheritdoc cref="RefuseAsync"/>
+    public static async Task RefuseAnnouncedAsync(
+        ConfiguredNode self, Guid disk, PeerClient peers, MembersClient members, CancellationToken cancellationToken)
+    {
+        NodesAnswer nodes = await members.ReadNodesAsync(cancellationToken).ConfigureAwait(false);
+        if (nodes.Nodes.FirstOrDefault(node => node.Name == self.Name) is not { } place) return;
+        ConfiguredNode announced = (self with { Peer = 0 }).MoveTo(place);
+        if (announced.PeerUri == self.PeerUri) return;
+        try
+        {
+            FoundingReport report = await peers
+                .AskAsync<FoundingReport>(announced, PeerProtocol.FoundingPath, null, Timeout, cancellationToken).ConfigureAwait(false);
+            if (report.Node == self.Name && report.NodeId is { } other && other != disk) throw Runs(self, announced.PeerUri.Authority);
+        }
+        catch (Exception e) when (e is PeerException or JsonException)
+        {
+            // The node has moved to this process's address.
+        }
+    }
+
+    private static ClusterException Runs(ConfiguredNode self, string address) => new(ClusterError.WrongState,
+        $"Node '{self.Name}' already runs at {address}, with another disk. Give this process the name of another node, or first stop the "
+        + $"process at {address}.");
 
     private static async Task<Guid?> FindDiskAsync(ConfiguredNode self, IPAddress address, PeerClient peers, CancellationToken cancellationToken)
     {

@@ -29,13 +29,31 @@ internal sealed record FoundingReport(string Node, Guid? NodeId, Guid? ClusterId
 /// <item>Nothing is created if a disk contains data, or if a founder's process has data from a former node name.</item>
 /// <item>An interrupted creation is repeated. No replica runs before the description exists.</item>
 /// </list>
+/// A single founder has no other to ask. It listens for a <see cref="Greeting"/> first, because its cluster may have grown since.
 /// </remarks>
 internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2), Pause = TimeSpan.FromMilliseconds(100), SayAgain = TimeSpan.FromSeconds(10);
     private readonly Lock _lock = new();
     private readonly IReadOnlyList<ConfiguredNode> _founders = peers.Configuration.Founders;
-    private ClusterDescription? _description;
+    private readonly bool _isAlone = peers.Configuration.Nodes.Count == 1;
+    private ClusterDescription? _description, _invitation;
+    private ClusterException? _misplaced;
+
+    /// <summary>Whether this node may create the cluster if it is the first founder. Default: it may.</summary>
+    public bool MayCreate { get; init; } = true;
+
+    /// <summary>The time for which a single founder listens for a greeting before it creates the cluster. Default: none.</summary>
+    public TimeSpan GreetingWait { get; init; }
+
+    /// <summary>The description, or null while the node has none.</summary>
+    public ClusterDescription? Description
+    {
+        get
+        {
+            lock (_lock) return _description;
+        }
+    }
 
     /// <summary>Whether a new cluster may have ports without TLS that other machines reach. Default: it may.</summary>
     public bool AllowsInsecure { get; init; } = true;
@@ -83,10 +101,31 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
     {
         lock (_lock)
         {
-            if (by != _founders[0].Name || _founders.All(founder => founder.Name != self.Name))
+            if (_founders.All(founder => founder.Name != self.Name) || by != _founders[0].Name)
                 throw new ClusterException(ClusterError.Configuration, $"Node '{by}' wants to create the cluster with node '{self.Name}', but here the founders are {string.Join(", ", _founders.Select(static founder => founder.Name))}. Give all nodes the same configuration.");
             if (_description is null) Bind(clusterId);
             return Report();
+        }
+    }
+
+    /// <summary>Takes the description from a greeting, for a node that has none.</summary>
+    /// <param name="to">The node that the sender expects at this address.</param>
+    /// <param name="from">The sender.</param>
+    /// <param name="cluster">The sender's description.</param>
+    /// <returns>Whether the greeting is for this node.</returns>
+    public bool Invite(string to, NodeAddress from, ClusterDescription cluster)
+    {
+        lock (_lock)
+        {
+            if (to == self.Name) _invitation = cluster;
+            else if (to.Length > 0 && _isAlone)
+            {
+                _misplaced = new ClusterException(ClusterError.OtherCluster, $"This process has no data and would become node '{self.Name}' "
+                    + $"of a new store, but a running cluster knows its address as node '{to}'. To return to that cluster, set "
+                    + $"{QuorleansOptions.Section}:{nameof(QuorleansOptions.Join)} to {from.Host}:{from.Peer}.");
+            }
+
+            return to == self.Name;
         }
     }
 
@@ -99,13 +138,19 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
     {
         lock (_lock)
             if (_description is { } own) return own;
-        long saidAt = 0;
+        long saidAt = 0, start = time.GetTimestamp();
         RepeatedProblem waiting = new(leastGap: TimeSpan.Zero, time);
         while (true)
         {
             Dictionary<string, string> problems = [];
             FoundingReport?[] reports = await Task.WhenAll(peers.Configuration.Nodes.Select(node => AskAsync(node, HttpMethod.Get, PeerProtocol.FoundingPath, problems, cancellationToken))).ConfigureAwait(false);
             ClusterDescription[] known = [.. reports.Select(static report => report?.Description).OfType<ClusterDescription>()];
+            lock (_lock)
+            {
+                if (_misplaced is { } misplaced) throw misplaced;
+                if (_invitation is { } invitation) known = [.. known, invitation];
+            }
+
             // Write and sync the file on another thread than the caller's.
             if (known.Length > 0) return await Task.Run(() => Adopt(known), cancellationToken).ConfigureAwait(false);
             // With existing logs, a new description could name a disk that was replaced meanwhile. That member would have lost its votes.
@@ -115,7 +160,9 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
                 throw new ClusterException(ClusterError.DataDirectory, $"Node '{used.Node}' has data ('{data}'), but no node has the cluster's description, cluster.json. Restore that file on any node from a copy. Without it, it is unknown which disks belong to the cluster.");
             }
 
-            if (_founders[0].Name == self.Name && _founders.All(founder => reports.Any(report => report?.Node == founder.Name)))
+            bool isDue = MayCreate && (_founders.Count > 1 || time.GetElapsedTime(start) >= GreetingWait);
+            if (isDue && _founders is [{ } first, ..] && first.Name == self.Name
+                && _founders.All(founder => reports.Any(report => report?.Node == founder.Name)))
             {
                 if (await FoundAsync(problems, cancellationToken).ConfigureAwait(false) is { } created) return created;
             }
@@ -134,6 +181,14 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
 
     private string Describe(Dictionary<string, string> problems)
     {
+        if (!MayCreate || _founders.Count == 0)
+        {
+            return _isAlone
+                ? $"for a call from its cluster, because {nameof(QuorleansOptions.Join)} names only this process. To create a new store, "
+                    + $"start it once without {nameof(QuorleansOptions.Join)}"
+                : $"for a node of its cluster ({string.Join("; ", problems.Select(static one => $"{one.Key}: {one.Value.TrimEnd('.')}"))})";
+        }
+
         string[] missing = [.. _founders.Where(founder => problems.ContainsKey(founder.Name)).Select(founder => $"{founder.Name} at {founder.PeerUri.Authority} ({problems[founder.Name].TrimEnd('.')})")];
         return missing.Length == 0
             ? $"for {_founders[0].Name} to create the cluster"

@@ -12,14 +12,17 @@ internal static class SeedList
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200), ReportAgain = TimeSpan.FromSeconds(5);
 
     /// <summary>Gives the client the list of all nodes, and returns the name of this process's own.</summary>
+    /// <returns>Null if the list lacks the process, but it has the secret and may register itself (<see cref="NodeFinder"/>).</returns>
     /// <param name="plan">Names the seeds.</param>
     /// <param name="peers">Asks them, and receives the list.</param>
     /// <param name="waiting">Called from time to time with the reason why there is no list.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClusterException">The list has no node for this process, or several.</exception>
-    public static async Task<string> FindNodeAsync(SiloPlan plan, PeerClient peers, Action<string> waiting, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<string?> FindNodeAsync(
+        SiloPlan plan, PeerClient peers, Action<string> waiting, TimeProvider time, CancellationToken cancellationToken)
     {
+        if (plan.Join is { } join && HasRegistered(join)) return null;
         string seeds = string.Join(", ", plan.Configuration.Nodes.Select(static seed => seed.PeerUri.Authority));
         // A single entry may be this process's node or another one that it shall join. The option Node does not tell which.
         string way = plan.Configuration.Nodes.Count == 1
@@ -29,6 +32,7 @@ internal static class SeedList
         while (true)
         {
             IReadOnlyList<string> problems = await peers.FindNodesAsync(cancellationToken).ConfigureAwait(false);
+            if (!peers.HasSeeds && plan.Join is not null && !IsListed(plan, peers.Configuration)) return null;
             if (!peers.HasSeeds) return Choose(plan, plan.Wanted, peers, peers.Configuration, seeds);
             if (FindKept(plan) is { } kept) return Choose(plan, kept.Node, peers, kept.All, seeds);
             // The name of a new container appears in the DNS some seconds after the container has started.
@@ -43,6 +47,12 @@ internal static class SeedList
             await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    private static bool HasRegistered(JoinPlan join) => join.Folders.ListAddresses()
+        .Any(saved => (join.Name ?? saved.Name) == saved.Name && join.Folders.ListKnown(saved.Name).Count > 1);
+
+    private static bool IsListed(SiloPlan plan, ClusterConfiguration all) =>
+        all.Nodes.Any(node => plan.Wanted is { } wanted ? node.Name == wanted : LocalMachine.Is(node));
 
     private static string Choose(SiloPlan plan, string? node, PeerClient peers, ClusterConfiguration all, string source)
     {

@@ -57,6 +57,7 @@ internal sealed class ApplicationDirectory : ClusterDirectory
     public override void Complete(ClerkOptions clerk)
     {
         if (!_peers.HasSeeds && _peers.Configuration.Nodes.Count > 0) clerk.Nodes = _peers.Configuration.NodesToAsk(clerk.Nodes);
+        OrleansClerk.FollowNodes(clerk, () => [.. NodeGateways.Select(static gateway => gateway.Name)]);
     }
 
     /// <inheritdoc/>

@@ -13,11 +13,13 @@ internal static class ApplicationPlan
     /// <param name="endpoints">The silo's endpoints; null for a client.</param>
     /// <param name="environment">The base of relative paths; null for the current directory.</param>
     /// <param name="hasOwnTls">Whether the application has called Orleans' <c>UseTls</c>.</param>
+    /// <param name="folders">The claims of this process in its data directory; null if it has none yet.</param>
     /// <exception cref="ClusterException">They are inconsistent.</exception>
     public static SiloPlan Make(
-        QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, IHostEnvironment? environment, bool hasOwnTls = false)
+        QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, IHostEnvironment? environment, bool hasOwnTls = false,
+        NodeFolders? folders = null)
     {
-        string root = environment?.ContentRootPath is { Length: > 0 } given ? Path.GetFullPath(given) : Environment.CurrentDirectory;
+        string root = RootOf(environment);
         ClusterConfiguration configuration = Read(options, cluster, endpoints, root) with
         {
             IsSilo = endpoints is not null, HasApplicationTls = hasOwnTls,
@@ -40,15 +42,67 @@ internal static class ApplicationPlan
         if (endpoints is null || !options.StoresData || options.Connection is not null) return plan;
 
         bool looksUp = endpoints.SiloListeningEndpoint is null;
-        if (options.Nodes.Count > 0 && !HasOwnNode(configuration, options.Node))
-            return plan with { HasSeeds = true, Wanted = options.Node, Listening = ListeningOf(endpoints), LooksUpOwnName = looksUp };
+        bool joins = !string.IsNullOrEmpty(options.Join);
+        if (joins && options.Secret is null)
+        {
+            throw Wrong($"{nameof(options.Join)} needs the cluster's {nameof(options.Secret)}, because a node receives all data. "
+                + "Make one with `quorleans secret new`, and give it to all processes");
+        }
+
+        if (joins || (options.Nodes.Count > 0 && !HasOwnNode(configuration, options.Node)))
+        {
+            return plan with
+            {
+                HasSeeds = true, Wanted = options.Node, Listening = ListeningOf(endpoints), LooksUpOwnName = looksUp,
+                Join = options.Secret is null ? null : MakeJoin(options, endpoints, configuration, configuration.Nodes, folders),
+            };
+        }
+
         plan = plan with { Node = Choose(options.Node, configuration, "") };
-        return options.ClusterFile is null ? plan with { LooksUpOwnName = looksUp } : Place(options, plan, root);
+        if (options.ClusterFile is not null) return Place(options, plan, root);
+        JoinPlan? join = options.Nodes.Count > 0 ? null : MakeJoin(options, endpoints, configuration, [], folders);
+        return plan with { LooksUpOwnName = looksUp, Join = join };
+    }
+
+    /// <summary>Creates the claims of a process in its data directory, without touching the disk.</summary>
+    public static NodeFolders MakeFolders(QuorleansOptions options, IHostEnvironment? environment) =>
+        new(Path.GetFullPath(options.DataDirectory, RootOf(environment)));
+
+    /// <summary>Reads the addresses of <see cref="QuorleansOptions.Join"/>.</summary>
+    /// <exception cref="ClusterException">One of them is malformed.</exception>
+    public static IReadOnlyList<ConfiguredNode> ReadJoin(QuorleansOptions options) => string.IsNullOrEmpty(options.Join) ? [] :
+    [
+        .. options.Join.Split(',', StringSplitOptions.TrimEntries).Select((text, i) =>
+        {
+            (string host, int port) = ParseHost(text, nameof(options.Join), options.Port);
+            bool isAddress = IPAddress.TryParse(host, out IPAddress? address);
+            return MakeNode(FormattableString.Invariant($"n{i + 1}"), address ?? IPAddress.Any, isAddress ? null : host, port, "");
+        }).DistinctBy(static seed => seed.PeerUri),
+    ];
+
+    private static string RootOf(IHostEnvironment? environment) =>
+        environment?.ContentRootPath is { Length: > 0 } given ? Path.GetFullPath(given) : Environment.CurrentDirectory;
+
+    private static JoinPlan MakeJoin(
+        QuorleansOptions options, EndpointOptions endpoints, ClusterConfiguration configuration, IReadOnlyList<ConfiguredNode> seeds,
+        NodeFolders? folders)
+    {
+        string host = options.Address is { Length: > 0 } given ? given : (endpoints.AdvertisedIPAddress ?? IPAddress.Loopback).ToString();
+        if (!HostAddress.TryParse(host, out IPAddress? address, out string? problem))
+            throw Wrong($"{nameof(options.Address)} is '{host}', but {problem}");
+        return new JoinPlan
+        {
+            Folders = folders ?? new NodeFolders(configuration.DataFolder), Seeds = seeds, SeedsAreListed = options.Nodes.Count > 0,
+            Name = options.Node, Host = address?.ToString() ?? host, Port = options.Port, SetsPort = options.Sets.Port,
+            Listening = address is null || endpoints.SiloListeningEndpoint is not null ? ListeningOf(endpoints) : null,
+        };
     }
 
     private static ClusterConfiguration Read(QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, string root) =>
         options switch
         {
+            { Join.Length: > 0 } and not { Connection: null, ClusterFile: null, Nodes.Count: 0 } => throw Wrong(
+                "Join names the cluster, and so does Nodes, ClusterFile or Connection; set one of them"),
             { Connection: not null, ClusterFile: null, Nodes.Count: 0 } => new() { Cluster = "", Nodes = [], Members = [], Replicas = [] },
             { Connection: not null } => throw Wrong(
                 "Connection names a cluster that stores the data, but Nodes or ClusterFile says that these silos do; set one of them"),
@@ -95,7 +149,9 @@ internal static class ApplicationPlan
         {
             1 => here[0].Name,
             0 when source.Length > 0 => throw Wrong($"the cluster of {source} has no node {(node is null ? "at an address of this machine" : $"'{node}'")} ({names}). "
-                + $"Add this machine with the console's command node add, or at the end of {nameof(QuorleansOptions.Nodes)} in all processes. If it is one of these nodes, set {nameof(QuorleansOptions.Node)} to its name. "
+                + $"Give all processes a {nameof(QuorleansOptions.Secret)}, and this one registers itself. Without a secret, add this "
+                + $"machine with the console's command node add, or at the end of {nameof(QuorleansOptions.Nodes)} in all processes. "
+                + $"If it is one of these nodes, set {nameof(QuorleansOptions.Node)} to its name. "
                 + $"For a silo without a node set {nameof(QuorleansOptions.StoresData)} to false"),
             0 => throw Wrong($"none of the nodes is at an address of this machine ({names}). Set {nameof(QuorleansOptions.Node)} to the node that this process is, or {nameof(QuorleansOptions.StoresData)} to false for a silo without a node"),
             _ => throw Wrong($"several of the nodes are on this machine ({names}). Set {nameof(QuorleansOptions.Node)} to the node that this process is"),
@@ -116,9 +172,14 @@ internal static class ApplicationPlan
     private static ClusterConfiguration List(QuorleansOptions options, ClusterOptions cluster, EndpointOptions? endpoints, string data)
     {
         if (options.Port is < 1 or > IPEndPoint.MaxPort) throw Wrong($"{nameof(options.Port)} is {options.Port}; it must be 1 to {IPEndPoint.MaxPort}");
-        if (options.Nodes.Count == 0 && (endpoints is null || !options.StoresData)) throw Wrong($"this process stores no data, and the nodes that do are not named; set {nameof(options.Nodes)}");
-        ConfiguredNode[] nodes = options.Nodes.Count == 0
-            ? [Node(options.Node ?? "n1", IPAddress.Loopback, null, 0)]
+        if (!options.NamesCluster && (endpoints is null || !options.StoresData))
+        {
+            throw Wrong($"this process stores no data, and the nodes that do are not named; set {nameof(options.Join)} or "
+                + nameof(options.Nodes));
+        }
+
+        ConfiguredNode[] nodes = !string.IsNullOrEmpty(options.Join) ? [.. ReadJoin(options)]
+            : options.Nodes.Count == 0 ? [MakeNode(options.Node ?? NodeFolders.FirstName, IPAddress.Loopback, null, 0, data)]
             : [.. options.Nodes.Select((host, i) => Parse(host, FormattableString.Invariant($"n{i + 1}")))];
         string[] first = [.. nodes.Take(3).Select(static node => node.Name)];
         return new ClusterConfiguration
@@ -129,19 +190,34 @@ internal static class ApplicationPlan
 
         ConfiguredNode Parse(string text, string name)
         {
-            if (!Uri.TryCreate($"http://{text}", UriKind.Absolute, out Uri? uri) || uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Host.Length == 0)
-                throw Wrong($"{nameof(options.Nodes)} has '{text}'; it must be a host, such as shop-1 or 10.0.0.1, or a host and a port, such as shop-1:{options.Port}");
-            int port = text.EndsWith(':' + uri.Port.ToString(System.Globalization.CultureInfo.InvariantCulture), StringComparison.Ordinal) ? uri.Port : options.Port;
+            (string host, int port) = ParseHost(text, nameof(options.Nodes), options.Port);
             // A node that has a name instead of an address listens where its silo does. So does a node behind NAT, whose address is not one of its machine.
-            return IPAddress.TryParse(uri.Host.Trim('[', ']'), out IPAddress? address) && (endpoints?.SiloListeningEndpoint is null || IPAddress.IsLoopback(address))
-                ? Node(name, address, null, port)
-                : Node(name, ListeningOf(endpoints), uri.Host.Trim('[', ']'), port);
+            return IPAddress.TryParse(host, out IPAddress? address)
+                && (endpoints?.SiloListeningEndpoint is null || IPAddress.IsLoopback(address))
+                ? MakeNode(name, address, null, port, data)
+                : MakeNode(name, ListeningOf(endpoints), host, port, data);
+        }
+    }
+
+    private static (string Host, int Port) ParseHost(string text, string option, int port)
+    {
+        if (!Uri.TryCreate($"http://{text}", UriKind.Absolute, out Uri? uri) || uri.PathAndQuery != "/" || uri.UserInfo.Length > 0
+            || uri.Host.Length == 0)
+        {
+            throw Wrong($"{option} has '{text}'; it must be a host, such as shop-1 or 10.0.0.1, or a host and a port, such as "
+                + $"shop-1:{port}");
         }
 
-        // The ports of silos and gateways belong to the application; the membership table has them.
-        ConfiguredNode Node(string name, IPAddress address, string? host, int port) =>
-            new() { Name = name, Address = address, Host = host, Silo = 0, Gateway = 0, Http = 0, Peer = port, Data = Path.Combine(data, name) };
+        bool hasPort = text.EndsWith(FormattableString.Invariant($":{uri.Port}"), StringComparison.Ordinal);
+        return (uri.Host.Trim('[', ']'), hasPort ? uri.Port : port);
     }
+
+    // The ports of silos and gateways belong to the application; the membership table has them.
+    private static ConfiguredNode MakeNode(string name, IPAddress address, string? host, int port, string data) =>
+        new()
+        {
+            Name = name, Address = address, Host = host, Silo = 0, Gateway = 0, Http = 0, Peer = port, Data = Path.Combine(data, name),
+        };
 
     private static ClusterException Wrong(string what) => SiloPlan.Wrong(QuorleansOptions.Section, what);
 }

@@ -26,9 +26,9 @@ internal sealed class OptionsSection(IConfiguration builder, IServiceProvider se
             services.GetServices<IPostConfigureOptions<QuorleansOptions>>()).Create(Options.DefaultName);
 
         // Code adds to these lists. Applications with AddOrleans often copy them from the same section, and must not get each entry twice.
-        if (code.Nodes.Count == 0 && code.ClusterFile is null && code.Connection is null) return;
+        if (!code.NamesCluster) return;
         options.Nodes.Clear();
-        options.ClusterFile = null;
+        (options.ClusterFile, options.Join) = (null, null);
         if (code.Connection is null) options.Connection = null;
         else if (code.Connection.Gateways.Count > 0) options.Connection?.Gateways.Clear();
     }
@@ -41,6 +41,12 @@ internal sealed class OptionsSection(IConfiguration builder, IServiceProvider se
             if (section.GetSection(name) is not { Value.Length: > 0 } list) continue;
             throw new ClusterException(ClusterError.Configuration, $"{list.Path} is the text '{list.Value}', but must be a list: "
                 + $"[\"a\", \"b\"] in JSON, or {list.Path}:0, {list.Path}:1 and so on in arguments and environment variables.");
+        }
+
+        if (section.GetSection(nameof(options.Join)) is var join && join.GetChildren().Any())
+        {
+            throw new ClusterException(ClusterError.Configuration,
+                $"{join.Path} is a list, but must be one text, such as \"shop-1,shop-2\".");
         }
 
         section.Bind(options, static binder => binder.ErrorOnUnknownConfiguration = true);

@@ -30,9 +30,23 @@ public sealed class QuorleansOptions
 
     /// <summary>
     /// The hosts of the nodes that store data, in the same order in all processes: an IP address or a DNS name, and a port when it differs from <see cref="Port"/>. The nodes are
-    /// called n1, n2, n3 and so on. A process that joins an existing cluster needs only one of them, and gets the list there. Default: none, the process is a cluster of its own.
+    /// called n1, n2, n3 and so on. A process on another host asks them for the whole list, and joins as with <see cref="Join"/>.
+    /// Default: none.
     /// </summary>
     public IList<string> Nodes { get; } = [];
+
+    /// <summary>
+    /// The address of a running node of the cluster to join, or several with commas: an IP address or a DNS name, and a port if it is
+    /// not <see cref="Port"/>. A process that stores data needs the <see cref="Secret"/>. It registers itself as a new node, and never
+    /// creates a store. Default: null.
+    /// </summary>
+    public string? Join { get; set; }
+
+    /// <summary>
+    /// The IP address or DNS name by which other nodes reach this one, unless <see cref="Nodes"/> or <see cref="ClusterFile"/> names it.
+    /// Set a DNS name if the IP addresses of several nodes may change at once. Default: the silo's <c>AdvertisedIPAddress</c>.
+    /// </summary>
+    public string? Address { get; set; }
 
     /// <summary>A cluster's configuration file, <c>cluster.json</c>, instead of <see cref="Nodes"/>. A relative path begins at the application's content root.</summary>
     public string? ClusterFile { get; set; }
@@ -53,13 +67,19 @@ public sealed class QuorleansOptions
     /// </summary>
     public RaftTransport RaftTransport { get; set; }
 
-    /// <summary>Which of the nodes this process is, such as <c>n1</c>. Default: the one at an address of this machine.</summary>
+    /// <summary>
+    /// Which of the nodes this process is, such as <c>n1</c>. Default: the listed one at an address of this machine. Without a list, the
+    /// first one in <see cref="DataDirectory"/> that has no process, or a new one.
+    /// </summary>
     public string? Node { get; set; }
 
     /// <summary>Whether this process hosts a node. False for silos that only compute. Default: true.</summary>
     public bool StoresData { get; set; } = true;
 
-    /// <summary>The TCP port between nodes, which is open only in a cluster of several. Default: 11115.</summary>
+    /// <summary>
+    /// The TCP port between nodes. Without a list of nodes, further processes on a machine add 10, 20 and so on, and other machines reach
+    /// the port only if <see cref="Secret"/> is set. Default: 11115.
+    /// </summary>
     public int Port
     {
         get => _port ?? DefaultPort;
@@ -94,6 +114,9 @@ public sealed class QuorleansOptions
 
     /// <summary>Whether <see cref="DataDirectory"/> and <see cref="Port"/> are set.</summary>
     internal (bool Directory, bool Port) Sets => (_dataDirectory is not null, _port is not null);
+
+    /// <summary>Whether an option says where other nodes are.</summary>
+    internal bool NamesCluster => Nodes.Count > 0 || ClusterFile is not null || Connection is not null || !string.IsNullOrEmpty(Join);
 
     /// <summary>The options as the code alone sets them, if only the host's configuration has the section; otherwise null.</summary>
     internal QuorleansOptions? WithoutSection { get; set; }

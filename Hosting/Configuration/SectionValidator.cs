@@ -13,7 +13,10 @@ internal sealed partial class SectionValidator(
     : IConfigurationValidator
 {
     private static readonly string[] ClusterSettings =
-        [nameof(QuorleansOptions.Nodes), nameof(QuorleansOptions.ClusterFile), nameof(QuorleansOptions.Connection)];
+    [
+        nameof(QuorleansOptions.Join), nameof(QuorleansOptions.Nodes), nameof(QuorleansOptions.ClusterFile),
+        nameof(QuorleansOptions.Connection),
+    ];
 
     /// <inheritdoc/>
     public void ValidateConfiguration()
@@ -38,11 +41,11 @@ internal sealed partial class SectionValidator(
 
     private void RequireCluster(IConfigurationSection setting, string[] names)
     {
-        bool isAlone = options.Value is { Nodes.Count: 0, ClusterFile: null, Connection: null };
+        bool isAlone = !options.Value.NamesCluster;
         if (!isAlone || !Is(setting, names) || !setting.AsEnumerable().Any(static entry => entry.Value is { Length: > 0 })) return;
         throw new ClusterException(ClusterError.Configuration,
             $"{setting.Path} has no effect, so this process would keep a store of its own. Name the cluster in the section "
-            + $"{QuorleansOptions.Section}, by Nodes, ClusterFile or Connection:Gateways; or remove the setting.");
+            + $"{QuorleansOptions.Section}, by Join, Nodes, ClusterFile or Connection:Gateways; or remove the setting.");
     }
 
     // Versions up to c20f92d4 ignored the section with AddOrleans, and kept the data where the code alone says.

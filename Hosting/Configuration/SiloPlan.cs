@@ -11,11 +11,17 @@ namespace Quorleans.Hosting;
 /// <see cref="QuorleansSiloExtensions.AddQuorleans"/>. <see cref="NodeHost"/> and the services read nothing else.
 /// </summary>
 /// <param name="Configuration">The cluster's nodes.</param>
-/// <param name="Node">The node that this silo hosts; null when it hosts none, or if <see cref="HasSeeds"/>.</param>
+/// <param name="Node">
+/// The node that this silo hosts; null when it hosts none, or if <see cref="HasSeeds"/>. With <see cref="Join"/> it is only the first
+/// choice, and <see cref="NodeHost.Self"/> has the result.
+/// </param>
 internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node)
 {
     /// <summary>Whether the silo hosts a node that the configuration does not name. <see cref="SeedList"/> finds it.</summary>
     public bool HasSeeds { get; init; }
+
+    /// <summary>The settings of a node that may register itself; null if the node must be in a list.</summary>
+    public JoinPlan? Join { get; init; }
 
     /// <summary>The name of that node, if it is set.</summary>
     public string? Wanted { get; init; }
@@ -68,8 +74,8 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>Whether all nodes are in this process.</summary>
     public bool IsEmbedded => Description is not null;
 
-    /// <summary>Whether the silo uses peer ports. The only node of an application without a list of nodes opens none.</summary>
-    public bool HasPeers => Node is null || Configuration.Find(Node).Peer > 0;
+    /// <summary>Whether the silo uses peer ports.</summary>
+    public bool HasPeers => Join is not null || Node is null || Configuration.Find(Node).Peer > 0;
 
     /// <summary>The exception for wrong settings.</summary>
     /// <param name="origin">The source of the settings, such as <c>EmbeddedClusterOptions</c>.</param>
@@ -95,7 +101,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     {
         { IsSilo: true, TlsMode: not TlsMode.Require } =>
             $"TlsMode is {Configuration.TlsMode}, so this process accepts connections without TLS. Go on to Require.",
-        { HasApplicationTls: true, Secret: null } when HostsNode && HasPeers =>
+        { HasApplicationTls: true, Secret: null } when HostsNode && HasPeers && Join is null =>
             "The application uses Orleans' TLS, so keys and values travel only in grain calls. But the store's peer port has no TLS: "
             + "anyone who reaches it can read and change the list of silos and nodes. "
             + $"Set {QuorleansOptions.Section}:Secret to secure it.",

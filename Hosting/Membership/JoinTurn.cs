@@ -22,6 +22,9 @@ internal sealed class JoinTurn(MembersClient members, PeerClient peers, ILocalSi
     // Not the silo's name, because an application may give several silos the same one.
     private string Name => SiloEntry.Key(silo.SiloAddress);
 
+    // A process learns of the other nodes when its own opens.
+    private bool IsAlone => peers.Configuration.Nodes.Count == 1 && !peers.HasSeeds;
+
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -31,8 +34,7 @@ internal sealed class JoinTurn(MembersClient members, PeerClient peers, ILocalSi
             members.Leave();
             return Task.CompletedTask;
         });
-        int nodes = peers.Configuration.Nodes.Count;
-        if (nodes == 0 || (nodes == 1 && !peers.HasSeeds)) return;
+        if (peers.Configuration.Nodes.Count == 0) return;
         // Orleans writes "joining" after the grain services, and "active" just before the stage of that name.
         lifecycle.Subscribe(nameof(JoinTurn), ServiceLifecycleStage.RuntimeGrainServices + 1, TakeAsync, _ => Task.CompletedTask);
         lifecycle.Subscribe(nameof(JoinTurn), ServiceLifecycleStage.Active, _ => EndAsync(), _ => Task.CompletedTask);
@@ -40,6 +42,7 @@ internal sealed class JoinTurn(MembersClient members, PeerClient peers, ILocalSi
 
     private async Task TakeAsync(CancellationToken cancellationToken)
     {
+        if (IsAlone) return;
         long start = time.GetTimestamp();
         try
         {
@@ -55,6 +58,7 @@ internal sealed class JoinTurn(MembersClient members, PeerClient peers, ILocalSi
 
     private async Task EndAsync()
     {
+        if (IsAlone) return;
         try
         {
             await members.ExecuteAsync(new EndTurn(Name)).ConfigureAwait(false);

@@ -191,7 +191,10 @@ public sealed class MembersClient(PeerClient peers, TimeProvider time)
     {
         string said = string.Join("; ", failures.OrderBy(static failure => failure.Key, StringComparer.Ordinal).Select(failure => $"{failure.Key} at {peers.TryFind(failure.Key)?.PeerUri.Authority}: {failure.Value.Message.TrimEnd('.')}"));
         bool isOther = failures.Count > 0 && failures.Values.All(static failure => failure.Code == "OtherCluster");
-        string members = string.Join(", ", peers.Configuration.Members);
+        // The group of a cluster that has grown from one node may be on any nodes.
+        string members = peers.Configuration is { Members.Count: 1, Nodes.Count: > 2 }
+            ? "the nodes that hold it"
+            : string.Join(", ", peers.Configuration.Members);
         return isOther
             ? new ClusterException(ClusterError.OtherCluster, $"The nodes at these addresses belong to another cluster ({said}). Correct the configuration.")
             : new ClusterException(ClusterError.MembersUnavailable, $"The membership table cannot be reached ({said}). A majority of {members} must be up.");

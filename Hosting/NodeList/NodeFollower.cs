@@ -23,6 +23,9 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
     /// <summary>Whether the file contains all nodes, and not only changes. The configuration of a node that starts from seeds lacks the others.</summary>
     public bool KeepsAll { get; init; }
 
+    /// <summary>Whether no configuration has the node's address, so that other nodes depend on its announcement.</summary>
+    public bool IsUnlisted { get; init; }
+
     /// <summary>Reads the list from the disk.</summary>
     /// <exception cref="ClusterException">The file is not usable, or it contains that the node was removed.</exception>
     public void Load()
@@ -59,8 +62,10 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
     public async Task AnnounceAsync(CancellationToken cancellationToken)
     {
         MemberNode place = self.ToMember();
-        // The silo's ports are 0 in an application's silo. All its processes share one list of hosts.
-        if (place.Silo == 0 || peers.Known.Nodes.Contains(place)) return;
+        // The silo's ports are 0 in an application's silo. Processes that share one list of hosts only correct an earlier announcement.
+        bool isNeeded = place.Silo != 0 || (IsUnlisted && peers.Configuration.Nodes.Count > 1)
+            || peers.Known.Nodes.Any(node => node.Name == self.Name);
+        if (!isNeeded || peers.Known.Nodes.Contains(place)) return;
         try
         {
             await members.ExecuteAsync(new PlaceNode(place), cancellationToken).ConfigureAwait(false);
@@ -107,7 +112,7 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
     private async Task LearnAsync(NodesAnswer nodes)
     {
         peers.Learn(nodes);
-        if (nodes.Version <= _kept) return;
+        if (nodes.Version <= _kept || (IsUnlisted && nodes.Version == 0 && peers.Configuration.Nodes.Count == 1)) return;
         try
         {
             NodesAnswer list = KeepsAll ? nodes with { Nodes = [.. peers.Configuration.Nodes.Select(static node => node.ToMember())] } : nodes;

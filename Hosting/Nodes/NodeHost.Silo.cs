@@ -57,6 +57,7 @@ internal sealed partial class NodeHost
         ClusterDescription cluster = Description ?? throw new InvalidOperationException("The store is not open: the silo has not started.");
         clerk.Shards = KeyValue.ShardFunction.Parse(cluster.ShardFunction);
         clerk.Nodes = Peers.Configuration.NodesToAsk(InitialNodes);
+        OrleansClerk.FollowNodes(clerk, () => _silos?.Nodes ?? []);
         return clerk;
     }
 
@@ -88,7 +89,8 @@ internal sealed partial class NodeHost
             await StoreReader.WaitAsync(store, OnWaiting, cancellationToken).ConfigureAwait(false);
         // Orleans has fixed the silo's start time before the wait, and a clock that was corrected makes it older still.
         int generation = silo.GetRequiredService<ILocalSiloDetails>().SiloAddress.Generation;
-        if (Plan.HasPeers && !Plan.IsEmbedded && SiloAddress.AllocateNewGeneration() - generation is > SiloClock.Tolerance and int age)
+        bool hasOthers = Plan.HasPeers && !Plan.IsEmbedded && !(IsUnlisted && Peers.Configuration.Nodes.Count == 1);
+        if (hasOthers && SiloAddress.AllocateNewGeneration() - generation is > SiloClock.Tolerance and int age)
         {
             throw new ClusterException(ClusterError.WrongState, $"{Name} could join only now, {age / 60} minutes after the start of this "
                 + "silo. Orleans would take it for dead. Start the process again.");

@@ -13,7 +13,7 @@ namespace Quorleans.Hosting;
 /// <remarks>Steps: <see cref="OpenAsync"/>, <see cref="PrepareToJoinAsync"/>, the silo's life, and <see cref="CloseAsync"/>.</remarks>
 internal sealed partial class NodeHost : IAsyncDisposable
 {
-    private static readonly TimeSpan UserRefreshTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan UserRefreshTimeout = TimeSpan.FromSeconds(1), GreetingWait = TimeSpan.FromSeconds(5);
     private readonly NodeTransport _transport;
     private readonly CancellationTokenSource _stopping = new();
     private readonly RepeatedProblem _waitLog = new(leastGap: TimeSpan.Zero, TimeProvider.System);
@@ -39,7 +39,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         (Plan, Peers, Members, _loggers, _logger) = (plan, peers, members, loggers, loggers.CreateLogger<NodeHost>());
         _transport = new NodeTransport(peers);
-        if (plan.Node is { } node) Self = peers.Configuration.Find(node);
+        if (plan is { Node: { } node, Join: null }) Self = peers.Configuration.Find(node);
         if (plan.Configuration.HasUsers) Users = new Authenticator(TimeProvider.System) { Refresh = TryLearnUsersAsync };
     }
 
@@ -69,6 +69,12 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     /// <summary>Called when the node was removed from the cluster, and when its disk has failed. Must return at once.</summary>
     public Action<NodeEnd>? Ended { get; set; }
+
+    /// <summary>Called with the reason when the node was stopped because its store is a second one. Must return at once.</summary>
+    public Action<string>? Superseded { get; set; }
+
+    /// <summary>Whether the node is in no configured list, and has found its own name and address.</summary>
+    public bool IsUnlisted { get; private set; }
 
     /// <summary>The subject of log messages.</summary>
     public string Name => Self is { } node ? $"Node {node.Name}" : Plan.HostsNode ? "This node" : "A silo without a node";
@@ -127,22 +133,41 @@ internal sealed partial class NodeHost : IAsyncDisposable
             return;
         }
 
-        // The seed's list replaces the configuration, so look the node up afterwards.
-        string name = Self?.Name
-            ?? await SeedList.FindNodeAsync(Plan, Peers, OnWaiting, TimeProvider.System, either.Token).ConfigureAwait(false);
-        ConfiguredNode self = Self ??= Peers.Configuration.Find(name);
-        Description = await FindClusterAsync(self, either.Token).ConfigureAwait(false);
+        (ConfiguredNode self, bool mayCreate) = await FindNodeAsync(either.Token).ConfigureAwait(false);
+        Self = self;
+        Reception.RefuseSecondStore(self);
+        Description = await FindClusterAsync(self, mayCreate, either.Token).ConfigureAwait(false);
         either.Token.ThrowIfCancellationRequested();
         await OpenNodeAsync(self, Description).ConfigureAwait(false);
     }
 
-    private async Task<ClusterDescription> FindClusterAsync(ConfiguredNode self, CancellationToken cancellationToken)
+    private async Task<FoundNode> FindNodeAsync(CancellationToken cancellationToken)
+    {
+        if (Self is { } configured) return new FoundNode(configured, MayCreate: true);
+        // The seed's list replaces the configuration, so look the node up afterwards.
+        string? name = Plan.Join is null or { SeedsAreListed: true }
+            ? await SeedList.FindNodeAsync(Plan, Peers, OnWaiting, TimeProvider.System, cancellationToken).ConfigureAwait(false)
+            : null;
+        if (name is not null) return new FoundNode(Peers.Configuration.Find(name), MayCreate: true);
+        IsUnlisted = true;
+        return await new NodeFinder(Plan.Join!, Peers, TimeProvider.System).FindAsync(OnWaiting, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<ClusterDescription> FindClusterAsync(ConfiguredNode self, bool mayCreate, CancellationToken cancellationToken)
     {
         Founding founding = _founding = new Founding(Peers, self, TimeProvider.System, _loggers.CreateLogger<Founding>())
         {
-            AllowsInsecure = Plan.AllowsInsecure, DataDirectory = Plan.DataDirectory,
+            AllowsInsecure = Plan.AllowsInsecure, DataDirectory = Plan.DataDirectory, MayCreate = mayCreate,
+            GreetingWait = Plan is { HasApplication: true, Configuration.SendsTls: true } ? GreetingWait : TimeSpan.Zero,
         };
-        _responder = new PeerService(Peers, founding) { Users = Users, Node = () => Service };
+        _responder = new PeerService(Peers, founding)
+        {
+            Users = Users, Node = () => Service, Admission = Plan.HasApplication ? new Admission(Peers, Members) : null,
+            Reception = !Plan.HasApplication ? null : new Reception(self, Peers, founding, _loggers.CreateLogger<Reception>())
+            {
+                FollowsSenders = IsUnlisted, Stop = reason => Superseded?.Invoke(reason),
+            },
+        };
         Peers.Local = (self.Name, _responder);
         Peers.Refusals.Logger = _loggers.CreateLogger<ClusterCertificates>();
         if (Peers.Certificates is { } certificates) _certificateMetrics = new CertificateMetrics(self.Name, certificates);
@@ -150,7 +175,10 @@ internal sealed partial class NodeHost : IAsyncDisposable
         else
         {
             ILogger logger = _loggers.CreateLogger<NodeFollower>();
-            _follower = new(self, Peers, Members, () => Service?.Nodes, Users, TimeProvider.System, logger) { KeepsAll = Plan.HasSeeds };
+            _follower = new(self, Peers, Members, () => Service?.Nodes, Users, TimeProvider.System, logger)
+            {
+                KeepsAll = Plan.HasSeeds || IsUnlisted, IsUnlisted = IsUnlisted,
+            };
             _follower.Load();
             founding.Load();
         }
@@ -161,6 +189,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
             IPAddress named = Plan.LooksUpOwnName
                 ? await OwnAddress.LookUpAsync(self, cancellationToken).ConfigureAwait(false)
                 : self.Address;
+            // Processes on the same machine may join by localhost.
+            bool hasOnePublicAddress = IsUnlisted && named.Equals(self.Address) && !IPAddress.IsLoopback(named);
+            if (hasOnePublicAddress && PortClaims.IsFree(IPAddress.Loopback, self.Peer)) named = IPAddress.Loopback;
             _server = new PeerServer(Peers, _responder);
             await _server.StartAsync(self, Plan.ConfigureLogging, cancellationToken, named).ConfigureAwait(false);
         }
@@ -193,6 +224,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
         {
             if (hasRemotePeers)
                 await DuplicateNode.RefuseAsync(self, service.NodeId, Peers, Members, cancellationToken).ConfigureAwait(false);
+            if (IsUnlisted)
+                await DuplicateNode.RefuseAnnouncedAsync(self, service.NodeId, Peers, Members, cancellationToken).ConfigureAwait(false);
             if (_follower is { } follower)
             {
                 await follower.RefreshAsync(cancellationToken).ConfigureAwait(false);
@@ -214,6 +247,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         await opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_responder is not null) _responder.Raft = null;
         if (Plan.OpensNode && _service is { } service) await service.DisposeAsync().ConfigureAwait(false);
+        Plan.Join?.Folders.Dispose();
     }
 
     // If the membership table has no majority, the node continues with the users that it knows.

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorleans.Grains.Placement;
 
@@ -12,7 +13,10 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan MinReadPause = TimeSpan.FromMilliseconds(50), MaxReadPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan GrowthPause = TimeSpan.FromSeconds(2);
     private readonly CancellationTokenSource _stopping = new();
+    private Task _watching = Task.CompletedTask;
+    private volatile bool _isSuperseded;
     private int _isReading;
 
     /// <inheritdoc/>
@@ -20,9 +24,9 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
     {
         if (host.Plan.Connection is null) nodes.Missing = ReadTable;
         if (!host.Plan.HostsNode) return;
-        host.Ended = OnEnded;
+        (host.Ended, host.Superseded) = (OnEnded, OnSuperseded);
         lifecycle.Subscribe("Quorleans store", NodeHost.OpenStage - 1, OpenAsync);
-        lifecycle.Subscribe("Quorleans checks", NodeHost.OpenStage + 1, CheckAsync);
+        lifecycle.Subscribe("Quorleans checks", NodeHost.OpenStage + 1, CheckAsync, _ => StopWatchingAsync());
     }
 
     /// <inheritdoc/>
@@ -36,12 +40,35 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
     {
         SiloPlan plan = host.Plan;
         foreach (string ignored in plan.Ignored) LogProblem(logger, ignored);
-        if (plan.HasPeers) KeepThreadsReady(plan.SpareThreads);
+        if (plan.HasPeers && plan.Join is not { Seeds.Count: 0 }) KeepThreadsReady(plan.SpareThreads);
         if (plan.Configuration.Source.Length == 0) DataFolder.Create(plan.Configuration.DataFolder);
         await host.OpenAsync(cancellationToken).ConfigureAwait(false);
         // Without other nodes, the membership table would never answer.
         if (host.Peers.Configuration.Nodes.Count == 1 && host.Service?.Problem is { } problem)
             throw new ClusterException(ClusterError.DataDirectory, problem);
+        if (plan.Configuration.Source.Length > 0) return;
+        CancellationToken stopping = _stopping.Token;
+        _watching = Task.Run(() => WatchAsync(stopping), CancellationToken.None);
+        if (!host.IsUnlisted || plan.Join!.Seeds.Count > 0 || host.Peers.Configuration.Nodes.Count > 1) return;
+        if (plan.Configuration.SendsTls) LogJoinAddress(logger, host.Self!.Name, host.Self.PeerUri.Authority);
+        if (host.Service!.IsNew && Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null) LogLonePod(logger);
+    }
+
+    private async Task WatchAsync(CancellationToken cancellationToken)
+    {
+        TimeProvider time = TimeProvider.System;
+        List<Task> watches = [new Greeter(host, time, logger).RunAsync(cancellationToken)];
+        if (host.IsUnlisted) watches.Add(new NeighbourWatch(host.Plan.Join!.Folders, host.Peers, time, logger).RunAsync(cancellationToken));
+        while (host.Peers.Configuration.Nodes.Count == 1 && !cancellationToken.IsCancellationRequested)
+            await Task.Delay(GrowthPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!cancellationToken.IsCancellationRequested) KeepThreadsReady(host.Plan.SpareThreads);
+        await Task.WhenAll(watches).ConfigureAwait(false);
+    }
+
+    private async Task StopWatchingAsync()
+    {
+        if (!_stopping.IsCancellationRequested) await _stopping.CancelAsync().ConfigureAwait(false);
+        await _watching.ConfigureAwait(false);
     }
 
     private async Task CheckAsync(CancellationToken cancellationToken)
@@ -49,11 +76,33 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         ConfiguredNode self = host.Self!;
         SiloAddress silo = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         nodes.Learn([new(silo, self.Name)]);
+        if (services.GetRequiredService<IMembershipTable>() is not RaftMembershipTable)
+            await PublishNodeAsync(cancellationToken).ConfigureAwait(false);
         if (await SingleCopies.DescribeAsync(host.RequireService(), host.Peers.Configuration).ConfigureAwait(false) is { } copies)
             LogProblem(logger, copies);
         if (!host.Plan.HasPeers) return;
         if (await AnnouncedAddress.FindProblemAsync(self, silo.Endpoint.Address, cancellationToken).ConfigureAwait(false) is { } address)
             LogProblem(logger, address);
+    }
+
+    // Orleans uses another provider's table, as in its test clusters. The store's own table must still say which node this silo hosts.
+    private async Task PublishNodeAsync(CancellationToken cancellationToken)
+    {
+        RaftMembershipTable table = services.GetRequiredService<RaftMembershipTable>();
+        ILocalSiloDetails silo = services.GetRequiredService<ILocalSiloDetails>();
+        DateTime now = services.GetMembershipClock().GetUtcNow().UtcDateTime;
+        MembershipEntry entry = new()
+        {
+            SiloAddress = silo.SiloAddress, SiloName = silo.Name, HostName = silo.DnsHostName, RoleName = "", Status = SiloStatus.Active,
+            ProxyPort = silo.GatewayAddress?.Endpoint.Port ?? 0, StartTime = now, IAmAliveTime = now,
+        };
+        while (true)
+        {
+            MembershipTableData rows = await table.ReadAllAsync(cancellationToken).ConfigureAwait(false);
+            if (rows.Members.Any(row => row.Item1.SiloAddress.Equals(silo.SiloAddress))
+                || await table.InsertRowAsync(entry, rows.Version.Next(), cancellationToken).ConfigureAwait(false))
+                return;
+        }
     }
 
     private static void KeepThreadsReady(int spare)
@@ -63,8 +112,19 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         if (spare > 0 && workers < wanted) ThreadPool.SetMinThreads(wanted, completions);
     }
 
+    // The application must end, too: its grains would go on serving the states that they have read from this store.
+    private void OnSuperseded(string reason)
+    {
+        _isSuperseded = true;
+        host.Kill();
+        LogSecondStore(logger, host.Name, reason);
+        Environment.ExitCode = 1;
+        _ = Task.Run(() => services.GetService<IHostApplicationLifetime>()?.StopApplication());
+    }
+
     private void OnEnded(NodeEnd end)
     {
+        if (_isSuperseded) return;
         if (end.State == NodeState.Removed) LogRemoved(logger, host.Self!.Name);
         else LogDiskFailed(logger, host.Name, end.Reason);
     }
@@ -111,6 +171,17 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
     [LoggerMessage(53, LogLevel.Critical, "{Node} stopped, and its silo continues without it: {Reason} "
         + "Check the disk, then start the process again.")]
     private static partial void LogDiskFailed(ILogger logger, string node, string reason);
+
+    [LoggerMessage(233, LogLevel.Critical, "{Node} stops the application: {Reason}")]
+    private static partial void LogSecondStore(ILogger logger, string node, string reason);
+
+    [LoggerMessage(234, LogLevel.Information, "Node {Node} has the only copy of the data. Further processes join it with the same secret "
+        + "and Orleans:Quorleans:Join={Address}")]
+    private static partial void LogJoinAddress(ILogger logger, string node, string address);
+
+    [LoggerMessage(235, LogLevel.Warning, "This pod has created a store of its own, because its settings name no other node. Further "
+        + "replicas would each create another one. Use a StatefulSet, and list its first three pods in Orleans:Quorleans:Nodes.")]
+    private static partial void LogLonePod(ILogger logger);
 
     [LoggerMessage(54, LogLevel.Warning, "{Problem}")]
     private static partial void LogProblem(ILogger logger, string problem);

@@ -59,6 +59,11 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<SiloNodes>();
         // Orleans asks the providers in their order.
         services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider, OwnGrainTypes>());
+        services.AddSingleton(static provider => ApplicationPlan.MakeFolders(
+            provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetService<IHostEnvironment>()));
+        services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
+        services.AddSingleton<IPostConfigureOptions<QuorleansOptions>>(
+            provider => new TestClusterFolder(services, provider.GetRequiredService<IOptions<ClusterOptions>>()));
         services.AddSingleton<NodeHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
         AddNode(silo);
@@ -124,7 +129,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton(provider => ApplicationPlan.Make(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetRequiredService<IOptions<ClusterOptions>>().Value,
             isSilo ? provider.GetRequiredService<IOptions<EndpointOptions>>().Value : null, provider.GetService<IHostEnvironment>(),
-            OrleansTls.IsApplications(provider)));
+            OrleansTls.IsApplications(provider), provider.GetService<NodeFolders>()));
         AddPlannedServices(services);
         return true;
     }

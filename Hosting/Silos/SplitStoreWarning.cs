@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Metadata;
+using Quorleans.Grains.Placement;
 using Quorleans.Grains.Raft;
 
 namespace Quorleans.Hosting;
@@ -41,6 +42,24 @@ internal sealed partial class SplitStoreWarning(IServiceProvider services, SiloP
         await _watching.ConfigureAwait(false);
     }
 
+    private bool IsUnknown(SiloAddress silo) => services.GetRequiredService<SiloNodes>().Find(silo) is null;
+
+    private async Task ReadTableAsync()
+    {
+        while (true)
+        {
+            try
+            {
+                await services.GetRequiredService<RaftMembershipTable>().ReadAllAsync(_stopping.Token).ConfigureAwait(false);
+                return;
+            }
+            catch (ClusterException failure) when (failure.Error == ClusterError.MembersUnavailable)
+            {
+                // The request has waited for its timeout, so the next one follows at once.
+            }
+        }
+    }
+
     private async Task WatchAsync()
     {
         SiloAddress own = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
@@ -50,7 +69,12 @@ internal sealed partial class SplitStoreWarning(IServiceProvider services, SiloP
         {
             await foreach (ClusterManifest cluster in services.GetRequiredService<IClusterManifestProvider>().Updates.WithCancellation(_stopping.Token).ConfigureAwait(false))
             {
-                if (cluster.Silos.Where(silo => !silo.Key.Equals(own) && silo.Value.Grains.ContainsKey(node)).Select(static silo => silo.Key).FirstOrDefault() is not { } other) continue;
+                SiloAddress[] others =
+                    [.. cluster.Silos.Where(silo => silo.Value.Grains.ContainsKey(node)).Select(static silo => silo.Key).Where(IsUnknown)];
+                if (others.Length == 0) continue;
+                // A silo of this store writes its row before it joins Orleans' table.
+                await ReadTableAsync().ConfigureAwait(false);
+                if (Array.Find(others, IsUnknown) is not { } other) continue;
                 LogSplit(logger, own, other);
                 return;
             }
@@ -62,6 +86,6 @@ internal sealed partial class SplitStoreWarning(IServiceProvider services, SiloP
     }
 
     [LoggerMessage(55, LogLevel.Critical, "The silos {Own} and {Other} are in one cluster, but each keeps its own data, so grains find their states only by chance. Stop one of them, and set "
-        + "Nodes to all hosts that store data, without another clustering provider; or keep the data in a separate cluster: options.Connect(\"host:port\").")]
+        + "Join or Nodes to the other, without another clustering provider; or keep the data in a separate cluster: options.Connect(\"host:port\").")]
     private static partial void LogSplit(ILogger logger, SiloAddress own, SiloAddress other);
 }

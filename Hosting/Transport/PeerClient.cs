@@ -119,6 +119,47 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
         lock (_learning) (_file, _now, HasSeeds) = (all, all.With(_known), false);
     }
 
+    /// <summary>Adds the nodes of another node's list that this process does not know.</summary>
+    /// <param name="all">The list.</param>
+    /// <param name="sender">The other node's own address, which replaces the configured one; null keeps that.</param>
+    internal void Meet(NodeAddresses all, NodeAddress? sender)
+    {
+        NodeAddresses met = sender is null ? all : all with { Nodes = [sender, .. all.Nodes] };
+        lock (_learning)
+        {
+            IEnumerable<ConfiguredNode> nodes = _file.Nodes.Where(node => node.Name != sender?.Name).Concat(met.ApplyTo(_file).Nodes)
+                .DistinctBy(static node => node.Name).OrderBy(static node => node.Name, StringComparer.Ordinal);
+            _file = _file with { Nodes = [.. nodes] };
+            _now = _file.With(_known);
+        }
+    }
+
+    /// <summary>Sends a request with JSON to the address of a node, whichever node listens there.</summary>
+    /// <param name="node">Has the address.</param>
+    /// <param name="path">The path.</param>
+    /// <param name="request">The body of a POST; null for a GET.</param>
+    /// <param name="timeout">The timeout.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    /// <exception cref="PeerException">The node cannot be reached, or refuses the request.</exception>
+    /// <exception cref="JsonException">The response is malformed.</exception>
+    internal async Task<T> AskAsync<T>(
+        ConfiguredNode node, string path, object? request, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        byte[]? body = request is null ? null : JsonSerializer.SerializeToUtf8Bytes(request, PeerProtocol.Json);
+        HttpMethod method = body is null ? HttpMethod.Get : HttpMethod.Post;
+        Uri place = PlaceOf(node);
+        try
+        {
+            PeerAnswer answer = await SendAsync(place, "", method, path, body, timeout, cancellationToken).ConfigureAwait(false);
+            return JsonSerializer.Deserialize<T>(answer.Bytes, PeerProtocol.Json) ?? throw new JsonException("The response is null.");
+        }
+        catch (PeerException failure) when (failure.Code is "Unreachable" or "Timeout")
+        {
+            Avoid(node, place);
+            throw;
+        }
+    }
+
     /// <summary>Finds a node by its name, or returns null.</summary>
     internal ConfiguredNode? TryFind(string node) => _now.Nodes.FirstOrDefault(known => known.Name == node);
 
@@ -191,7 +232,7 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
         }
 
-        if (!HasSeeds) request.Headers.Add(PeerProtocol.NodeHeader, node);
+        if (!HasSeeds && node.Length > 0) request.Headers.Add(PeerProtocol.NodeHeader, node);
         if (ClusterId is { } id) request.Headers.Add(PeerProtocol.ClusterIdHeader, id.ToString());
         try
         {

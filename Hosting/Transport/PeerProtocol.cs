@@ -13,6 +13,8 @@ namespace Quorleans.Hosting;
 /// GET  /cluster/addresses                                    → 200 all nodes with their addresses, as far as the node knows
 /// GET  /cluster/founding                                     → 200 a FoundingReport
 /// POST /cluster/founding?id=…&amp;by=…                           → 200 a FoundingReport: the node's disk is bound to the cluster of that id
+/// POST /cluster/join                 a JoinRequest           → 200 a JoinResponse; 403 without TLS from another machine
+/// POST /cluster/greeting             a Greeting              → 200 a GreetingResponse, also from a node with another cluster id
 /// </code>
 /// </summary>
 internal static class PeerProtocol
@@ -30,6 +32,8 @@ internal static class PeerProtocol
     public const string FoundingPath = "/cluster/founding";
     public const string NodesPath = "/cluster/nodes";
     public const string AddressesPath = "/cluster/addresses";
+    public const string JoinPath = "/cluster/join";
+    public const string GreetingPath = "/cluster/greeting";
 
     /// <summary>The maximum size of a request or an answer in bytes. An AppendEntries or a snapshot's chunk has slightly more than 1 MiB.</summary>
     public const int MaximumBytes = 4 << 20;

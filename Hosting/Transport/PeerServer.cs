@@ -80,7 +80,9 @@ internal sealed class PeerServer : IAsyncDisposable
         catch (IOException cause) when (cause.InnerException is AddressInUseException)
         {
             throw new ClusterException(ClusterError.PortInUse,
-                $"Node '{node.Name}' cannot listen on {new IPEndPoint(node.Address, node.Peer)}, its peer port: another program uses it. Stop that program, or choose another port.", cause);
+                $"Node '{node.Name}' cannot listen on {new IPEndPoint(node.Address, node.Peer)}, its peer port: another program uses it. "
+                + "Stop that program, or choose another port. If that program is a node that this process shall join, name its address in "
+                + $"{QuorleansOptions.Section}:{nameof(QuorleansOptions.Join)} instead of {nameof(QuorleansOptions.Nodes)}.", cause);
         }
         catch (SocketException cause)
         {
@@ -124,7 +126,9 @@ internal sealed class PeerServer : IAsyncDisposable
             if (IsTls(http) && !ClusterCertificates.IsOpenToNode(http.Connection.ClientCertificate)
                 && await _service.RefuseClientAsync(http.Request.Method, pathAndQuery, body, ClusterCredentials.ReadHeader(http.Request.Headers.Authorization)).ConfigureAwait(false) is { } refusal)
                 throw new PeerException("Forbidden", refusal, null, null);
-            PeerAnswer answer = await _service.AnswerAsync(new HttpMethod(http.Request.Method), pathAndQuery, body).ConfigureAwait(false);
+            PeerSender sender = new(http.Connection.RemoteIpAddress ?? IPAddress.None, IsTls(http));
+            PeerAnswer answer = await _service.AnswerAsync(new HttpMethod(http.Request.Method), pathAndQuery, body, sender)
+                .ConfigureAwait(false);
             if (answer.LogTimeMs != 0) response.Headers[PeerProtocol.LogTimeHeader] = answer.LogTimeMs.ToString(CultureInfo.InvariantCulture);
             response.ContentLength = answer.Bytes.Length;
             await response.Body.WriteAsync(answer.Bytes, http.RequestAborted).ConfigureAwait(false);
@@ -160,6 +164,8 @@ internal sealed class PeerServer : IAsyncDisposable
                 version.Length == 0 ? $"the request has no header {PeerProtocol.VersionHeader}" : $"the sender supports protocol {version}; this node supports {ProtocolRange.Own}. Upgrade the older of the two, by one version at a time", null, null);
         string cluster = request.Headers[PeerProtocol.ClusterHeader].ToString();
         if (cluster != _peers.Configuration.Cluster) throw new PeerException("OtherCluster", $"this node is in the cluster '{_peers.Configuration.Cluster}', not in '{cluster}'", null, null);
+        // A greeting is meant to find other stores.
+        if (request.Path == PeerProtocol.GreetingPath) return;
         string node = request.Headers[PeerProtocol.NodeHeader].ToString();
         if (node.Length > 0 && node != _name) throw new PeerException("OtherNode", $"this node is '{_name}', not '{node}'", null, null);
         string id = request.Headers[PeerProtocol.ClusterIdHeader].ToString();

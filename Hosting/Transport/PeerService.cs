@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Quorleans.Grains.Raft;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Members;
@@ -26,12 +27,19 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
     /// <summary>Checks the users; null if the cluster has none.</summary>
     public Authenticator? Users { get; init; }
 
+    /// <summary>Registers nodes that join; null if this node does not.</summary>
+    public Admission? Admission { get; init; }
+
+    /// <summary>Handles greetings; null if this node does not.</summary>
+    public Reception? Reception { get; init; }
+
     /// <summary>Answers a request.</summary>
     /// <param name="method">GET or POST.</param>
     /// <param name="pathAndQuery">The path, with its query.</param>
     /// <param name="body">The body; empty if there is none.</param>
+    /// <param name="sender">The origin of the request. Default: this process.</param>
     /// <exception cref="PeerException">The request is refused. <see cref="PeerException.Code"/> determines the HTTP status.</exception>
-    public async Task<PeerAnswer> AnswerAsync(HttpMethod method, string pathAndQuery, byte[] body)
+    public async Task<PeerAnswer> AnswerAsync(HttpMethod method, string pathAndQuery, byte[] body, PeerSender sender = default)
     {
         int mark = pathAndQuery.IndexOf('?', StringComparison.Ordinal);
         string path = mark < 0 ? pathAndQuery : pathAndQuery[..mark];
@@ -45,6 +53,10 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
             PeerProtocol.AddressesPath when !isPost => Answer(NodeAddresses.Of(peers.Configuration)),
             PeerProtocol.FoundingPath when !isPost => Answer(founding.Report()),
             PeerProtocol.FoundingPath => await PrepareAsync(query).ConfigureAwait(false),
+            PeerProtocol.JoinPath when isPost && Admission is { } admission =>
+                Answer(await admission.AdmitAsync(Read<JoinRequest>(body), sender).ConfigureAwait(false)),
+            PeerProtocol.GreetingPath when isPost && Reception is { } reception =>
+                Answer(await Task.Run(() => reception.Receive(Read<Greeting>(body), sender)).ConfigureAwait(false)),
             _ => throw new PeerException("NoPeer", $"a peer port has no {method} {path}", null, null),
         };
     }
@@ -64,7 +76,19 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
         return Users is null ? null : await Users.RefuseAsync(credentials, UserRole.Operate).ConfigureAwait(false);
     }
 
-    private static PeerAnswer Answer<T>(T answer) => new(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(answer, PeerProtocol.Json), 0);
+    private static PeerAnswer Answer<T>(T answer) => new(JsonSerializer.SerializeToUtf8Bytes(answer, PeerProtocol.Json), 0);
+
+    private static T Read<T>(byte[] body)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<T>(body, PeerProtocol.Json) ?? throw new JsonException("It is null.");
+        }
+        catch (JsonException cause)
+        {
+            throw new PeerException("Invalid", $"the request is malformed: {cause.Message}", null, cause);
+        }
+    }
 
     private async Task<byte[]> HandleRaftAsync(byte[] frame)
     {

@@ -40,7 +40,7 @@ public sealed class SeedListTests : IDisposable
         using CancellationTokenSource stop = new();
         using PeerClient peers = Client(Plan("n2"));
         string said = "";
-        Task<string> finding = SeedList.FindNodeAsync(Plan("n2"), peers, message => said = message, time, stop.Token);
+        Task<string?> finding = SeedList.FindNodeAsync(Plan("n2"), peers, message => said = message, time, stop.Token);
         await Eventually.Holds("the wait is explained", () =>
         {
             time.Advance(TimeSpan.FromSeconds(1));

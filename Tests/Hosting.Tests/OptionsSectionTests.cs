@@ -62,6 +62,9 @@ public sealed class OptionsSectionTests : IDisposable, ILoggerProvider, ILogger
     [InlineData("Orleans:Clustering:Nodes:0=a")]
     [InlineData("Orleans:Clustering:ConnectionString=a:1")]
     [InlineData("Quorleans:Nodes:0=a")]
+    [InlineData("Quorleans:Join=a")]
+    [InlineData("Orleans:Clustering:Join=a")]
+    [InlineData("Orleans:Quorleans:Join:0=a")]
     public void Cluster_ThatIsNamedInAWayWithoutEffect_IsRefused(string setting)
     {
         using IHost host = Build([setting, "Orleans:Clustering:ProviderType=Quorleans"], static builder => builder.UseOrleans());

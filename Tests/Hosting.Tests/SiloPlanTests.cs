@@ -14,7 +14,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(_ => { });
         Assert.Equal("n1", plan.Node);
-        Assert.False(plan.HasPeers);
+        Assert.Empty(plan.Join!.Seeds);
         Assert.Equal(Path.Combine(Environment.CurrentDirectory, "quorleans", "n1"), plan.Configuration.Find("n1").Data);
         Assert.Equal("shop%2Feu", plan.Configuration.Cluster);
     }

@@ -11,7 +11,7 @@ public sealed class SingleProcessTests : IDisposable
 
     // One test for all: to start the application takes most of the time.
     [Fact]
-    public async Task DataGrainStateAndStreamSubscriptions_AreThere_AfterKillNine_AndAfterAStop_AndASecondProcessIsRefusedOnThem()
+    public async Task DataGrainStateAndStreamSubscriptions_AreThere_AfterKillNine_AndAfterAStop_AndASecondProcessIsRefusedOnTheirNode()
     {
         // The lock of the data is not one of .NET's, which may be switched off.
         Dictionary<string, string> noLocks = new() { ["DOTNET_SYSTEM_IO_DISABLEFILELOCKING"] = "1" };
@@ -28,7 +28,8 @@ public sealed class SingleProcessTests : IDisposable
             Assert.Equal("garden shed", await first.TryGetAsync("/nodes/shed"));
             Assert.Equal((0, "1 2 \n", ""), await ConsoleProcess.RunAsync(_port + 2, "get", "marks/a"));
 
-            await using GuestProcess second = await GuestProcess.BeginAsync(_folder.Path, Ports.FindRun(3), noLocks);
+            await using GuestProcess second =
+                await GuestProcess.BeginAsync(_folder.Path, Ports.FindRun(3), noLocks, "Orleans:Quorleans:Node=n1");
             Assert.NotEqual(0, await second.Process.WaitAsync());
             Assert.Contains("is in use by process", second.Process.ToString(), StringComparison.Ordinal);
             await first.Process.KillAsync();

@@ -1,0 +1,86 @@
+using Microsoft.Extensions.Logging;
+using Quorleans.Grains.Raft;
+using Quorleans.Raft.Storage;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Handles the <see cref="Greeting"/>s of other nodes.</summary>
+/// <remarks>
+/// <code>
+/// this node has         effect
+/// the same store        it learns the sender's address
+/// no store yet          it joins the sender's cluster instead of creating one
+/// another store         both log it. If this store has one node and the sender's has a majority, this one stops for good
+/// </code>
+/// The last two need the secret. Without it, the sender may be another application that has used this port before.
+/// </remarks>
+/// <param name="self">This node.</param>
+/// <param name="peers">Receives addresses.</param>
+/// <param name="founding">Has or awaits the cluster's description.</param>
+/// <param name="logger">Receives the addresses of other stores.</param>
+internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, Founding founding, ILogger logger)
+{
+    private const string MarkName = ".second-store";
+    private readonly RepeatedProblem _conflicts = new(leastGap: TimeSpan.FromMinutes(1), TimeProvider.System);
+    private int _isStopped;
+
+    /// <summary>Whether a sender's own address replaces the known one. A configured list has priority.</summary>
+    public bool FollowsSenders { get; init; }
+
+    /// <summary>Called once with the reason if this node's store is a second one. It must stop the node, and return at once.</summary>
+    public required Action<string> Stop { get; init; }
+
+    /// <summary>Refuses the folder of a store that was found to be a second one.</summary>
+    /// <exception cref="ClusterException">It is such a folder.</exception>
+    public static void RefuseSecondStore(ConfiguredNode node)
+    {
+        if (File.Exists(Path.Combine(node.Data, MarkName))) throw new ClusterException(ClusterError.OtherCluster, Explain(node));
+    }
+
+    /// <summary>Handles a greeting.</summary>
+    /// <exception cref="PeerException">It is incomplete, or comes from another machine without TLS.</exception>
+    public GreetingResponse Receive(Greeting greeting, PeerSender sender)
+    {
+        if (!sender.HasTls && !sender.IsLoopback) throw new PeerException("Forbidden", "a greeting needs TLS", null, null);
+        if (greeting is not { To: not null, From.Host: not null, Cluster.Nodes: not null, Nodes.Nodes: { } nodes }
+            || nodes.Count > ClusterConfiguration.MaximumNodes || !nodes.Append(greeting.From).All(IsValid))
+            throw new PeerException("Invalid", "the greeting is malformed", null, null);
+        ClusterDescription? own = founding.Description;
+        bool isSame = own?.ClusterId == greeting.Cluster.ClusterId;
+        bool isInvited = own is null && sender.HasTls && founding.Invite(greeting.To, greeting.From, greeting.Cluster);
+        if (isInvited || (isSame && FollowsSenders && greeting.From.Name != self.Name))
+            peers.Meet(greeting.Nodes, FollowsSenders ? greeting.From : null);
+        if (own is null || isSame || !sender.HasTls) return new GreetingResponse(false);
+        string address = FormattableString.Invariant($"{greeting.From.Host}:{greeting.From.Peer}");
+        lock (_conflicts)
+            if (_conflicts.IsDue(address)) LogOtherStore(logger, self.Name, address);
+        if (greeting.HasMajority && peers.Configuration.Nodes.Count == 1 && Interlocked.Exchange(ref _isStopped, 1) == 0) Retire(address);
+        return new GreetingResponse(true);
+    }
+
+    private static bool IsValid(NodeAddress? node) => node is { Name: not null, Peer: > 0 and <= System.Net.IPEndPoint.MaxPort }
+        && Uri.CheckHostName(node.Host) != UriHostNameType.Unknown;
+
+    private static string Explain(ConfiguredNode node) =>
+        $"'{node.Data}' has a second store: a running cluster with the same secret and ServiceId expects its own node at this address. "
+        + "This happens if a node loses its disk and starts while it cannot be reached. The cluster lacks the writes to this store. "
+        + "Move the folder away and start again; the process then returns to the cluster. To use this store nevertheless, give it "
+        + $"another secret and delete the file {MarkName} in its folder.";
+
+    private void Retire(string address)
+    {
+        Stop(Explain(self));
+        try
+        {
+            new LocalDisk(self.Data).Replace(MarkName, System.Text.Encoding.UTF8.GetBytes(address));
+        }
+        catch (DiskException)
+        {
+            // After a restart, the next greeting stops the node again.
+        }
+    }
+
+    [LoggerMessage(231, LogLevel.Critical, "Node {Node} was called by a node at {Address} that has another store with the same secret and "
+        + "ServiceId. Writes to one store are missing in the other. Stop the process whose store you do not need.")]
+    private static partial void LogOtherStore(ILogger logger, string node, string address);
+}

@@ -1,0 +1,100 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.TestingHost;
+using Quorleans.Clerk;
+using Silo = Quorleans.Hosting.Tests.JoiningSilos.Silo;
+
+namespace Quorleans.Hosting.Tests;
+
+/// <summary>Processes with the same settings on one machine.</summary>
+public sealed class IdenticalProcessesTests
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Processes_ThatStartTogether_ShareOneStore_AndFindTheirFoldersAgain()
+    {
+        await using JoiningSilos silos = new();
+        Silo[] all = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => silos.Begin("a").StartedAsync()));
+        Assert.Equal(["n1", "n2", "n3"], all.Select(static silo => silo.Node.Self!.Name).Order());
+        Assert.All(all, static silo => Assert.Equal(IPAddress.Loopback, silo.Node.Self!.Address));
+        foreach (Silo silo in all) await silo.Clerk.AppendAsync("k", "x", Stop);
+        await JoinTests.AddReplicasAsync(all[0]);
+        (string, Guid)[] disks = DisksOf(all);
+        await Task.WhenAll(all.Select(static silo => silo.StopAsync()));
+
+        Silo alone = silos.Begin("a");
+        await silos.LogsAsync("has the folders of 3 nodes, but no process runs n2, n3");
+        Assert.False(alone.HasStarted);
+        all = await Task.WhenAll(alone.StartedAsync(), silos.Begin("a").StartedAsync(), silos.Begin("a").StartedAsync());
+        Assert.Equal(disks, DisksOf(all));
+
+        // The folders beside the lost one show that a store exists.
+        await alone.StopAsync();
+        Directory.Delete(Path.Combine(silos.DataOf("a"), "n1"), recursive: true);
+        alone = await silos.Begin("a").StartedAsync();
+        Assert.Equal("n1", alone.Node.Self!.Name);
+        Assert.Equal("xxx", await alone.Clerk.GetStringAsync("k", Stop));
+
+        static (string, Guid)[] DisksOf(Silo[] all) =>
+            [.. all.Select(static silo => (silo.Node.Self!.Name, silo.Node.Service!.NodeId)).Order()];
+    }
+
+    [Fact]
+    public async Task OrleansDefaultPorts_StayWithOneProcess_AndTheOthersGetFreeOnes()
+    {
+        await using JoiningSilos silos = new();
+        IHost[] hosts = [.. Enumerable.Range(0, 3).Select(_ =>
+        {
+            HostApplicationBuilder builder = silos.CreateBuilder();
+            builder.UseOrleans(static silo =>
+                silo.UseQuorleans().Configure<EndpointOptions>(static options => options.AdvertisedIPAddress = IPAddress.Loopback));
+            return builder.Build();
+        })];
+        try
+        {
+            EndpointOptions[] all = await Task.WhenAll(
+                hosts.Select(static host => Task.Run(() => host.Services.GetRequiredService<IOptions<EndpointOptions>>().Value, Stop)));
+            Assert.Equal(6, all.SelectMany(static ports => (int[])[ports.SiloPort, ports.GatewayPort]).Distinct().Count());
+            Assert.Single(all, static ports => ports is { SiloPort: 11111, GatewayPort: 30000 });
+        }
+        finally
+        {
+            foreach (IHost host in hosts) host.Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task OrleansTestClusters_WorkWithTheirDefaults_AndKeepTheirDataApart()
+    {
+        await using InProcessTestCluster one = Build(new InProcessTestClusterBuilder()), other = Build(new InProcessTestClusterBuilder(1));
+        await Task.WhenAll(one.DeployAsync(), other.DeployAsync());
+        Assert.Equal(2, one.Silos.Count);
+        foreach (InProcessSiloHandle silo in one.Silos) await ClerkOf(silo).AppendAsync("k", "x", Stop);
+        Assert.Equal("xx", await ClerkOf(one.Silos[0]).GetStringAsync("k", Stop));
+        Assert.Null(await ClerkOf(other.Silos[0]).GetStringAsync("k", Stop));
+        await one.RestartSiloAsync(one.Silos.Single(static silo => silo.ServiceProvider.GetRequiredService<NodeHost>().Self!.Name == "n1"));
+        foreach (InProcessSiloHandle silo in one.Silos) Assert.Equal("xx", await ClerkOf(silo).GetStringAsync("k", Stop));
+
+        static IClerk ClerkOf(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<IClerk>();
+
+        static InProcessTestCluster Build(InProcessTestClusterBuilder builder)
+        {
+            builder.Options.ConfigureFileLogging = false;
+            return builder.ConfigureSilo(static (_, silo) =>
+                silo.UseQuorleans().Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = JoiningSilos.Limit)).Build();
+        }
+    }
+
+    [Fact]
+    public async Task ProcessThatRanAlone_IsRefusedUnderAnotherName()
+    {
+        await using JoiningSilos silos = new();
+        await (await silos.Begin("a").StartedAsync()).StopAsync();
+        string refusal = await silos.Begin("a", static options => options.Node = "kv").RefusedAsync();
+        Assert.Contains("start the process as node 'n1' again", refusal, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,110 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+using Silo = Quorleans.Hosting.Tests.JoiningSilos.Silo;
+
+namespace Quorleans.Hosting.Tests;
+
+/// <summary>Processes that join by one address and the secret, and the ways into a second store.</summary>
+public sealed class JoinTests
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    // One test for all: each step needs the cluster of the one before.
+    [Fact]
+    public async Task FirstProcess_ThatLostItsFolder_ReturnsToItsCluster_OrStopsWithItsSecondStore()
+    {
+        await using JoiningSilos silos = new();
+        Silo first = await silos.BeginSecured("a", 0).StartedAsync();
+        await first.Clerk.PutAsync("k", "1", Stop);
+        (Guid cluster, Guid disk) = (first.Node.Description!.ClusterId, first.Node.Service!.NodeId);
+        Silo[] others = [silos.BeginSecured("b", 1, silos.First), silos.BeginSecured("c", 2, silos.First)];
+        foreach (Silo other in others) Assert.Equal("1", await (await other.StartedAsync()).Clerk.GetStringAsync("k", Stop));
+        Assert.Equal(["n2", "n3"], others.Select(static other => other.Node.Self!.Name).Order());
+        await AddReplicasAsync(first);
+
+        await first.StopAsync();
+        Directory.Delete(silos.DataOf("a"), recursive: true);
+        await others[0].Clerk.AppendAsync("k", "2", Stop);
+        first = await silos.BeginSecured("a", 0).StartedAsync();
+        Assert.Equal(("n1", cluster), (first.Node.Self!.Name, first.Node.Description!.ClusterId));
+        Assert.NotEqual(disk, first.Node.Service!.NodeId);
+        Assert.Equal("12", await first.Clerk.GetStringAsync("k", Stop));
+
+        // The others cannot reach it on another port, as in a partition.
+        await first.StopAsync();
+        Directory.Delete(silos.DataOf("a"), recursive: true);
+        Silo second = await silos.BeginSecured("a", 3).StartedAsync();
+        Assert.NotEqual(cluster, second.Node.Description!.ClusterId);
+        await second.StopAsync();
+        Assert.Contains("Two stores cannot be merged", await silos.BeginSecured("a", 3, others[0].Node.Self!.PeerUri.Authority)
+            .RefusedAsync(), StringComparison.Ordinal);
+        second = silos.BeginSecured("a", 0);
+        await silos.LogsAsync("has a second store");
+        IHostApplicationLifetime lifetime = second.Services.GetRequiredService<IHostApplicationLifetime>();
+        await silos.HoldsAsync("it ends", () => Task.FromResult(lifetime.ApplicationStopping.IsCancellationRequested));
+        Environment.ExitCode = 0;
+        await second.StopAsync();
+        Assert.Contains("has a second store", await silos.BeginSecured("a", 0).RefusedAsync(), StringComparison.Ordinal);
+
+        // The remedy works, also with settings that name the process itself.
+        Directory.Delete(Path.Combine(silos.DataOf("a"), "n1"), recursive: true);
+        first = await silos.BeginSecured("a", 0, silos.First).StartedAsync();
+        Assert.Equal("12", await first.Clerk.GetStringAsync("k", Stop));
+    }
+
+    [Fact]
+    public async Task Process_WhoseSeedIsDown_WaitsAndCreatesNothing()
+    {
+        await using JoiningSilos silos = new();
+        Silo waiting = silos.BeginSecured("b", 1, silos.First);
+        await silos.LogsAsync($"No node of its cluster admits it yet ({silos.First}");
+        Assert.False(waiting.HasStarted);
+        Assert.Empty(Directory.GetDirectories(silos.DataOf("b")));
+    }
+
+    [Fact]
+    public async Task HostThatTheListLacks_RegistersItself_AndFindsItsNodeAgain()
+    {
+        await using JoiningSilos silos = new();
+        Silo first = await silos.Begin("a", options =>
+        {
+            options.Secret = silos.Secret;
+            options.Nodes.Add(silos.First);
+        }).StartedAsync();
+        await first.Clerk.PutAsync("k", "1", Stop);
+        for (int start = 0; start < 2; start++)
+        {
+            Silo added = await silos.Begin("b", options =>
+            {
+                (options.Secret, options.Node, options.Address) = (silos.Secret, "shop-3", "localhost");
+                options.Port += PortClaims.Step;
+                options.Nodes.Add(silos.First);
+            }).StartedAsync();
+            Assert.Equal("1", await added.Clerk.GetStringAsync("k", Stop));
+            Assert.Equal(start == 0, added.Node.Service!.IsNew);
+            Assert.Equal($"localhost:{silos.Port + PortClaims.Step}", first.Node.Peers.TryFind("shop-3")!.PeerUri.Authority);
+            await added.StopAsync();
+        }
+
+        HostApplicationBuilder builder = silos.CreateBuilder();
+        builder.UseOrleansClient(client =>
+            client.UseQuorleansClustering(options => (options.Join, options.Secret) = (silos.First, silos.Secret)));
+        using IHost outside = builder.Build();
+        await outside.StartAsync(Stop);
+        Assert.Equal("1", await outside.Services.GetRequiredService<IClerk>().GetStringAsync("k", Stop));
+        await outside.StopAsync(Stop);
+    }
+
+    /// <summary>Gives n2 and n3 a replica of every group.</summary>
+    internal static async Task AddReplicasAsync(Silo silo)
+    {
+        GroupAdministrator groups = new(silo.Services.GetRequiredService<IGrainFactory>(), ["n1", "n2", "n3"]);
+        foreach (string group in (string[])[GroupNames.Controller, "g1", GroupNames.Members])
+        {
+            foreach (string node in (string[])["n2", "n3"])
+                await groups.AddReplicaAsync(group, node, new MembershipOptions { Force = true }, Stop);
+        }
+    }
+}
