@@ -35,8 +35,11 @@ public sealed class AdmissionTests
         Task<string[]> AdmitAsync(JoinRequest[] all) =>
             Task.WhenAll(all.Select(async request => (await admission.AdmitAsync(request, default)).Node));
 
-        async Task RefusedAsync(JoinRequest request, PeerSender sender, string reason) => Assert.Contains(
-            reason, (await Assert.ThrowsAsync<PeerException>(() => admission.AdmitAsync(request, sender))).Message, StringComparison.Ordinal);
+        async Task RefusedAsync(JoinRequest request, PeerSender sender, string reason)
+        {
+            PeerException refusal = await Assert.ThrowsAsync<PeerException>(() => admission.AdmitAsync(request, sender));
+            Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+        }
     }
 
     [Theory]
@@ -46,7 +49,7 @@ public sealed class AdmissionTests
     [InlineData("set one of them", "127.0.0.1", true, true)]
     public void WrongJoin_IsRefused(string problem, string join, bool hasSecret, bool hasNodes)
     {
-        QuorleansOptions options = new() { Join = join, Secret = hasSecret ? Clerk.ClusterSecret.Create() : null };
+        QuorleansOptions options = new() { Join = join, Secret = hasSecret ? ClusterSecret.Create() : null };
         if (hasNodes) options.Nodes.Add("127.0.0.1");
         ClusterException refusal = Assert.Throws<ClusterException>(
             () => ApplicationPlan.Make(options, new ClusterOptions(), new EndpointOptions(), environment: null));

@@ -74,6 +74,7 @@ public sealed class JoinTests
             options.Nodes.Add(silos.First);
         }).StartedAsync();
         await first.Clerk.PutAsync("k", "1", Stop);
+        Guid? disk = null;
         for (int start = 0; start < 2; start++)
         {
             Silo added = await silos.Begin("b", options =>
@@ -83,7 +84,7 @@ public sealed class JoinTests
                 options.Nodes.Add(silos.First);
             }).StartedAsync();
             Assert.Equal("1", await added.Clerk.GetStringAsync("k", Stop));
-            Assert.Equal(start == 0, added.Node.Service!.IsNew);
+            Assert.Equal(disk ??= added.Node.Service!.NodeId, added.Node.Service!.NodeId);
             Assert.Equal($"localhost:{silos.Port + PortClaims.Step}", first.Node.Peers.TryFind("shop-3")!.PeerUri.Authority);
             await added.StopAsync();
         }
