@@ -46,6 +46,10 @@ internal interface ICluster : IAsyncDisposable
     /// <returns>Null if the node leads now; otherwise the error message.</returns>
     Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken);
 
+    /// <summary>Asks the cluster whether this user has the role operate. A cluster without users says yes.</summary>
+    /// <exception cref="UnauthorizedAccessException">The user has another role.</exception>
+    Task RequireOperatorAsync(CancellationToken cancellationToken);
+
     /// <summary>Captures a consistent snapshot of all keys and values.</summary>
     /// <param name="timeout">The time to wait for groups without a leader and for moving shards.</param>
     /// <param name="cancellationToken">Gives up.</param>

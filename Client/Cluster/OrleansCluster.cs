@@ -148,6 +148,41 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     }
 
     /// <inheritdoc/>
+    /// <remarks>Ending a capture needs the role in every release, and has no effect for the ticket 0, which no capture has.</remarks>
+    public async Task RequireOperatorAsync(CancellationToken cancellationToken)
+    {
+        IEnumerable<string> listed = (await FindMapAsync(cancellationToken))?.Nodes.Select(static node => node.Name) ?? [];
+        await foreach (Task<string?> answer in Task.WhenEach(_options.Nodes.Union(listed, StringComparer.Ordinal).Select(RefusalOfAsync)))
+        {
+            if (await answer is not { } refusal) continue;
+            if (refusal.Length == 0) return;
+            throw new UnauthorizedAccessException(refusal);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        throw new ClientException("no node answers, so nothing was changed; see: status");
+
+        // Empty if the node allows the call, and null if it does not answer.
+        async Task<string?> RefusalOfAsync(string node)
+        {
+            try
+            {
+                return await _calls.CallAsync(node, EndAsync, HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                return (e as UnauthorizedAccessException)?.Message;
+            }
+
+            async Task<string> EndAsync(IGrainFactory route)
+            {
+                await Replica(route, _options.Group, node).EndCapture(0);
+                return "";
+            }
+        }
+    }
+
+    /// <inheritdoc/>
     public async Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         try

@@ -52,6 +52,8 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
         public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
             cluster.TransferLeadershipAsync(group, node, cancellationToken);
 
+        public Task RequireOperatorAsync(CancellationToken cancellationToken) => cluster.RequireOperatorAsync(cancellationToken);
+
         public Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken) => cluster.CaptureAsync(timeout, cancellationToken);
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;

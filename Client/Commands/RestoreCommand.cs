@@ -15,21 +15,26 @@ internal sealed class RestoreCommand : ClusterCommand
         Description = "Write into a store that already has keys, grain states or reminders. Keys that are not in the backup remain.",
     };
 
+    private readonly RestoreGrainOptions _grain = new();
+
     public RestoreCommand(ClientContext context)
-        : base(context, "restore", "Write a backup into a new cluster, of any number of nodes.",
+        : base(context, "restore", "Write a backup into a new cluster, of any number of nodes, or bring one grain back.",
             "The command checks the whole file before it writes the first key; it cannot do that with standard input. After an interruption, repeat the command with --overwrite to continue. Keys get new versions. Expiring keys keep their remaining time.",
-            "restore monday.qbackup", "restore monday.qbackup --prefix monday/", "restore - < monday.qbackup")
+            "restore monday.qbackup", "restore monday.qbackup --prefix monday/", "restore - < monday.qbackup",
+            "restore monday.qbackup --grain cart/ann --overwrite")
     {
         Add(_file);
         Add(_prefix);
         Add(_overwrite);
         OptionRules.RefuseEmpty(_prefix);
+        _grain.AddTo(this, _prefix);
     }
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
         string path = parsed.GetRequiredValue(_file);
+        if (_grain.IsGiven(parsed)) return await _grain.RestoreAsync(Context, parsed, cluster, path, parsed.GetValue(_overwrite), cancellationToken);
         byte[] prefix = ShellArguments.ToBytes(parsed.GetValue(_prefix) ?? "");
         if (!BackupContent.Includes(prefix))
             throw ClientException.Usage($"keys with the prefix {TextEscaper.Quote(prefix)} hold the cluster's own records; choose another");

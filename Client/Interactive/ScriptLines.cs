@@ -12,12 +12,15 @@ internal static class ScriptLines
     /// <exception cref="ClientException">A line is longer than the limit.</exception>
     public static async IAsyncEnumerable<byte[]> ReadAsync(Stream input, int lineBytesMax, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        PipeReader reader = await SkipMarkAsync(PipeReader.Create(input), cancellationToken);
+        PipeReader reader = await SkipMarkAsync(PipeReader.Create(input, new(bufferSize: 1 << 16)), cancellationToken);
+        long searched = 0;
         while (true)
         {
             ReadResult read = await reader.ReadAsync(cancellationToken);
             ReadOnlySequence<byte> buffer = read.Buffer;
-            while (TryTakeLine(ref buffer, read.IsCompleted, out byte[] line)) yield return line;
+            // Without the offset, a long line would be searched from its beginning after each read.
+            for (; TryTakeLine(ref buffer, searched, read.IsCompleted, out byte[] line); searched = 0) yield return line;
+            searched = buffer.Length;
             if (read.IsCompleted) break;
             if (buffer.Length > lineBytesMax) throw ClientException.Usage($"a line of the script is longer than {lineBytesMax} bytes");
             reader.AdvanceTo(buffer.Start, buffer.End);
@@ -46,10 +49,10 @@ internal static class ScriptLines
         return encoding is null ? reader : PipeReader.Create(Encoding.CreateTranscodingStream(reader.AsStream(), encoding, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false)));
     }
 
-    private static bool TryTakeLine(ref ReadOnlySequence<byte> buffer, bool last, out byte[] line)
+    private static bool TryTakeLine(ref ReadOnlySequence<byte> buffer, long searched, bool last, out byte[] line)
     {
         line = [];
-        if (buffer.PositionOf((byte)'\n') is { } end)
+        if (buffer.Slice(searched).PositionOf((byte)'\n') is { } end)
         {
             line = Trim(buffer.Slice(0, end));
             buffer = buffer.Slice(buffer.GetPosition(1, end));

@@ -6,7 +6,8 @@ namespace Quorleans.Client;
 /// <param name="output">The output.</param>
 /// <param name="time">The clock.</param>
 /// <param name="what">The finished action, such as <c>restored</c>.</param>
-internal sealed class ProgressLine(ClientOutput output, TimeProvider time, string what) : IDisposable
+/// <param name="noun">The things that are counted.</param>
+internal sealed class ProgressLine(ClientOutput output, TimeProvider time, string what, string noun = "keys") : IDisposable
 {
     private const long Mebibyte = 1 << 20;
     private readonly TimeSpan _pause = output.IsErrorTerminal ? TimeSpan.FromMilliseconds(200) : TimeSpan.FromSeconds(10);
@@ -25,7 +26,7 @@ internal sealed class ProgressLine(ClientOutput output, TimeProvider time, strin
         double seconds = Math.Max(0.001, time.GetElapsedTime(_start).TotalSeconds);
         string share = allBytes > 0 ? string.Create(CultureInfo.InvariantCulture, $"{Math.Min(100, 100 * bytes / allBytes)} %, ") : "";
         string size = bytes > 0 ? string.Create(CultureInfo.InvariantCulture, $", {bytes / Mebibyte} MiB, {bytes / seconds / Mebibyte:F1} MiB/s") : "";
-        string text = string.Create(CultureInfo.InvariantCulture, $"{share}{keys} keys {what}{size}");
+        string text = string.Create(CultureInfo.InvariantCulture, $"{share}{keys} {noun} {what}{size}");
         if (output.IsErrorTerminal) output.Error.Write($"\r{text.PadRight(_width)}");
         else output.Error.WriteLine(text);
         _width = text.Length;

@@ -37,6 +37,25 @@ internal static class TextEscaper
     public static string Quote(ReadOnlySpan<byte> bytes, int bytesMax = 64) =>
         bytes.Length <= bytesMax ? $"\"{Escape(bytes)}\"" : $"\"{Escape(bytes[..bytesMax])}…\" ({bytes.Length} bytes)";
 
+    /// <summary>Renders valid JSON as equal JSON: the characters that a terminal would interpret become escapes of JSON.</summary>
+    public static byte[] EscapeJson(ReadOnlySpan<byte> json)
+    {
+        StringBuilder text = new(json.Length);
+        foreach (Rune rune in Encoding.UTF8.GetString(json).EnumerateRunes())
+        {
+            // Valid JSON has control characters of ASCII only as white space.
+            if (rune.Value < 0x7F) text.Append((char)rune.Value);
+            else if (IsHarmless(rune)) text.Append(rune.ToString());
+            else foreach (char half in rune.ToString()) text.Append(CultureInfo.InvariantCulture, $"\\u{(int)half:x4}");
+        }
+
+        return Encoding.UTF8.GetBytes(text.ToString());
+    }
+
+    private static bool IsHarmless(Rune rune) => rune.Value == ZeroWidthJoiner || Rune.GetUnicodeCategory(rune)
+        is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
+            or UnicodeCategory.ParagraphSeparator or UnicodeCategory.OtherNotAssigned or UnicodeCategory.PrivateUse);
+
     private static void AppendRune(StringBuilder text, Rune rune, bool keepLines)
     {
         switch (rune.Value)
@@ -47,10 +66,7 @@ internal static class TextEscaper
             case '\\': text.Append("\\\\"); return;
         }
 
-        bool harmless = rune.Value == ZeroWidthJoiner || Rune.GetUnicodeCategory(rune)
-            is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
-                or UnicodeCategory.ParagraphSeparator or UnicodeCategory.OtherNotAssigned or UnicodeCategory.PrivateUse);
-        if (harmless) text.Append(rune.ToString());
+        if (IsHarmless(rune)) text.Append(rune.ToString());
         else if (rune.Value < 0x80) text.Append(CultureInfo.InvariantCulture, $"\\x{rune.Value:x2}");
         else text.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:x4}");
     }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -37,6 +38,24 @@ internal static class KeyText
             key.Advance(3);
             name = name[1..];
         }
+    }
+
+    /// <summary>Reverses <see cref="Append"/>.</summary>
+    /// <param name="escaped">A part of a key.</param>
+    public static byte[] Unescape(ReadOnlySpan<byte> escaped)
+    {
+        byte[] name = escaped.ToArray();
+        if (!escaped.Contains((byte)'%')) return name;
+        int length = 0;
+        for (int at = 0; at < escaped.Length; at++)
+        {
+            if (escaped[at..] is [(byte)'%', _, _, ..]
+                && byte.TryParse(escaped.Slice(at + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out byte value))
+                (name[length++], at) = (value, at + 2);
+            else name[length++] = escaped[at];
+        }
+
+        return name[..length];
     }
 
     /// <summary>A name, escaped, or its hash when that would be long.</summary>

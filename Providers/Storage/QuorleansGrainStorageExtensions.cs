@@ -77,6 +77,9 @@ public static class QuorleansGrainStorageExtensions
         services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
         UnreadSettings.Add(services);
         services.ConfigureNamedOptionForLogging<QuorleansGrainStorageOptions>(name);
+        services.TryAddKeyedSingleton(name, (provider, _) => new GrainStates(provider, name));
+        if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
+            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
         return services.AddGrainStorage(name, Create);
     }
 

@@ -104,6 +104,17 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
         return record;
     }
 
+    /// <summary>The identity that a record repeats, for a reader that knows only its hashed key. <see cref="Decode"/> checks the rest.</summary>
+    /// <param name="value">The value in the store.</param>
+    /// <returns>Null if the record has none.</returns>
+    public static byte[]? IdentityOf(ReadOnlySpan<byte> value)
+    {
+        if (value.Length < FixedBytes + sizeof(int) || ((StateFlags)value[1] & StateFlags.HasIdentity) == 0) return null;
+        int length = BinaryPrimitives.ReadInt32LittleEndian(value[FixedBytes..]);
+        ReadOnlySpan<byte> rest = value[(FixedBytes + sizeof(int))..];
+        return (uint)length <= (uint)rest.Length ? rest[..length].ToArray() : null;
+    }
+
     private static QuorleansStorageException Damaged(StateKey key, string why) =>
         new(ClerkError.Invalid, OperationOutcome.DidNotHappen, $"Cannot read the value of key {key}: {why}.");
 }

@@ -82,6 +82,11 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
     public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
         Task.FromResult(TransferProblem);
 
+    public bool IsOperator { get; set; } = true;
+
+    public Task RequireOperatorAsync(CancellationToken cancellationToken) =>
+        IsOperator ? Task.CompletedTask : throw new UnauthorizedAccessException("this needs the role operate.");
+
     public int Captures { get; private set; }
 
     /// <summary>The last capture's <see cref="FakeStoreReader.LifetimesAhead"/>.</summary>

@@ -1,0 +1,76 @@
+using System.CommandLine;
+using Quorleans.Client.States;
+using Quorleans.Hosting;
+using Quorleans.Providers.States;
+
+namespace Quorleans.Client.Commands;
+
+/// <summary>The options that select grains, for all commands that do.</summary>
+internal sealed class GrainOptions
+{
+    private const int MostTypesCompared = 200, MostTypesNamed = 20;
+
+    public GrainOptions()
+    {
+        OptionRules.RefuseEmpty(Service);
+        KeyType.AcceptOnlyFromAmong(GrainKeys.Text, GrainKeys.Integer, GrainKeys.Base64);
+    }
+
+    public Option<string?> Service { get; } = new("--service")
+    {
+        Description = "The application's ServiceId, if the store has several.", HelpName = "ID",
+    };
+
+    public Option<string?> Prefix { get; } = new("--key-prefix")
+    {
+        Description = "The provider's KeyPrefix, if the store has several; \"\" for none.", HelpName = "P",
+    };
+
+    public Option<string?> KeyType { get; } = new("--key-type")
+    {
+        Description = "The form of keys: text, exactly as stored; integer, in decimal; or base64.", HelpName = "FORM",
+    };
+
+    /// <summary>The argument for a grain type.</summary>
+    public static Argument<string> Type() => new("TYPE") { Description = "The grain type, as `grains types` shows it." };
+
+    /// <summary>Reads a grain type.</summary>
+    /// <exception cref="ClientException">It is empty.</exception>
+    public static GrainType TypeOf(string type) =>
+        type.Length > 0 ? new GrainType(ShellArguments.ToBytes(type)) : throw ClientException.Usage("the grain type is empty");
+
+    /// <summary>Creates the error for something that is not stored.</summary>
+    public static ClientException NotFound(string message) => new(message) { ExitCode = ExitCode.NotMet };
+
+    /// <summary>Creates the error for a grain type that has no states, with the nearest one that has.</summary>
+    public static async Task<ClientException> UnknownAsync(
+        StateCatalog catalog, ScopeFilter filter, GrainType type, CancellationToken cancellationToken)
+    {
+        string name = TextEscaper.Escape(type.AsSpan()), unknown = $"no state of the grain type {TextEscaper.Quote(type.AsSpan())} is stored";
+        if (filter != default && await catalog.ScopesAsync(default, type, cancellationToken) is [_, ..] others)
+            return NotFound($"{unknown} there; it is under {string.Join(" and under ", others.Select(GrainText.Of))}");
+        List<string> known = await catalog.ScopesAsync(filter, cancellationToken).SelectMany(scope => catalog.TypesAsync(scope, cancellationToken))
+            .Select(static one => TextEscaper.Escape(one.AsSpan())).Distinct().Take(MostTypesCompared).ToListAsync(cancellationToken);
+        // Users often type the class or the interface, as in CartGrain or ICartGrain.
+        string? nearest = NearestName.Find(name, known) ?? known.Find(one => name.Contains(one, StringComparison.OrdinalIgnoreCase));
+        return NotFound(nearest is not null ? $"{unknown}; did you mean {nearest}?"
+            : known.Count is > 0 and <= MostTypesNamed ? $"{unknown}; there are {string.Join(", ", known)}" : $"{unknown}; see: grains types");
+    }
+
+    /// <summary>The scopes that a command line selects.</summary>
+    public ScopeFilter FilterOf(ParseResult parsed) => new(parsed.GetValue(Service), parsed.GetValue(Prefix));
+
+    /// <summary>Finds the one selected scope that has a grain type.</summary>
+    /// <exception cref="ClientException">None has it, or several have.</exception>
+    public async Task<StateScope> FindScopeAsync(ParseResult parsed, StateCatalog catalog, GrainType type, CancellationToken cancellationToken) =>
+        await catalog.ScopesAsync(FilterOf(parsed), type, cancellationToken) switch
+        {
+            [] => throw await UnknownAsync(catalog, FilterOf(parsed), type, cancellationToken),
+            [var only] => only,
+            var several => throw Several($"the grain type {TextEscaper.Quote(type.AsSpan())} is stored", several),
+        };
+
+    /// <summary>Creates the error for a choice among scopes.</summary>
+    public static ClientException Several(string subject, IEnumerable<StateScope> scopes) => ClientException.Usage(
+        $"{subject} under several services or prefixes; add {string.Join(" or ", scopes.Take(MostTypesNamed).Select(GrainText.Of))}");
+}

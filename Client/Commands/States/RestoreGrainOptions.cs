@@ -1,0 +1,83 @@
+using System.CommandLine;
+using Quorleans.Client.Backup;
+using Quorleans.Client.States;
+using Quorleans.Providers.States;
+
+namespace Quorleans.Client.Commands;
+
+/// <summary><c>restore FILE --grain TYPE/KEY</c>: the part of the command that brings one grain back.</summary>
+internal sealed class RestoreGrainOptions
+{
+    private readonly GrainOptions _grains = new();
+    private readonly Option<string?> _grain = new("--grain")
+    {
+        Description = "Restore only this grain's states and reminders. Replacing different ones needs --overwrite.", HelpName = "TYPE/KEY",
+    };
+
+    /// <summary>Adds the options to the command.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="prefix">Its option that does not apply to a grain.</param>
+    public void AddTo(Command command, Option prefix)
+    {
+        Option[] selecting = [_grains.Service, _grains.Prefix, _grains.KeyType];
+        foreach (Option option in (Option[])[_grain, .. selecting]) command.Add(option);
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(_grain) is not null && result.GetResult(prefix) is not null)
+                result.AddError($"--grain takes no {prefix.Name}; --key-prefix names a provider's KeyPrefix.");
+            if (result.GetResult(_grain) is null && Array.Find(selecting, option => result.GetResult(option) is not null) is { } alone)
+                result.AddError($"{alone.Name} needs --grain.");
+        });
+    }
+
+    /// <summary>Whether a command line names a grain.</summary>
+    public bool IsGiven(ParseResult parsed) => parsed.GetValue(_grain) is not null;
+
+    /// <summary>Restores the grain.</summary>
+    /// <returns>The exit status.</returns>
+    public Task<int> RestoreAsync(
+        ClientContext context, ParseResult parsed, ICluster cluster, string path, bool overwrites, CancellationToken cancellationToken) =>
+        GrainStoreCommand.ExplainAsync(async () =>
+        {
+            (GrainType type, string key) = GrainRestore.Parse(parsed.GetValue(_grain)!);
+            GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
+            await cluster.RequireOperatorAsync(cancellationToken);
+            await using Stream file = CommandFiles.OpenRead(context, path);
+            string name = path == "-" ? "standard input" : path;
+            GrainRestore restore = new(context, new GrainStore(cluster));
+            List<GrainItem> items = await restore.FindAsync(
+                new BackupReader(file, name), file.CanSeek ? file.Length : 0, candidates, _grains.FilterOf(parsed), cancellationToken);
+            if (items.Count == 0) throw GrainOptions.NotFound($"{name} has no state and no reminder of {GrainText.Of(candidates[0])}");
+            GrainId grain = GrainKeys.Pick(key, candidates, [.. candidates.Where(one => items.Exists(item => item.Grain == one))], writes: true);
+            items.RemoveAll(item => item.Grain != grain);
+
+            // One grain may use providers with several prefixes, but each service has grains of its own.
+            StateScope[] scopes = [.. items.Select(static item => item.Scope).DistinctBy(static scope => scope.ServiceId)];
+            if (scopes.Length > 1)
+            {
+                throw ClientException.Usage($"{name} has {GrainText.Of(grain)} under several services; add "
+                    + string.Join(" or ", scopes.Select(static scope => $"--service {GrainText.Quote(scope.ServiceId)}")));
+            }
+
+            int changed = await restore.WriteAsync(items, overwrites, cancellationToken), states = items.Count(static item => item is StateItem);
+            Report(context.Output, parsed.GetValue(context.Options.Json), grain, states, items.Count - states, changed);
+            return ExitCode.Ok;
+        });
+
+    private static void Report(ClientOutput output, bool json, GrainId grain, int states, int reminders, int changed)
+    {
+        if (!json)
+        {
+            output.Out.WriteLine($"ok, {GrainText.Count(states, "state")} and {GrainText.Count(reminders, "reminder")} of {GrainText.Of(grain)} "
+                + $"restored; {changed} differed");
+            return;
+        }
+
+        output.WriteJson(line =>
+        {
+            line.WriteNumber("states", states);
+            line.WriteNumber("reminders", reminders);
+            line.WriteNumber("written", changed);
+        });
+    }
+}

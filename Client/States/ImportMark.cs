@@ -1,0 +1,66 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Quorleans.Clerk;
+
+namespace Quorleans.Client.States;
+
+/// <summary>
+/// Records that an import has seen a state or a reminder. A later import then tells its own copy from one that the application has changed,
+/// and a deleted item from a new one.
+/// </summary>
+/// <remarks>
+/// The key is <c>$imported/</c> and the item's key without its <c>$</c>, so both have one tag. The value, with little-endian numbers:
+/// <code>
+/// byte  format, 1
+/// 8     the source's version of the copy
+/// 8     the copy's version in the store; 0 for a reminder
+/// 16    the first half of the copy's SHA-256; zero for a cleared state
+/// </code>
+/// </remarks>
+/// <param name="SourceVersion">See <see cref="GrainItem.SourceVersion"/>.</param>
+/// <param name="Version">The copy's version in the store. A restored backup has other versions, which the hash guards against.</param>
+/// <param name="Hash">The hash of the copy.</param>
+internal readonly record struct ImportMark(long SourceVersion, long Version, UInt128 Hash)
+{
+    private const byte Format = 1;
+    private const int Bytes = 1 + 8 + 8 + 16;
+
+    /// <summary>The beginning of the keys of all marks.</summary>
+    public static ReadOnlySpan<byte> Root => "$imported/"u8;
+
+    /// <summary>The mark of an item that the application wrote: no import replaces it.</summary>
+    public static ImportMark Foreign { get; } = new(long.MaxValue, -1, 0);
+
+    /// <summary>The key of an item's mark.</summary>
+    public static byte[] KeyOf(byte[] item) => [.. Root, .. item.AsSpan(1)];
+
+    /// <summary>The mark of a copy.</summary>
+    public static ImportMark Of(long sourceVersion, long version, byte[]? content) =>
+        new(sourceVersion, version, content is null ? 0 : BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content)));
+
+    /// <summary>Reads a mark. One of a newer format counts as <see cref="Foreign"/>.</summary>
+    /// <returns>Null if there is none.</returns>
+    public static ImportMark? Read(GetResult found)
+    {
+        ReadOnlySpan<byte> value = found.Value.Span;
+        if (!found.Found) return null;
+        return value is not ([Format, ..] and { Length: Bytes }) ? Foreign : new ImportMark(
+            BinaryPrimitives.ReadInt64LittleEndian(value[1..]), BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
+            BinaryPrimitives.ReadUInt128LittleEndian(value[17..]));
+    }
+
+    /// <summary>Whether the stored item is still the marked copy, and the source's item is newer.</summary>
+    public bool IsOutdated(long sourceVersion, long version, byte[]? content) =>
+        sourceVersion > SourceVersion && this == Of(SourceVersion, version, content);
+
+    /// <summary>The value in the store.</summary>
+    public byte[] Encode()
+    {
+        byte[] value = new byte[Bytes];
+        value[0] = Format;
+        BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(1), SourceVersion);
+        BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(9), Version);
+        BinaryPrimitives.WriteUInt128LittleEndian(value.AsSpan(17), Hash);
+        return value;
+    }
+}

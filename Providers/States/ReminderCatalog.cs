@@ -1,0 +1,31 @@
+using System.Runtime.CompilerServices;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+using Quorleans.Providers.Reminders;
+
+namespace Quorleans.Providers.States;
+
+/// <summary>Finds reminders by their keys in the store, with bounded memory. Their order is that of their grains' hashes.</summary>
+/// <param name="read">Reads the keys.</param>
+internal sealed class ReminderCatalog(RangeReader read)
+{
+    /// <summary>The reminders of the selected scopes.</summary>
+    /// <param name="filter">The scopes.</param>
+    /// <param name="grain">Only those of this grain; null for all.</param>
+    /// <param name="cancellationToken">Ends the reading.</param>
+    /// <exception cref="QuorleansStorageException">The store or a row cannot be read.</exception>
+    public async IAsyncEnumerable<(StateScope Scope, ReminderEntry Entry)> ListAsync(
+        ScopeFilter filter, GrainId? grain, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (StateScope scope in read.ScopesAsync(StateScope.RemindersRoot.ToArray(), filter, cancellationToken).ConfigureAwait(false))
+        {
+            ReminderKeys keys = scope.Reminders();
+            KeyRange range = KeyRange.OfPrefix(grain is { } one ? keys.OfGrain(one) : keys.All.Span);
+            await foreach (ScanItem item in read(range, RangeReaders.All, cancellationToken).ConfigureAwait(false))
+                yield return (scope, ReminderRow.Decode(item.Value.Span, item.Version) ?? throw Unreadable(item));
+        }
+    }
+
+    private static QuorleansStorageException Unreadable(ScanItem item) => new(ClerkError.Invalid, OperationOutcome.DidNotHappen,
+        $"Cannot read the value of key {ReminderKeys.ToText(item.Key.Span)}: it is no reminder, or one of a newer version of Quorleans.");
+}

@@ -1,0 +1,83 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Unicode;
+
+namespace Quorleans.Providers.States;
+
+/// <summary>Checks serialized states for JSON and changes their white space. Numbers, escapes and the order of members stay as they are.</summary>
+internal static class StateText
+{
+    /// <summary>The levels of JSON that a state may have.</summary>
+    public const int MaxDepth = 1_000;
+
+    private static readonly SearchValues<byte> Marks = SearchValues.Create("\"{}[],: \t\r\n"u8);
+
+    /// <summary>Whether the bytes are one JSON value in UTF-8.</summary>
+    public static bool IsJson(ReadOnlySpan<byte> bytes)
+    {
+        if (!Utf8.IsValid(bytes)) return false;
+        try
+        {
+            Utf8JsonReader json = new(bytes, new JsonReaderOptions { MaxDepth = MaxDepth });
+            return json.Read() && json.TrySkip() && !json.Read();
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Removes the white space of valid JSON. The provider's serializer finds the ids of objects only in this form.</summary>
+    public static byte[] Compact(ReadOnlySpan<byte> json) => Format(json, isIndented: false);
+
+    /// <summary>Gives each member and item of valid JSON its own line.</summary>
+    public static byte[] Indent(ReadOnlySpan<byte> json) => Format(json, isIndented: true);
+
+    private static byte[] Format(ReadOnlySpan<byte> json, bool isIndented)
+    {
+        ArrayBufferWriter<byte> result = new(json.Length + 1);
+        int depth = 0;
+        byte last = 0;
+        while (!json.IsEmpty)
+        {
+            byte first = json[0];
+            int length = first == '"' ? LengthOfString(json) : json.IndexOfAny(Marks) is >= 0 and int next ? Math.Max(1, next) : json.Length;
+            ReadOnlySpan<byte> token = json[..length];
+            json = json[length..];
+            if (first <= ' ') continue;
+            if (isIndented)
+            {
+                bool opened = last is (byte)'{' or (byte)'[', closes = first is (byte)'}' or (byte)']';
+                if (closes) depth--;
+                if (opened != closes || last == ',') BeginLine(result, depth);
+                if (last == ':') result.Write(" "u8);
+                if (first is (byte)'{' or (byte)'[') depth++;
+                last = first;
+            }
+
+            result.Write(token);
+        }
+
+        return result.WrittenSpan.ToArray();
+    }
+
+    private static void BeginLine(ArrayBufferWriter<byte> result, int depth)
+    {
+        // Deeper levels would make the output grow with the square of the depth.
+        const int mostLevels = 40;
+        int length = 1 + 2 * Math.Min(depth, mostLevels);
+        Span<byte> line = result.GetSpan(length)[..length];
+        line.Fill((byte)' ');
+        line[0] = (byte)'\n';
+        result.Advance(length);
+    }
+
+    private static int LengthOfString(ReadOnlySpan<byte> json)
+    {
+        for (int at = 1; ; at += 2)
+        {
+            at += json[at..].IndexOfAny((byte)'"', (byte)'\\');
+            if (json[at] == '"') return at + 1;
+        }
+    }
+}
