@@ -11,7 +11,7 @@ internal static class ApplicationObserver
 {
     /// <summary>Creates the observer. It resolves no service before its first overview.</summary>
     /// <param name="host">The host's root services.</param>
-    public static ClusterObserver Of(IServiceProvider host) => new(() => LookAsync(host), TimeProvider.System);
+    public static ClusterObserver Of(IServiceProvider host) => new(() => LookAsync(host), host.GetService<IClerk>, TimeProvider.System);
 
     /// <summary>Refuses a host that has no store.</summary>
     /// <param name="host">The host's services.</param>

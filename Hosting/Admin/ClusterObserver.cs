@@ -25,12 +25,16 @@ public sealed class ClusterObserver
     /// <param name="time">The clock.</param>
     public ClusterObserver(
         Func<IServiceProvider?> silo, Func<IReadOnlyList<NodeOverview>> known, Func<string> name, string? cluster, TimeProvider time)
-        : this(() => MakeAsync(known(), silo(), name(), cluster, time), time)
+        : this(() => MakeAsync(known(), silo(), name(), cluster, time), () => silo()?.GetService<IClerk>(), time)
     {
     }
 
     /// <summary>Creates an observer that shares the results of a function.</summary>
-    internal ClusterObserver(Func<Task<ClusterOverview>> make, TimeProvider time) => (_make, _time) = (make, time);
+    internal ClusterObserver(Func<Task<ClusterOverview>> make, Func<IClerk?> store, TimeProvider time) =>
+        (_make, _time, Grains) = (make, time, new GrainCensus(store, time));
+
+    /// <summary>The stored grain types.</summary>
+    internal GrainCensus Grains { get; }
 
     /// <summary>The overview, at most 300 ms old.</summary>
     public Task<ClusterOverview> LookAsync()

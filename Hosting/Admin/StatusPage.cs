@@ -38,6 +38,12 @@ public static class StatusPage
             http.Response.Headers.CacheControl = "no-store";
             await http.Response.WriteAsJsonAsync(await observer.LookAsync(), Json, http.RequestAborted);
         });
+        // Not a part of the overview, whose other readers must not cause a count.
+        endpoints.MapGet("/grains.json", http =>
+        {
+            http.Response.Headers.CacheControl = "no-store";
+            return http.Response.WriteAsJsonAsync(observer.Grains.Look(), Json, http.RequestAborted);
+        });
         return endpoints;
     }
 

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Quorleans.Clerk;
 using Quorleans.MapReduce.Tasks;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Hosting;
 
@@ -14,5 +15,14 @@ internal sealed class ClerkStoreScanner(IClerk clerk) : IStoreScanner
     {
         ScanRequest request = new() { Prefix = Encoding.UTF8.GetBytes(prefix), Limit = 10_000 };
         await foreach (ScanItem item in clerk.ScanAllAsync(request, cancellation).ConfigureAwait(false)) yield return new(item.Key, item.Value);
+    }
+
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadGrainsAsync(
+        IReadOnlyList<string> inputs, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using StoreCapture snapshot = await clerk.CaptureAsync(cancellation).ConfigureAwait(false);
+        StateCatalog catalog = new(RangeReaders.Of(snapshot.ScanAsync));
+        await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(catalog, inputs, cancellation).ConfigureAwait(false)) yield return line;
     }
 }

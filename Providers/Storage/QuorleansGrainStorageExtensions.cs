@@ -77,6 +77,7 @@ public static class QuorleansGrainStorageExtensions
         services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
         UnreadSettings.Add(services);
         services.ConfigureNamedOptionForLogging<QuorleansGrainStorageOptions>(name);
+        services.AddSingleton(provider => new StateWriter(name, provider));
         services.TryAddKeyedSingleton(name, (provider, _) => new GrainStates(provider, name));
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
@@ -87,7 +88,10 @@ public static class QuorleansGrainStorageExtensions
     {
         QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
         return new QuorleansGrainStorage(
-            new StateStore(services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey), options.MaxStateBytes),
+            new StateStore(services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey), options.MaxStateBytes)
+            {
+                Writer = new StateWriter(name, services),
+            },
             new StateKeys(services.GetProviderClusterOptions(name).Value.ServiceId, options.KeyPrefix),
             options.GrainStorageSerializer,
             services.GetRequiredService<IActivatorProvider>(),

@@ -13,7 +13,7 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
 
     /// <summary>
     /// Separates this provider's states from those of other providers. Default: empty. Providers with the same prefix and the same ServiceId share their states, whatever
-    /// their names are.
+    /// their names are. A grain that uses one state name with two of them gets a conflict that names both.
     /// </summary>
     public string KeyPrefix { get; set; } = "";
 

@@ -46,6 +46,9 @@ internal sealed class StateStore
         _maxStateBytes = Math.Min(maxStateBytes, _parts.MaxStateBytes);
     }
 
+    /// <summary>The provider whose writes these are; null for others, such as the console's.</summary>
+    public StateWriter? Writer { get; init; }
+
     /// <summary>Reads a state.</summary>
     /// <param name="key">Its key.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
@@ -62,8 +65,10 @@ internal sealed class StateStore
                 ReadOnlyMemory<byte>? content = record.Exists ? record.Content : default(ReadOnlyMemory<byte>?);
                 if (record.IsInParts)
                 {
-                    content = await _parts.ReadAsync(key, record, cancellationToken).ConfigureAwait(false);
-                    if (content is null)
+                    // Not assigned at once: a null array converts to an empty memory, not to null.
+                    byte[]? whole = await _parts.ReadAsync(key, record, cancellationToken).ConfigureAwait(false);
+                    content = whole;
+                    if (whole is null)
                     {
                         if (reads < MaxReads) continue;
                         throw new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen, $"Cannot read {key}: "
@@ -105,7 +110,7 @@ internal sealed class StateStore
 
         // The new record says whether it may have parts, and so does the ETag, which must be equal to the one that is read later.
         bool hasParts = (expected.MayHaveParts || HasLeftParts(holder)) && await HasPartsAsync(key, cancellationToken).ConfigureAwait(false);
-        WriteId write = WriteId.Next();
+        WriteId write = WriteId.Next(Writer);
         StateFlags flags = (content is null ? StateFlags.None : StateFlags.Exists) | (hasParts ? StateFlags.MayHaveParts : StateFlags.None);
         byte[] record = StateRecord.Encode(key, flags, write, content.GetValueOrDefault().Span);
         long version = await SettleAsync(key, holder, expected, write, async at =>
@@ -119,7 +124,7 @@ internal sealed class StateStore
 
     private async Task<StateETag> WriteInPartsAsync(StateKey key, object holder, StateETag expected, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
-        WriteId write = WriteId.Next();
+        WriteId write = WriteId.Next(Writer);
         long version;
         try
         {
@@ -211,11 +216,11 @@ internal sealed class StateStore
                 if (record.Write == (write ?? Deletion)) return Settled(holder, now.Version);
                 if (_failures.TryGetValue(holder, out Failures? own) && own.Unsettled.Contains(record.Write)) expected = now.Version;
                 StateETag stored = new(now.Version, record.MayHaveParts);
-                if (now.Version != expected) throw Conflict(key, stored, etag);
+                if (now.Version != expected) throw Conflict(key, stored, etag, record.Write);
                 if (attempts < MaxAttempts) continue;
 
                 // Without a problem, other writers created and deleted the record in between, each time.
-                if (problem is null) throw Conflict(key, stored, etag);
+                if (problem is null) throw Conflict(key, stored, etag, record.Write);
                 throw Failed(key, holder, write, isOpen, problem.Error, problem.Message);
             }
         }
@@ -266,10 +271,9 @@ internal sealed class StateStore
             ? parsed
             : throw new InconsistentStateException($"Cannot write {key}: '{etag}' is not an ETag of this provider. Read the state first.", storedEtag: null, etag);
 
-    private static InconsistentStateException Conflict(StateKey key, StateETag stored, StateETag expected) => new(
-        expected.Version == 0
-            ? $"Cannot write {key}: it exists already, and was written without an ETag. Another activation of the grain wrote it."
-            : $"Cannot write {key}: it changed since it was read. Another activation of the grain wrote it.",
+    private InconsistentStateException Conflict(StateKey key, StateETag stored, StateETag expected, WriteId write) => new(
+        $"Cannot write {key}: {(expected.Version == 0 ? "it exists already, and was written without an ETag" : "it changed since it was read")}. "
+        + (Writer?.Explain(write) ?? "Another activation of the grain wrote it, or an operator did."),
         stored.Text, expected.Text);
 
     /// <summary>The failed writes of a state object, which its next write has to consider.</summary>

@@ -7,6 +7,7 @@ using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Jobs;
 using Quorleans.MapReduce.Tasks;
 using Quorleans.MapReduce.Tasks.Workers;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
 
@@ -34,7 +35,8 @@ internal sealed class JobRequestOptions
 
     private readonly Option<string[]> _input = new("--input")
     {
-        Description = "Files, folders or patterns (*, ?, [a-z], {a,b}, **); with --local also - for standard input, on a cluster also kv:PREFIX for keys of the store.",
+        Description = "Files, folders or patterns (*, ?, [a-z], {a,b}, **); grains:TYPE for the states of a grain type; with --local also - for "
+            + "standard input, on a cluster also kv:PREFIX for keys of the store.",
         HelpName = "GLOB",
         Required = true,
         AllowMultipleArgumentsPerToken = true,
@@ -123,11 +125,21 @@ internal sealed class JobRequestOptions
     /// <summary>Whether the application comes with this program.</summary>
     public bool IsBuiltIn(ParseResult parsed) => ApplicationLoader.IsBuiltIn(parsed.GetValue(_app) ?? ProgramApplication.Name);
 
-    /// <summary>A job for this process.</summary>
+    /// <summary>The inputs if they are grain states; otherwise null.</summary>
     /// <exception cref="ClientException">The options are invalid.</exception>
-    public JobRequest Local(ParseResult parsed, int slots, MergedOutput? merged)
+    public IReadOnlyList<string>? GrainInputs(ParseResult parsed, MergedOutput? merged) =>
+        Describe(parsed, merged) is var spec && StoreInput.ReadsGrains(spec) ? spec.Inputs : null;
+
+    /// <summary>A job for this process.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="slots">The number of concurrent tasks.</param>
+    /// <param name="merged">The file for the merged output, if any.</param>
+    /// <param name="grains">The file with the states of <see cref="GrainInputs"/>, if any.</param>
+    /// <exception cref="ClientException">The options are invalid.</exception>
+    public JobRequest Local(ParseResult parsed, int slots, MergedOutput? merged, string? grains = null)
     {
         JobSpec spec = Describe(parsed, merged);
+        if (grains is not null) spec = spec with { Inputs = [grains] };
         if (spec.Inputs.FirstOrDefault(IsOfStore) is { } ofStore) throw ClientException.Usage($"the input {ofStore} is in a cluster's store: run the job there, without --local");
         if (spec.Application == ProgramApplication.Name)
             spec = spec with { Arguments = [.. spec.Arguments.Where(static argument => argument.Key != ProgramApplication.MemoryArgument), new(ProgramApplication.MemoryArgument, new WorkerOptions().HeapLimitBytes(spec.MemoryBytes, spec.MaxRecordBytes).ToString(CultureInfo.InvariantCulture))] };
@@ -200,18 +212,20 @@ internal sealed class JobRequestOptions
             Durable = !parsed.GetValue(_noSync),
             TaskTimeoutSeconds = parsed.GetValue(_taskTimeout) ?? 0,
         };
-        CheckFormat(spec);
+        spec = CheckFormat(spec);
         if (parsed.GetResult(_header) is { Implicit: false }) CheckHeader(spec);
         return spec;
     }
 
-    private static void CheckFormat(JobSpec spec)
+    private static JobSpec CheckFormat(JobSpec spec)
     {
         try
         {
             InputOverrides.FormatOf(spec);
+            if (StoreInput.ReadsGrains(spec)) foreach (string input in spec.Inputs) GrainInput.Parse(input);
+            return StoreInput.WithFormat(spec);
         }
-        catch (MapReduceException e)
+        catch (Exception e) when (e is MapReduceException or FormatException)
         {
             throw ClientException.Usage(e.Message);
         }
@@ -239,7 +253,7 @@ internal sealed class JobRequestOptions
         }
     }
 
-    private static bool IsOfStore(string input) => input.StartsWith(JobRules.StorePrefix, StringComparison.Ordinal);
+    private static bool IsOfStore(string input) => JobRules.IsInStore(input);
 
     private static IReadOnlyList<JobDefinition> Define(string app, IMapReduceApplication application, JobArguments arguments)
     {

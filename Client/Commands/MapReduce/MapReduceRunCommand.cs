@@ -7,7 +7,7 @@ namespace Quorleans.Client.Commands;
 internal sealed class MapReduceRunCommand : ClientCommand
 {
     private readonly JobRequestOptions _request = new();
-    private readonly Option<bool> _local = new("--local") { Description = "Run in this process, without a cluster." };
+    private readonly Option<bool> _local = new("--local") { Description = "Run in this process. Only grains: inputs need a cluster then." };
     private readonly Option<int> _slots = new("--slots") { Description = "With --local: how many tasks run at a time.", HelpName = "N", DefaultValueFactory = _ => Environment.ProcessorCount };
 
     public MapReduceRunCommand(ClientContext context)
@@ -21,6 +21,7 @@ internal sealed class MapReduceRunCommand : ClientCommand
             "mr run --local --app sort --arg record=100 --arg key=0:10 --input data.bin --output sorted --overwrite",
             "mr run --local --app sort --format csv --arg by=price:number:reverse --input 'sales/*.csv.gz' --output by-price",
             "mr run --app wordcount --input kv:doc/ --output words-of-the-store",
+            "mr run --local --app grep --arg pattern=Tea --input grains:cart --output-file -",
             "mr run --app ./Mine.dll:My.App --input texts --output out --max-bad-records 10",
             "mr run --local --mapper 'python3 map.py' --reducer 'python3 reduce.py' --input logs --output-file result.txt")
     {
@@ -35,7 +36,7 @@ internal sealed class MapReduceRunCommand : ClientCommand
     {
         bool isLocal = parsed.GetValue(_local);
         using MergedOutput? merged = _request.Merged(parsed, isLocal);
-        if (isLocal) return await new LocalJob(Context, merged).RunAsync(() => _request.Local(parsed, parsed.GetRequiredValue(_slots), merged), _request.IsBuiltIn(parsed), Json(parsed), cancellationToken);
+        if (isLocal) return await RunLocalAsync(parsed, merged, cancellationToken);
         JobSpec spec = _request.Spec(parsed, Context.Time, merged);
         await using ICluster cluster = await ConnectAsync(parsed, cancellationToken);
         return await MapReduceCommand.ExplainAsync(async () =>
@@ -44,6 +45,15 @@ internal sealed class MapReduceRunCommand : ClientCommand
             JobView job = await cluster.Jobs.SubmitAsync(spec, CancellationToken.None);
             return await new ClusterJob(Context, cluster.Jobs, merged).FollowAsync(job, cancels: true, Json(parsed), cancellationToken);
         });
+    }
+
+    private async Task<int> RunLocalAsync(ParseResult parsed, MergedOutput? merged, CancellationToken interrupt)
+    {
+        IReadOnlyList<string>? inputs = _request.GrainInputs(parsed, merged);
+        using LocalGrainInput? grains = inputs is null ? null : new();
+        if (grains is not null) await grains.ReadAsync(Context, parsed, inputs!, interrupt);
+        return await new LocalJob(Context, merged).RunAsync(
+            () => _request.Local(parsed, parsed.GetRequiredValue(_slots), merged, grains?.Path), _request.IsBuiltIn(parsed), Json(parsed), interrupt);
     }
 
     private async Task<ICluster> ConnectAsync(ParseResult parsed, CancellationToken interrupt)

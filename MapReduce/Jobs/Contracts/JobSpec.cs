@@ -17,7 +17,7 @@ public sealed record JobSpec : JobSettings
     /// <summary>The application's arguments.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Arguments { get; init; } = [];
 
-    /// <summary>Files, folders and patterns, or <c>kv:PREFIX</c> for keys of the store.</summary>
+    /// <summary>Files, folders and patterns; or <c>kv:PREFIX</c> for keys of the store; or <c>grains:TYPE</c> for grain states.</summary>
     public required IReadOnlyList<string> Inputs { get; init; }
 
     /// <summary>Whether a folder among the inputs stands for all files below it; otherwise for those directly in it.</summary>

@@ -6,6 +6,9 @@ public static class JobRules
     /// <summary>The prefix of inputs that are keys of the store.</summary>
     public const string StorePrefix = "kv:";
 
+    /// <summary>The prefix of inputs that are the states of a grain type, such as <c>grains:cart</c>.</summary>
+    public const string GrainsPrefix = "grains:";
+
     /// <summary>The maximum of <see cref="JobSettings.Reducers"/>.</summary>
     public const int MaxReducers = 10_000;
 
@@ -29,7 +32,7 @@ public static class JobRules
         if (spec.Id is null || !IsId(spec.Id)) return $"The job's id '{Text.Cut(spec.Id ?? "", MaxIdCharacters)}' must be 1 to {MaxIdCharacters} letters, digits and dashes.";
         if (string.IsNullOrWhiteSpace(spec.Application)) return "The job names no application.";
         if (spec.Application.Length > MaxPathCharacters) return $"The application's name has {spec.Application.Length} characters; at most {MaxPathCharacters} are allowed.";
-        if (spec.Inputs is not { Count: > 0 }) return "The job has no input. Name files, folders, patterns, or kv:PREFIX.";
+        if (spec.Inputs is not { Count: > 0 }) return "The job has no input. Name files, folders, patterns, kv:PREFIX or grains:TYPE.";
         foreach (string input in spec.Inputs)
             if (InputProblem(input) is { } problem) return problem;
         return PathProblem(spec.Output, "output") ?? OutputProblem(spec.Output) ?? NumberProblem(spec) ?? SizeProblem(spec);
@@ -45,10 +48,17 @@ public static class JobRules
         return true;
     }
 
+    /// <summary>Whether an input names keys or grain states of the store, and not files.</summary>
+    public static bool IsInStore(string input)
+    {
+        ArgumentNullException.ThrowIfNull(input);
+        return input.StartsWith(StorePrefix, StringComparison.Ordinal) || input.StartsWith(GrainsPrefix, StringComparison.Ordinal);
+    }
+
     private static string? InputProblem(string? input)
     {
         if (string.IsNullOrEmpty(input)) return "An input's name is empty.";
-        return input.StartsWith(StorePrefix, StringComparison.Ordinal) ? null : PathProblem(input, "input");
+        return IsInStore(input) ? null : PathProblem(input, "input");
     }
 
     private static string? PathProblem(string? path, string what)

@@ -22,7 +22,8 @@ internal sealed class JobCode
         ApplicationLoader.Check(spec.Application, allowed);
         OutputCompressions.Of(spec);
         JobArguments arguments = new(spec.Arguments);
-        IReadOnlyList<JobDefinition> steps = InputOverrides.Apply(spec, ApplicationLoader.Load(spec.Application).Define(arguments));
+        IReadOnlyList<JobDefinition> steps =
+            InputOverrides.Apply(StoreInput.WithFormat(spec), ApplicationLoader.Load(spec.Application).Define(arguments));
 
         // A mapper or reducer of the user's may be the only one to read an argument.
         if (ApplicationLoader.IsBuiltIn(spec.Application) && arguments.Unknown is [string unknown, ..]) throw new JobArgumentException($"the application {spec.Application} knows no argument {unknown}");

@@ -66,7 +66,7 @@ public sealed class JobOutput
     public static IReadOnlyList<string> FixedInputs(JobSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);
-        return [.. spec.Inputs.Where(static input => !input.StartsWith(JobRules.StorePrefix, StringComparison.Ordinal)).Select(FixedPart)];
+        return [.. spec.Inputs.Where(static input => !JobRules.IsInStore(input)).Select(FixedPart)];
     }
 
     /// <summary>Builds the output and publishes it. May be repeated.</summary>

@@ -14,10 +14,10 @@ internal static class PlanTask
         JobSpec spec = order.Spec;
         int step = order.Task.Step;
         environment.Allowed.CheckOutput(spec.Output);
-        bool readsStore = step == 0 && StoreInput.IsIn(spec);
-        InputSelection? selected = step == 0 && !readsStore ? Select(spec, environment.Allowed) : null;
-        IReadOnlyList<string> files = selected?.Files ?? (readsStore ? environment.StoreFiles : plan.Inputs);
-        if (step == 0) JobOutput.CheckOld(spec, readsStore ? [] : files);
+        bool readsGrains = step == 0 && StoreInput.ReadsGrains(spec), readsStore = step == 0 && StoreInput.IsIn(spec);
+        InputSelection? selected = step == 0 && !readsStore && !readsGrains ? Select(spec, environment.Allowed) : null;
+        IReadOnlyList<string> files = selected?.Files ?? (step == 0 ? environment.StoreFiles : plan.Inputs);
+        if (step == 0) JobOutput.CheckOld(spec, selected?.Files ?? []);
         JobDefinition definition = readsStore ? code.Steps[step] with { Input = StoreRecordFormat.Instance } : code.Steps[step];
         int reducers = definition.Reducers ?? spec.Reducers;
         if (readsStore && spec.Format is not (null or "lines"))

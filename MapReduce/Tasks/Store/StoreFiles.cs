@@ -16,20 +16,39 @@ internal static class StoreFiles
         List<string> paths = [];
         byte[] buffer = new byte[1 << 20];
         int used = 0;
-        foreach (string prefix in StoreInput.PrefixesOf(spec))
+        await (StoreInput.ReadsGrains(spec) ? AddGrainsAsync() : AddKeysAsync()).ConfigureAwait(false);
+        if (used > 0) Close();
+        return paths;
+
+        async Task AddKeysAsync()
         {
-            await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in scanner.ScanAsync(prefix, cancellation).ConfigureAwait(false))
+            foreach (string prefix in StoreInput.PrefixesOf(spec))
             {
-                int size = StoreRecordFormat.SizeOf(key.Span, value.Span);
-                if (used > 0 && used + size > FileBytes) Close();
-                if (used + size > buffer.Length) Array.Resize(ref buffer, Math.Max(used + size, buffer.Length * 2));
-                StoreRecordFormat.Write(buffer.AsSpan(used), key.Span, value.Span);
-                used += size;
+                await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in scanner.ScanAsync(prefix, cancellation).ConfigureAwait(false))
+                    StoreRecordFormat.Write(Reserve(StoreRecordFormat.SizeOf(key.Span, value.Span)), key.Span, value.Span);
             }
         }
 
-        if (used > 0) Close();
-        return paths;
+        async Task AddGrainsAsync()
+        {
+            try
+            {
+                await foreach (ReadOnlyMemory<byte> line in scanner.ReadGrainsAsync(spec.Inputs, cancellation).ConfigureAwait(false))
+                    line.Span.CopyTo(Reserve(line.Length));
+            }
+            catch (FormatException e)
+            {
+                throw new MapReduceException(JobFailure.Input, e.Message, e);
+            }
+        }
+
+        Span<byte> Reserve(int size)
+        {
+            if (used > 0 && used + size > FileBytes) Close();
+            if (used + size > buffer.Length) Array.Resize(ref buffer, Math.Max(used + size, buffer.Length * 2));
+            used += size;
+            return buffer.AsSpan(used - size, size);
+        }
 
         void Close()
         {

@@ -353,7 +353,8 @@ public sealed partial class Tracker : IAsyncDisposable
             using AttemptLog log = _folder.BeginLog(key, _time);
             log.Write($"{key.Task} attempt {key.Attempt} begins on {_options.Node}");
             AttemptEnvironment environment = new() { Folder = _folder.Begin(key), Machine = _options.Machine, Allowed = _options.Allowed };
-            if (attempt.Order.Plan is not null && key.Task.Step == 0 && StoreInput.IsIn(attempt.Order.Spec))
+            JobSpec spec = attempt.Order.Spec;
+            if (attempt.Order.Plan is not null && key.Task.Step == 0 && (StoreInput.ReadsGrains(spec) || StoreInput.IsIn(spec)))
                 environment = environment with { StoreFiles = await ScanAsync(attempt).ConfigureAwait(false) };
             TaskOutcome outcome = await _host.RunAsync(attempt.Order, environment, attempt.Progress, log, attempt.Stopped).ConfigureAwait(false);
             if (outcome.Failure is { Kind: TaskFailureKind.Stopped } stopped && attempt.Why is { } why) outcome = outcome with { Failure = stopped with { Message = why } };
