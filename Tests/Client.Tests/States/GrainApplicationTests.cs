@@ -117,7 +117,7 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
             builder.Configuration["Orleans:Endpoints:SiloPort"] = _port.ToString(CultureInfo.InvariantCulture);
             builder.Configuration["Orleans:Endpoints:GatewayPort"] = (_port + 1).ToString(CultureInfo.InvariantCulture);
             builder.Configuration["Orleans:Quorleans:Secret"] = Secret;
-            builder.UseOrleans(static silo => silo.UseQuorleans());
+            builder.UseOrleans(static silo => silo.UseQuorleans(static options => options.MapReduce = new MapReduceOptions()));
             _silo = builder.Build();
             await _silo.StartAsync();
             await File.WriteAllTextAsync(PathOf("secret"), Secret);
