@@ -17,6 +17,9 @@ internal sealed class GlobalOptions
     private (string Path, ClusterSecret Secret)? _secretFile;
     private ClusterSecret? _secretVariable;
 
+    // The addresses with which the console was started.
+    private (bool Gateway, bool Http) _started;
+
     public Option<string> Gateway { get; } = new("--gateway")
     {
         Description = "The cluster's gateways; one that answers is enough.",
@@ -27,7 +30,7 @@ internal sealed class GlobalOptions
 
     public Option<string> Http { get; } = new("--http")
     {
-        Description = "The HTTP address of the cluster's process, for node commands.",
+        Description = "The HTTP address of the cluster's process, for node commands without --gateway.",
         HelpName = "HOST:PORT",
         DefaultValueFactory = _ => DefaultHttp,
         Recursive = true,
@@ -90,6 +93,7 @@ internal sealed class GlobalOptions
         string http = parsed.GetRequiredValue(Http);
         double timeout = parsed.GetRequiredValue(Timeout);
         bool json = parsed.GetValue(Json);
+        _started = (IsGiven(parsed, Gateway), IsGiven(parsed, Http));
         Gateway.DefaultValueFactory = _ => gateway;
         Http.DefaultValueFactory = _ => http;
         Timeout.DefaultValueFactory = _ => timeout;
@@ -106,8 +110,12 @@ internal sealed class GlobalOptions
     public string? ConfigOf(ParseResult parsed) => IsGiven(parsed, Gateway) || IsGiven(parsed, Http) ? null : parsed.GetValue(Config);
 
     /// <summary>The HTTP address of the cluster that a command line names without <see cref="Config"/>.</summary>
-    /// <exception cref="ClientException">The line has only gateways.</exception>
-    public string HttpOf(ParseResult parsed) => AddressOf(parsed, Http, Gateway);
+    /// <returns>Null if it names only gateways. The default address would belong to another cluster.</returns>
+    public string? HttpOf(ParseResult parsed) =>
+        !IsGiven(parsed, Http) && (IsGiven(parsed, Gateway) || _started is (true, false)) ? null : parsed.GetRequiredValue(Http);
+
+    /// <summary>Whether a command line, or the start of its console, names gateways in place of <see cref="Config"/>.</summary>
+    public bool NamesGateways(ParseResult parsed) => ConfigOf(parsed) is null && (IsGiven(parsed, Gateway) || _started.Gateway);
 
     /// <summary>The options of the connection, from a command line.</summary>
     /// <exception cref="ClientException">The line has only an HTTP address.</exception>

@@ -54,6 +54,9 @@ public sealed record NodeDetails
     /// <summary>Whether its configuration asks for passwords, but the cluster has no user, so that no client needs one.</summary>
     [Id(21)] public bool LacksUsers { get; init; }
 
+    /// <summary>The state of scheduled backups; null if the node has no schedule, or has not read it yet.</summary>
+    [Id(30)] public BackupStatus? Backup { get; init; }
+
     /// <summary>The reason why the node does not serve; null if it does.</summary>
     [Id(14)] public string? Problem { get; init; }
 

@@ -57,6 +57,7 @@ internal static class NodeServer
             Configuration = configuration,
             Node = options.Node!,
             MapReduce = options.MapReduce,
+            Backup = options.Backup,
             AllowsInsecure = options.Insecure,
             ConfigureNode = options.Configure,
             ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),

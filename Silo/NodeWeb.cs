@@ -37,7 +37,7 @@ internal static class NodeWeb
         app.UseRouting();
         ServerWeb.MapCommon(app);
         app.MapQuorleansAdmin(node);
-        if (node.Users is not null) app.MapQuorleansUsers(node, node.Users);
+        if (node.Users is not null) app.MapQuorleansUsers(node.UserAdministration);
         app.MapQuorleansStatus(new ClusterObserver(
             () => node.Status.State == NodeState.Running ? node.Services : null, () => [.. node.Cluster.Nodes.Select(one => Describe(one, node))], () => at.Name, node.Cluster.Cluster, TimeProvider.System));
         return app;

@@ -77,6 +77,7 @@ internal static class Server
             GatewayPort = options.GatewayPort,
             MemoryBudgetBytes = options.MemoryBudgetBytes,
             MapReduce = options.MapReduce,
+            Backup = options.Backup,
             ConfigureNode = options.Configure,
             ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
             ConfigureSilo = (_, silo) =>

@@ -17,6 +17,10 @@ internal static class ServerCommand
     private static readonly Option<int?> HighestVersion = Number("--highest-version", "The highest cluster version after an upgrade, so that the earlier program can return [default: the newest]", "N");
     private static readonly Option<long?> Budget = Number<long>(
         "--memory-budget", "The memory for the data and logs of all embedded nodes [default: half of the heap's limit]", "BYTES");
+    private static readonly Option<string?> BackupFolder =
+        new("--backup-folder") { Description = "Take scheduled backups into this folder", HelpName = "DIR" };
+    private static readonly Option<int?> BackupEvery = Number("--backup-every", "The hours between two backups [default: 24]", "HOURS");
+    private static readonly Option<int?> BackupKeep = Number("--backup-keep", "The number of backups to keep [default: 7]", "N");
     private static readonly Option<bool> Insecure = new("--insecure") { Description = "Create a cluster whose ports other machines reach without TLS" };
     private static readonly Option<bool> NoDashboard = new("--no-dashboard") { Description = "Leave out the Orleans dashboard" };
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "Log information, not only warnings" };
@@ -46,6 +50,7 @@ internal static class ServerCommand
         var root = new RootCommand("Quorleans: a replicated key/value store in an embedded Orleans cluster, or one node of a cluster of processes.\n\n" + ExitStatus.Explanation)
         {
             Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, Budget, HighestVersion, Insecure, NoDashboard, Verbose,
+            BackupFolder, BackupEvery, BackupKeep,
         };
         root.Validators.Add(static result =>
         {
@@ -65,6 +70,12 @@ internal static class ServerCommand
             SiloPort = parsed.GetValue(SiloPort) ?? options.SiloPort,
             MemoryBudgetBytes = parsed.GetValue(Budget) ?? options.MemoryBudgetBytes,
             HighestVersion = parsed.GetValue(HighestVersion) ?? options.HighestVersion,
+            Backup = options.Backup with
+            {
+                Folder = parsed.GetValue(BackupFolder) ?? options.Backup.Folder,
+                Interval = parsed.GetValue(BackupEvery) is { } hours ? TimeSpan.FromHours(Math.Min(hours, 1_000_000)) : options.Backup.Interval,
+                Keep = parsed.GetValue(BackupKeep) ?? options.Backup.Keep,
+            },
             Insecure = options.Insecure || parsed.GetValue(Insecure),
             Dashboard = options.Dashboard && !parsed.GetValue(NoDashboard),
             Verbose = options.Verbose || parsed.GetValue(Verbose),

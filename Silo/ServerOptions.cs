@@ -57,11 +57,16 @@ internal sealed record ServerOptions
     /// <summary>The options of MapReduce jobs on the nodes, such as <c>Quorleans__MapReduce__OutputRoots__0=/data</c>.</summary>
     public MapReduceOptions MapReduce { get; init; } = new();
 
+    /// <summary>Scheduled backups, such as <c>Quorleans__Backup__Folder=/backup</c>.</summary>
+    public BackupOptions Backup { get; init; } = new();
+
     /// <summary>Validates the options.</summary>
     /// <returns>Null, or the error message.</returns>
     public string? Check()
     {
         if (MapReduce.Slots is < 1 or > 1024) return Say($"MapReduce:Slots is {MapReduce.Slots}; it must be 1 to 1024");
+        if (Backup.FindProblem() is { } backup) return backup;
+        if (Backup.Folder is null && Backup != new BackupOptions()) return "the settings of backups need --backup-folder";
         if (HighestVersion is < KeyValue.ClusterFormats.First or > KeyValue.ClusterFormats.Newest)
             return Say($"--highest-version is {HighestVersion}; it must be {KeyValue.ClusterFormats.First} to {KeyValue.ClusterFormats.Newest}");
         if (Config is not null && MemoryBudgetBytes is not null)

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Quorleans.KeyValue;
@@ -20,6 +21,8 @@ public static class ClerkServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<ClerkOptions>().Configure(static clerk => clerk.Controller ??= GroupNames.Controller);
         if (configure is not null) services.Configure(configure);
+        if (!services.Any(static service => !service.IsKeyedService && service.ImplementationType == typeof(UntracedCalls)))
+            services.Insert(0, ServiceDescriptor.Singleton<IHostedService, UntracedCalls>());
         services.TryAddSingleton<ConnectionWatch>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IClusterConnectionStatusObserver, ConnectionWatch>(
             static provider => provider.GetRequiredService<ConnectionWatch>()));
@@ -46,7 +49,8 @@ public static class ClerkServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         ClerkConnectionOptions options = MakeOptions(gateways, configure);
         HostStore.RefuseAnother(services);
-        services.AddSingleton(provider => Connect(provider, options));
+        // A host with a Clerk of its own Orleans cluster may have described that cluster in its options.
+        services.AddSingleton(provider => Connect(provider, options, isOnlyStore: provider.GetService<ConnectionWatch>() is null));
         services.AddSingleton(static provider => provider.GetRequiredService<ClerkConnection>().Clerk);
         return services;
     }
@@ -64,7 +68,7 @@ public static class ClerkServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(serviceKey);
         ClerkConnectionOptions options = MakeOptions(gateways, configure);
-        services.AddKeyedSingleton(serviceKey, (provider, _) => Connect(provider, options));
+        services.AddKeyedSingleton(serviceKey, (provider, _) => Connect(provider, options, isOnlyStore: false));
         services.AddKeyedSingleton(serviceKey, static (provider, key) => provider.GetRequiredKeyedService<ClerkConnection>(key).Clerk);
         return services;
     }
@@ -79,8 +83,9 @@ public static class ClerkServiceCollectionExtensions
         return options;
     }
 
-    private static ClerkConnection Connect(IServiceProvider provider, ClerkConnectionOptions options) =>
-        new(options, provider.GetService<TimeProvider>() ?? TimeProvider.System, provider.GetService<ILoggerFactory>());
+    private static ClerkConnection Connect(IServiceProvider provider, ClerkConnectionOptions options, bool isOnlyStore) => new(
+        options, provider.GetService<TimeProvider>() ?? TimeProvider.System, provider.GetService<ILoggerFactory>(),
+        clerk: ConnectionClerkOptions.Combine(options.Clerk, provider, isOnlyStore));
 
     /// <summary>
     /// Creates another Clerk, with its own options and session, in a host that called <see cref="AddQuorleansClerk(IServiceCollection, Action{ClerkOptions}?)"/>. The caller must dispose it.

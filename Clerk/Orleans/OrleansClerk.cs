@@ -138,7 +138,10 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     }
 
     /// <inheritdoc/>
-    public async Task<StoreCapture> CaptureAsync(CancellationToken cancellationToken = default)
+    public Task<StoreCapture> CaptureAsync(CancellationToken cancellationToken = default) =>
+        OperationTelemetry.ObserveAsync("capture", mayBeRoot: true, cancellationToken, OpenCaptureAsync);
+
+    private async Task<StoreCapture> OpenCaptureAsync(CancellationToken cancellationToken)
     {
         using ShardController controller = new(_grains, _gateways, _time);
         return await StoreCapture.OpenAsync(_grains, controller, _gateways, CaptureTimeout, _time, cancellationToken).ConfigureAwait(false);
@@ -226,7 +229,12 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         if (flush) Queue(this);
     }
 
-    private Task<T> Start<T>(PendingOperation<T> operation, CancellationToken cancellationToken)
+    private Task<T> Start<T>(PendingOperation<T> operation, CancellationToken cancellationToken) => OperationTelemetry.IsObserved
+        ? OperationTelemetry.ObserveAsync(
+            operation, (Clerk: this, operation, cancellationToken), static call => call.Clerk.Submit(call.operation, call.cancellationToken))
+        : Submit(operation, cancellationToken);
+
+    private Task<T> Submit<T>(PendingOperation<T> operation, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<T>(cancellationToken);
         operation.CancelBy(this, cancellationToken);

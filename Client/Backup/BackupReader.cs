@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Quorleans.Hosting;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Client.Backup;

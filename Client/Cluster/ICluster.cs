@@ -13,6 +13,14 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The largest value that the cluster takes, in bytes.</summary>
     int MaxValueBytes => KeyValue.KeyValueLimits.Default.MaxValueBytes;
 
+    /// <summary>The nodes' addresses, as a silo has described them; null with a configuration file, and for silos of earlier releases.</summary>
+    ClusterLayout? Layout => null;
+
+    /// <summary>Lets a node change the nodes or users.</summary>
+    /// <exception cref="ClientException">The node does not answer, or its program is too old.</exception>
+    Task<OperatorReply> OperateAsync(
+        string node, Func<IOperatorGrain, Task<OperatorReply>> call, TimeSpan timeout, CancellationToken cancellationToken);
+
     /// <summary>Changes the nodes on which groups have their replicas.</summary>
     IGroupAdministrator Members { get; }
 

@@ -30,17 +30,40 @@ internal sealed class CaptureReader(StoreCapture capture) : IStoreReader
     public IReadOnlyList<ShardReport> Shards => capture.Shards;
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, CancellationToken cancellationToken) => capture.ReadAsync(shard, cancellationToken);
+    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, CancellationToken cancellationToken) =>
+        Explain(capture.ReadAsync(shard, cancellationToken));
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(int shard, CancellationToken cancellationToken) => capture.ReadItemsAsync(shard, cancellationToken);
+    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(int shard, CancellationToken cancellationToken) =>
+        Explain(capture.ReadItemsAsync(shard, cancellationToken));
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan scan, CancellationToken cancellationToken) => capture.ScanAsync(scan, cancellationToken);
+    public IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan scan, CancellationToken cancellationToken) =>
+        Explain(capture.ScanAsync(scan, cancellationToken));
 
     /// <inheritdoc/>
-    public Task<long> CountAsync(CaptureScan scan, CancellationToken cancellationToken) => capture.CountAsync(scan, cancellationToken);
+    public Task<long> CountAsync(CaptureScan scan, CancellationToken cancellationToken) =>
+        ExplainAsync(new ValueTask<long>(capture.CountAsync(scan, cancellationToken))).AsTask();
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => capture.DisposeAsync();
+
+    private static async IAsyncEnumerable<T> Explain<T>(IAsyncEnumerable<T> items)
+    {
+        await using IAsyncEnumerator<T> item = items.GetAsyncEnumerator();
+        while (await ExplainAsync(item.MoveNextAsync())) yield return item.Current;
+    }
+
+    // A node has lost its part of the capture. The message says so, and what to do.
+    private static async ValueTask<T> ExplainAsync<T>(ValueTask<T> read)
+    {
+        try
+        {
+            return await read;
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new ClientException(e.Message, e);
+        }
+    }
 }

@@ -25,8 +25,11 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     /// <inheritdoc/>
     public int MaxValueBytes => _options.Limits.MaxValueBytes;
 
+    /// <inheritdoc/>
+    public ClusterLayout? Layout => (host.Services.GetService<ClusterDirectory>() as LearnedDirectory)?.Layout;
+
     // The Clerk's list also has the nodes that were added later.
-    private IReadOnlyList<string> InitialNodes => host.Services.GetService<ClusterDirectory>() is LearnedDirectory { Layout: { } layout }
+    private IReadOnlyList<string> InitialNodes => Layout is { } layout
         ? [.. layout.Nodes.Where(static node => node.IsInitial).Select(static node => node.Name)]
         : _options.Nodes;
 
@@ -179,6 +182,22 @@ internal sealed class OrleansCluster(IHost host) : ICluster
                 await Replica(route, _options.Group, node).EndCapture(0);
                 return "";
             }
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<OperatorReply> OperateAsync(
+        string node, Func<IOperatorGrain, Task<OperatorReply>> call, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // Only a failed route is followed by the next one, because a second removal would report an error.
+            return await _calls.CallAsync(node, route => call(route.GetGrain<IOperatorGrain>(node)), timeout, timeout, cancellationToken);
+        }
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException or OperationCanceledException))
+        {
+            throw new ClientException($"node {node} does not answer ({FailedCall.Of(node, null, e).Error}), so the outcome is unknown. "
+                + "For nodes of an earlier release, this command needs --config or --http", e);
         }
     }
 

@@ -15,6 +15,9 @@ internal sealed record SecurityOptions
     /// <summary>The files of <c>--tls-ca</c>, <c>--tls-cert</c> and <c>--tls-key</c>.</summary>
     public TlsConfiguration? Files { get; init; }
 
+    /// <summary>The user for a cluster that is named by addresses. Default: that of the environment.</summary>
+    public ClusterCredentials? Credentials { get; init; } = ClusterCredentials.FromEnvironment();
+
     /// <summary>The secret for a cluster without a configuration file; null if there is none.</summary>
     public ClusterSecret? AnySecret => Secret ?? DefaultSecret;
 
@@ -22,7 +25,7 @@ internal sealed record SecurityOptions
     /// <param name="configuration">The result of <see cref="ReadConfiguration"/>; null for a cluster that is named by addresses.</param>
     /// <exception cref="ClientException">A file is missing or wrong.</exception>
     public ClientSecurity Open(ClusterConfiguration? configuration = null) => Explain(() =>
-        configuration is null ? ClientSecurity.Open(AnySecret, Files, ClusterCredentials.FromEnvironment())
+        configuration is null ? ClientSecurity.Open(AnySecret, Files, Credentials)
         : ClientSecurity.Open(
             configuration.Secret, Files ?? (configuration.SendsTls ? configuration.Tls : null), configuration.Credentials,
             configuration.TlsMode));

@@ -33,6 +33,12 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
 
         public int MaxValueBytes => cluster.MaxValueBytes;
 
+        public Clerk.ClusterLayout? Layout => cluster.Layout;
+
+        public Task<Clerk.OperatorReply> OperateAsync(
+            string node, Func<Clerk.IOperatorGrain, Task<Clerk.OperatorReply>> call, TimeSpan timeout,
+            CancellationToken cancellationToken) => cluster.OperateAsync(node, call, timeout, cancellationToken);
+
         public Clerk.IGroupAdministrator Members => cluster.Members;
 
         public Clerk.IJobs Jobs => cluster.Jobs;

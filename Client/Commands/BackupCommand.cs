@@ -1,14 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
-using Quorleans.Client.Backup;
-using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 
 /// <summary><c>backup FILE|-</c>: writes the whole store to a file.</summary>
 internal sealed class BackupCommand : ClusterCommand
 {
-    private const string Extension = ".qbackup";
     private static readonly TimeSpan LongestDelay = TimeSpan.FromDays(1);
     private readonly Argument<string?> _file = new("FILE") { Description = "The backup file to write; - is standard output.", Arity = ArgumentArity.ZeroOrOne };
     private readonly Option<string?> _folder = new("--folder") { Description = "Instead of FILE: the folder for the backup, whose file is named after the time.", HelpName = "DIR" };
@@ -86,13 +84,10 @@ internal sealed class BackupCommand : ClusterCommand
 
     private async Task SaveInAsync(ParseResult parsed, ICluster cluster, string folder, int keep, CancellationToken cancellationToken)
     {
-        // Names in UTC sort by age.
-        string name = Context.Time.GetUtcNow().ToString("yyyy-MM-dd'T'HH-mm-ss'Z'", CultureInfo.InvariantCulture) + Extension;
-        await SaveAsync(parsed, cluster, Path.Combine(folder, name), cancellationToken);
-        // The new backup is durable here. It stays even if a wrong clock has given other backups later names.
-        IEnumerable<string> others = Directory.EnumerateFiles(folder, $"????-??-??T??-??-??Z{Extension}")
-            .Where(file => Path.GetFileName(file) != name);
-        foreach (string old in others.OrderDescending(StringComparer.Ordinal).Skip(keep - 1)) File.Delete(old);
+        BackupFolder backups = new(folder, series: "");
+        string path = backups.PathAt(Context.Time.GetUtcNow());
+        await SaveAsync(parsed, cluster, path, cancellationToken);
+        foreach (string old in backups.FindSurplus(path, keep)) File.Delete(old);
     }
 
     private async Task SaveAsync(ParseResult parsed, ICluster cluster, string path, CancellationToken cancellationToken)
@@ -101,20 +96,10 @@ internal sealed class BackupCommand : ClusterCommand
         await CommandFiles.WriteAsync(Context, path, parsed.GetValue(_overwrite), async target =>
         {
             await using IStoreReader store = await cluster.CaptureAsync(TimeSpan.FromSeconds(30), cancellationToken);
-            using BackupWriter writer = new(target);
             using ProgressLine progress = new(Output, Context.Time, "saved");
             long all = store.Shards.Sum(static shard => shard.Bytes);
-            foreach (ShardReport shard in store.Shards)
-            {
-                await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in store.ReadAsync(shard.Shard, cancellationToken))
-                {
-                    if (!BackupContent.Includes(key.Span)) continue;
-                    await writer.AddAsync(key, value, cancellationToken);
-                    progress.Report(writer.Digest.Keys, writer.Digest.Bytes, all);
-                }
-            }
-
-            summary = await writer.FinishAsync(cancellationToken);
+            summary = await StoreBackup.WriteAsync(
+                store.Shards, store.ReadAsync, target, saved => progress.Report(saved.Keys, saved.Bytes, all), cancellationToken);
         }, $", or write --folder {path}");
         WriteSummary(Output, summary!, Json(parsed), path == "-", "saved");
     }

@@ -1,3 +1,4 @@
+using Quorleans.Hosting;
 using Quorleans.MapReduce.Engine;
 
 namespace Quorleans.Client.Commands;
@@ -47,33 +48,14 @@ internal static class CommandFiles
         if (RealPath.IsPipeOrDevice(path)) throw ClientException.Usage($"{path} is a pipe, a socket or a device, which a file would replace; write to standard output instead: - > {path}");
         if (Directory.Exists(path)) throw ClientException.Usage($"{path} is a folder; name a file in it{folderAdvice}");
         if (!overwrite && File.Exists(path)) throw ClientException.Usage($"{path} already exists; --overwrite replaces it");
-        string part = path + ".part";
-        FileStream opened = Explain(path, "written", () => new FileStream(part, FileMode.Create, FileAccess.Write, FileShare.None));
+        DurableFile file = Explain(path, "written", () => DurableFile.Begin(path));
         try
         {
-            await using (FileStream file = opened)
-            {
-                await write(file);
-                await file.FlushAsync();
-                FileSync.Sync(file.SafeFileHandle);
-            }
-
-            Explain(path, "written", () =>
-            {
-                File.Move(part, path, overwrite);
-                return true;
-            });
-            context.SyncName(path);
+            await file.WriteAsync(write, overwrite, context.SyncName);
         }
         catch (IOException e)
         {
-            if (File.Exists(part)) File.Delete(part);
             throw new ClientException($"{path} cannot be written: {e.Message}", e);
-        }
-        catch
-        {
-            if (File.Exists(part)) File.Delete(part);
-            throw;
         }
     }
 

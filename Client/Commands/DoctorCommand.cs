@@ -24,9 +24,9 @@ internal sealed class DoctorCommand : ClientCommand
 
     public DoctorCommand(ClientContext context)
         : base(context, "doctor", "Check a cluster, or a machine, and print problems with their remedies.",
-            "Checks nodes, leaders, votes, copies, disk space, sync times, clocks, file limits and lagging replicas. "
+            "Checks nodes, leaders, votes, copies, disk space, sync times, clocks, file limits, lagging replicas and backups. "
             + "The status page and status show the same alarms. The exit status is 1 if there is a problem.",
-            "doctor", "doctor --config cluster.json", "doctor --config cluster.json --may-stop n1",
+            "doctor", "doctor --gateway localhost:30000", "doctor --config cluster.json", "doctor --config cluster.json --may-stop n1",
             "doctor --config cluster.json --node n1", "doctor --json")
     {
         Add(_node);
@@ -113,6 +113,8 @@ internal sealed class DoctorCommand : ClientCommand
             good.Add(Say($"every node has {fullest.Details!.DiskFreeBytes >> 20} MiB or more left on its disk"));
         if (overview.Nodes.Where(static node => node.Details is not null).MaxBy(static node => node.Details!.SyncUs) is { } slowest)
             good.Add(Say($"a sync of the log takes {slowest.Details!.SyncUs / 1000:F1} ms or less"));
+        if (BackupAlarms.StatusOf(overview) is { File: not null } backup && backup.AgeMs <= backup.MaxAgeMs)
+            good.Add($"the last backup is {BackupAlarms.Format(backup.AgeMs)} old: {backup.File} on node {backup.Node}");
         return (good, overview.Alarms);
     }
 

@@ -7,6 +7,7 @@ using System.Text.Json;
 using Quorleans.Clerk;
 using Quorleans.Client.Backup;
 using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 

@@ -20,6 +20,7 @@ internal sealed class NodeAddCommand : ClientCommand
         : base(context, "add", "Register a new machine with a running cluster of processes.",
             "All nodes and clients then find the node without changes of their configuration files. Start it on its machine with the same file: Silo --config FILE --node NODE. It joins the cluster "
             + "without replicas. Give it some with add-replica, replace-replica, join or node drain; after add-replica members it also stores the membership table. "
+            + "To name the cluster by a gateway, put that option before the command: --gateway HOST:PORT node add. "
             + "Repeating the command has no effect. The exit status is 1 if the name or a port is in use, or if the cluster does not answer.",
             "node add n4 --silo 11124 --gateway 30024 --http-port 8084 --peer 8094 --config cluster.json",
             "node add n4 --address 10.0.0.4 --silo 11111 --gateway 30001 --http-port 8081 --peer 8091 --config cluster.json")
@@ -31,12 +32,16 @@ internal sealed class NodeAddCommand : ClientCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string name = parsed.GetRequiredValue(_node), config = NodeRegistryCommands.RequireConfig(Context, parsed, "node add");
+        string name = parsed.GetRequiredValue(_node), host = parsed.GetRequiredValue(_address);
+        string? config = Context.Options.NamesGateways(parsed) ? null : NodeRegistryCommands.RequireConfig(Context, parsed, "node add");
         if (ClusterConfigurationFile.AddressProblem(parsed.GetRequiredValue(_address), out IPAddress? address) is { } problem)
             throw ClientException.Usage($"--address is '{parsed.GetValue(_address)}'; {problem}");
         ConfiguredNode node = ConfiguredNode.Describe(name, address ?? IPAddress.Any, parsed.GetRequiredValue(_silo), parsed.GetRequiredValue(_gateway), parsed.GetRequiredValue(_http), parsed.GetRequiredValue(_peer))
             with { Host = address is null ? parsed.GetValue(_address) : null };
-        await NodeRegistryCommands.ExplainAsync(Context, parsed, config, registry => registry.AddAsync(node, cancellationToken));
+        await (config is not null
+            ? NodeRegistryCommands.ExplainAsync(Context, parsed, config, registry => registry.AddAsync(node, cancellationToken))
+            : NodeAdminCommand.ByGateway(Context, parsed).OperateAsync<bool>(
+                grain => grain.AddNode(name, host, node.Silo, node.Gateway, node.Http, node.Peer), cancellationToken));
         if (Json(parsed))
         {
             Output.WriteJson(line =>
@@ -47,7 +52,8 @@ internal sealed class NodeAddCommand : ClientCommand
         }
         else
         {
-            Output.Out.WriteLine($"{name} is a node of the cluster. Start it on its machine: Silo --config {config} --node {name}");
+            string how = config is null ? "" : $": Silo --config {config} --node {name}";
+            Output.Out.WriteLine($"{name} is a node of the cluster. Start it on its machine{how}");
         }
 
         return ExitCode.Ok;

@@ -3,7 +3,7 @@ using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 
-/// <summary>A command that calls the process of an embedded cluster, or the processes of nodes, over HTTP.</summary>
+/// <summary>A command that calls the process of an embedded cluster, or the processes of nodes, over HTTP or by gateways.</summary>
 internal abstract class NodeAdminCommand(ClientContext context, string name, string description, string details, params string[] examples)
     : ClientCommand(context, name, description, details, examples)
 {
@@ -26,7 +26,8 @@ internal abstract class NodeAdminCommand(ClientContext context, string name, str
         SecurityOptions security = context.Options.SecurityOf(parsed);
         if (context.Options.ConfigOf(parsed) is not { } config)
         {
-            Endpoint http = Reach(context.Options.HttpOf(parsed));
+            if (context.Options.HttpOf(parsed) is not { } address) return ByGateway(context, parsed);
+            Endpoint http = Reach(address);
             return security.Open() is { Peers: { } own } user ? new HttpNodeAdmin(http, own, user.Credentials) : context.NodeAdmin(http);
         }
 
@@ -35,6 +36,10 @@ internal abstract class NodeAdminCommand(ClientContext context, string name, str
         if (cluster.OpenClientCertificates(context.Time) is not { } certificates) return new ProcessNodeAdmin(cluster, context.NodeAdmin);
         return new ProcessNodeAdmin(cluster, endpoint => new HttpNodeAdmin(endpoint, certificates, cluster.Credentials));
     }
+
+    /// <summary>Creates the client for the gateways that a command line names.</summary>
+    internal static GatewayNodeAdmin ByGateway(ClientContext context, ParseResult parsed) =>
+        new(context.Connector, context.Options.ConnectOptions(parsed), context.Time);
 
     private static Endpoint Reach(string http) => Endpoint.TryParse(http, out Endpoint endpoint, out string? problem) ? endpoint : throw ClientException.Usage(problem);
 

@@ -6,7 +6,7 @@ namespace Quorleans.Client.Commands;
 internal sealed class NodeCommand : Command
 {
     public NodeCommand(ClientContext context)
-        : base("node", "Stop, start, list and drain the nodes of an embedded cluster, or with --config those of a cluster of processes; and add and remove those.")
+        : base("node", "List, stop, start, drain, replace, add and remove nodes.")
     {
         Add(new NodeListCommand(context));
         Add(new NodeStopCommand(context));

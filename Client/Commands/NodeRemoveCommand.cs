@@ -30,17 +30,10 @@ internal sealed class NodeRemoveCommand : ClusterCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
-        string node = parsed.GetRequiredValue(_node), config = NodeRegistryCommands.RequireConfig(Context, parsed, "node remove");
-        await NodeRegistryCommands.ExplainAsync(Context, parsed, config, async registry =>
-        {
-            ClusterConfiguration now = await registry.ReadAsync(cancellationToken);
-            if (!now.Removed.Contains(node))
-            {
-                now.Find(node);
-                await RequireSpareAsync(parsed, cluster, node, cancellationToken);
-                await registry.RemoveAsync(node, cancellationToken);
-            }
-        });
+        string node = parsed.GetRequiredValue(_node);
+        await (Context.Options.NamesGateways(parsed)
+            ? RemoveByGatewayAsync(parsed, cluster, node, cancellationToken)
+            : RemoveByFileAsync(parsed, cluster, node, cancellationToken));
         if (Json(parsed))
         {
             Output.WriteJson(line =>
@@ -56,6 +49,25 @@ internal sealed class NodeRemoveCommand : ClusterCommand
 
         return ExitCode.Ok;
     }
+
+    private async Task RemoveByGatewayAsync(ParseResult parsed, ICluster cluster, string node, CancellationToken cancellationToken)
+    {
+        GatewayNodeAdmin nodes = NodeAdminCommand.ByGateway(Context, parsed);
+        if (await nodes.OperateAsync<bool>(grain => grain.IsRemoved(node), cancellationToken)) return;
+        await RequireSpareAsync(parsed, cluster, node, cancellationToken);
+        await nodes.OperateAsync<bool>(grain => grain.RemoveNode(node), cancellationToken, spared: node);
+    }
+
+    private Task RemoveByFileAsync(ParseResult parsed, ICluster cluster, string node, CancellationToken cancellationToken) =>
+        NodeRegistryCommands.ExplainAsync(
+            Context, parsed, NodeRegistryCommands.RequireConfig(Context, parsed, "node remove"), async registry =>
+            {
+                ClusterConfiguration now = await registry.ReadAsync(cancellationToken);
+                if (now.Removed.Contains(node)) return;
+                now.Find(node);
+                await RequireSpareAsync(parsed, cluster, node, cancellationToken);
+                await registry.RemoveAsync(node, cancellationToken);
+            });
 
     private async Task RequireSpareAsync(ParseResult parsed, ICluster cluster, string node, CancellationToken cancellationToken)
     {

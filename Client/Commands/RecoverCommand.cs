@@ -33,7 +33,8 @@ internal sealed class RecoverCommand : ClientCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string config = NodeRegistryCommands.RequireConfig(Context, parsed, "recover"), name = parsed.GetRequiredValue(_node);
+        string name = parsed.GetRequiredValue(_node), config = Context.Options.ConfigOf(parsed)
+            ?? throw ClientException.Usage("recover needs --config, because it changes the files of a node that is stopped");
         string[] survivors = parsed.GetRequiredValue(_survivors).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (!survivors.Contains(name)) throw ClientException.Usage($"--keep-survivors does not name {name}, the node of this machine");
         bool yes = parsed.GetValue(_yes);

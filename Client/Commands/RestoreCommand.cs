@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quorleans.Clerk;
 using Quorleans.Client.Backup;
+using Quorleans.Hosting;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Client.Commands;

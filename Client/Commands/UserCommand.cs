@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.KeyValue.Members;
 using Quorleans.MapReduce.Engine;
@@ -21,9 +22,13 @@ internal sealed class UserCommand : Command
 internal abstract class UserAdminCommand(ClientContext context, string name, string description, string details, params string[] examples)
     : ClientCommand(context, name, description, details, examples)
 {
-    /// <summary>Asks one node after the other.</summary>
-    protected async Task<T> AskAsync<T>(ParseResult parsed, Func<NodeAdminClient, Task<T>> ask, CancellationToken cancellationToken)
+    /// <summary>Calls a node through the gateways, or asks the HTTP ports of the configuration one after the other.</summary>
+    protected async Task<T> AskAsync<T>(
+        ParseResult parsed, Func<IOperatorGrain, Task<OperatorReply>> call, Func<NodeAdminClient, Task<T>> ask,
+        CancellationToken cancellationToken)
     {
+        if (Context.Options.NamesGateways(parsed))
+            return await NodeAdminCommand.ByGateway(Context, parsed).OperateAsync<T>(call, cancellationToken);
         string config = NodeRegistryCommands.RequireConfig(Context, parsed, $"user {Name}");
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
         ClusterConfiguration cluster =
@@ -112,15 +117,26 @@ internal sealed class UserAddCommand : UserAdminCommand
         UserReport wanted = new(parsed.GetRequiredValue(_name), parsed.GetRequiredValue(_role), password);
         UserReport added = parsed.GetValue(_node) is { } asNode
             ? await PutAsNodeAsync(parsed, asNode, wanted, cancellationToken)
-            : await AskAsync(parsed, node => node.PutUserAsync(wanted, cancellationToken), cancellationToken);
+            : await PutAsync(parsed, wanted, cancellationToken);
         Write(parsed, added, added.Password is null ? $"{added.Name}: {added.Role}" : $"{added.Name}: {added.Role}, password {added.Password}");
         return ExitCode.Ok;
+    }
+
+    // The password is chosen here, so that a call which is repeated over another gateway sets the same one.
+    private async Task<UserReport> PutAsync(ParseResult parsed, UserReport wanted, CancellationToken cancellationToken)
+    {
+        string password = wanted.Password ?? Password.Create();
+        UserReport added = await AskAsync(
+            parsed, grain => grain.PutUser(wanted.Name, wanted.Role, password),
+            node => node.PutUserAsync(wanted with { Password = password }, cancellationToken), cancellationToken);
+        return added with { Password = wanted.Password is null ? password : null };
     }
 
     // A node's key already allows every change of the cluster, so this gives its owner no further right.
     private async Task<UserReport> PutAsNodeAsync(ParseResult parsed, string node, UserReport wanted, CancellationToken cancellationToken)
     {
-        string config = NodeRegistryCommands.RequireConfig(Context, parsed, "user add");
+        string config = Context.Options.ConfigOf(parsed)
+            ?? throw ClientException.Usage("--as-node needs --config, the file that names the node's key or the secret");
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
         try
         {
@@ -157,7 +173,9 @@ internal sealed class UserListCommand(ClientContext context) : UserAdminCommand(
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        foreach (UserReport user in await AskAsync(parsed, node => node.ListUsersAsync(cancellationToken), cancellationToken)) Write(parsed, user, $"{user.Name}: {user.Role}");
+        IReadOnlyList<UserReport> users =
+            await AskAsync(parsed, static grain => grain.ListUsers(), node => node.ListUsersAsync(cancellationToken), cancellationToken);
+        foreach (UserReport user in users) Write(parsed, user, $"{user.Name}: {user.Role}");
         return ExitCode.Ok;
     }
 }
@@ -176,7 +194,9 @@ internal sealed class UserRemoveCommand : UserAdminCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        UserReport removed = await AskAsync(parsed, node => node.RemoveUserAsync(parsed.GetRequiredValue(_name), cancellationToken), cancellationToken);
+        string name = parsed.GetRequiredValue(_name);
+        UserReport removed =
+            await AskAsync(parsed, grain => grain.RemoveUser(name), node => node.RemoveUserAsync(name, cancellationToken), cancellationToken);
         Write(parsed, removed, $"{removed.Name} is removed");
         if (removed.WasLast)
         {

@@ -6,7 +6,8 @@ using Quorleans.Raft.Node;
 namespace Quorleans.Grains.Raft;
 
 /// <summary>Counts clients' operations on a node, and measures the duration of recent batches. Thread-safe.</summary>
-internal sealed class NodeActivity
+/// <param name="node">The node's name.</param>
+internal sealed class NodeActivity(string node)
 {
     private const int PerOctave = 4, Buckets = 40 * PerOctave;
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
@@ -51,6 +52,7 @@ internal sealed class NodeActivity
         if (request.IsQuery) Interlocked.Add(ref _reads, operations);
         else Interlocked.Add(ref _writes, operations);
         double microseconds = Stopwatch.GetElapsedTime(arrived).TotalMicroseconds;
+        NodeMetrics.Answered(node, request.IsQuery, microseconds / 1e6);
         int bucket = microseconds <= 1 ? 0 : Math.Min(Buckets - 1, (int)(Math.Log2(microseconds) * PerOctave));
         if (Stopwatch.GetElapsedTime(_windowBegan) > Window) Turn();
         long[] now = _now;

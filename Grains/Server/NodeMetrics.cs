@@ -17,8 +17,16 @@ internal sealed class NodeMetrics : IDisposable
     // One meter for all nodes of the process. OpenTelemetry combines equal instruments of several meters, and the end of one meter would end them for all nodes.
     private static readonly Meter s_meter = new(MeterName);
     private static readonly ConcurrentDictionary<NodeMetrics, bool> s_nodes = new();
+    private static readonly TimeSpan StateTimeout = TimeSpan.FromSeconds(1);
+    private static readonly Histogram<double> s_batches = s_meter.CreateHistogram(
+        "quorleans.raft.batch_duration", "s", "The time from the arrival of a client's batch at the node to its answer.", tags: null,
+        new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+        });
     private readonly KeyValuePair<string, object?> _name;
     private readonly RaftNode _raft;
+    private readonly string _path;
     private long _leaderChanges;
 
     static NodeMetrics()
@@ -41,11 +49,17 @@ internal sealed class NodeMetrics : IDisposable
         Size("quorleans.memory.budget", "The node's memory budget.", static memory => memory.BudgetBytes);
         Count("quorleans.memory.refused", null, "Batches refused because memory was full.", static node => node._raft.Memory.Refused);
         Count("quorleans.raft.leader_changes", null, "Changes of role, term or leader seen here.", static node => Volatile.Read(ref node._leaderChanges));
+        OfReplicas("quorleans.raft.has_leader", "1 if the replica works and knows its group's leader, else 0.",
+            static state => state is { Leader: not null, Failure: null } || state.IsLeader ? 1 : 0);
+        OfReplicas("quorleans.raft.is_leader", "1 if the replica leads its group, else 0.", static state => state.IsLeader ? 1 : 0);
+        OfReplicas("quorleans.raft.lag", "Committed entries that the replica has not applied or, on a leader, that a member lacks.", LagOf);
+        OfDisks("quorleans.disk.free", "The free space on the disk of the data directory.", static space => space.Free);
+        OfDisks("quorleans.disk.size", "The size of that disk.", static space => space.Size);
     }
 
-    internal NodeMetrics(string node, RaftNode raft)
+    internal NodeMetrics(string node, RaftNode raft, string path)
     {
-        (_name, _raft) = (new("node", node), raft);
+        (_name, _raft, _path) = (new("node", node), raft, path);
         raft.RoleChanged = _ => Interlocked.Increment(ref _leaderChanges);
         s_nodes[this] = true;
     }
@@ -54,6 +68,36 @@ internal sealed class NodeMetrics : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => s_nodes.TryRemove(this, out _);
+
+    /// <summary>Records the duration of a client's batch.</summary>
+    internal static void Answered(string node, bool isQuery, double seconds)
+    {
+        if (!s_batches.Enabled) return;
+        s_batches.Record(seconds, new KeyValuePair<string, object?>("node", node), new("kind", isQuery ? "read" : "write"));
+    }
+
+    // Only a leader knows the lag of a member that is cut off.
+    private static long LagOf(ReplicaState state) =>
+        state.Commit.Value - state.Members.Select(static member => member.Match.Value).Append(state.Applied.Value).Min();
+
+    private static void OfReplicas(string name, string description, Func<ReplicaState, long> read) => s_meter.CreateObservableGauge(
+        name,
+        () => from node in s_nodes.Keys
+              from state in node.ReadReplicas()
+              select new Measurement<long>(read(state), node._name, new KeyValuePair<string, object?>("group", state.Group.Name)),
+        description: description);
+
+    private static void OfDisks(string name, string description, Func<(long Free, long Size), long> read) => s_meter.CreateObservableGauge(
+        name, () => Measure(node => read(NodeReports.Space(node._path))).Where(static bytes => bytes.Value >= 0), "By", description);
+
+    // Only the event loop may read a replica, and a collector cannot await. If the loop hangs, the node reports no replicas.
+    private IEnumerable<ReplicaState> ReadReplicas()
+    {
+        Task<ReplicaState?[]> states = Task.WhenAll(_raft.Groups.Select(group => _raft.GetStateAsync(group.Name)));
+        return Task.WaitAny([states], StateTimeout) == 0 && states.IsCompletedSuccessfully
+            ? states.Result.OfType<ReplicaState>().Where(static state => state.IsMember)
+            : [];
+    }
 
     private static void Count(string name, string? unit, string description, Func<NodeMetrics, long> read) => s_meter.CreateObservableCounter(name, () => Measure(read), unit, description);
 

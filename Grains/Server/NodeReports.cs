@@ -54,7 +54,8 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
         };
     }
 
-    private static (long Free, long Size) Space(string path)
+    /// <summary>The free bytes and the size of the disk of a folder; -1 if unknown.</summary>
+    public static (long Free, long Size) Space(string path)
     {
         try
         {

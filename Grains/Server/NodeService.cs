@@ -147,6 +147,9 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the values for <see cref="NodeDetails.CertificateExpiresMs"/> and <see cref="NodeDetails.LacksUsers"/>.</summary>
     internal Func<(DateTimeOffset? CertificateExpiry, bool LacksUsers)> DescribeSecurity { get; set; } = static () => default;
 
+    /// <summary>Returns the value for <see cref="NodeDetails.Backup"/>.</summary>
+    internal Func<BackupStatus?> DescribeBackups { get; set; } = static () => null;
+
     /// <summary>Opens a node: locks and checks its directory, recovers its log, and starts its replicas.</summary>
     /// <param name="options">The node's options.</param>
     /// <param name="cluster">The description of its cluster.</param>
@@ -248,7 +251,8 @@ public sealed class NodeService : IAsyncDisposable
     public Task<ShardReport[]> DescribeShardsAsync(string group) => _replicaReports.DescribeShardsAsync(group);
 
     /// <summary>Returns the node's status.</summary>
-    public Task<NodeDetails> DescribeNodeAsync() => _nodeReports.DescribeAsync(DescribeSecurity(), Findings);
+    public async Task<NodeDetails> DescribeNodeAsync() =>
+        await _nodeReports.DescribeAsync(DescribeSecurity(), Findings).ConfigureAwait(false) with { Backup = DescribeBackups() };
 
     /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>
     public void Kill() => Raft?.Kill($"Node {Node} was stopped abruptly.");

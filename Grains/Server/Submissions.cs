@@ -24,7 +24,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
 
     /// <summary>Counts the operations.</summary>
-    public NodeActivity Activity { get; } = new();
+    public NodeActivity Activity { get; } = new(replicas.Node);
 
     /// <summary>Submits one batch or many. The writes of a call share one write to the log.</summary>
     /// <param name="request">The batches.</param>

@@ -67,7 +67,8 @@ public static class AdminApi
         return Task.CompletedTask;
     }
 
-    private static async Task KillSelfAsync()
+    /// <summary>Ends this process like a crash.</summary>
+    internal static async Task KillSelfAsync()
     {
         // The server has completed the answer, but the socket may still have to send it.
         await Task.Delay(TimeSpan.FromMilliseconds(100));

@@ -35,24 +35,12 @@ internal static class UserApi
         (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)) && !request.Path.StartsWithSegments(Path) ? UserRole.Read : UserRole.Operate;
 
     /// <summary>Adds the API to the web application of a node.</summary>
-    public static void MapQuorleansUsers(this IEndpointRouteBuilder endpoints, NodeProcess node, Authenticator users)
+    public static void MapQuorleansUsers(this IEndpointRouteBuilder endpoints, UserAdministration users)
     {
-        endpoints.MapGet(Path, () => Results.Json(users.Users.Select(static user => new UserReport(user.Name, Authenticator.Name((UserRole)user.Role)))));
-        endpoints.MapPost(Path, (HttpContext http, UserReport user) => RunAsync(http, async () =>
-        {
-            (ClusterUser made, UserReport report) = await Task.Run(() => Make(user));
-            if (made.Role != (int)UserRole.Operate) RequireOperator(users, user.Name);
-            await node.ChangeUsersAsync(new PutUser(made), http.RequestAborted);
-            return report;
-        }));
-        endpoints.MapPost(Path + "/{name}/remove", (HttpContext http, string name) => RunAsync(http, async () =>
-        {
-            ClusterUser user = users.Users.FirstOrDefault(known => known.Name == name) ?? throw Wrong($"There is no user '{name}'.");
-            bool isLast = users.Users.Count == 1;
-            if (!isLast) RequireOperator(users, name);
-            await node.ChangeUsersAsync(new RemoveUser(name), http.RequestAborted);
-            return new UserReport(name, Authenticator.Name((UserRole)user.Role)) { WasLast = isLast };
-        }));
+        endpoints.MapGet(Path, () => Results.Json(users.List()));
+        endpoints.MapPost(Path, (HttpContext http, UserReport user) => RunAsync(http, () => users.PutAsync(user, http.RequestAborted)));
+        endpoints.MapPost(
+            Path + "/{name}/remove", (HttpContext http, string name) => RunAsync(http, () => users.RemoveAsync(name, http.RequestAborted)));
     }
 
     /// <summary>Checks the request for a user, and hashes the password. This takes long.</summary>
@@ -68,12 +56,6 @@ internal static class UserApi
         string? created = user.Password is null ? Password.Create() : null;
         byte[] verifier = Password.Hash(created ?? user.Password!);
         return (new ClusterUser(user.Name, (int)role, verifier), new UserReport(user.Name, Authenticator.Name(role), created));
-    }
-
-    // Without an operator the users could not be changed any more.
-    private static void RequireOperator(Authenticator users, string except)
-    {
-        if (!users.Users.Any(user => user.Name != except && user.Role == (int)UserRole.Operate)) throw Wrong("One user must have the role operate. Add that one first.");
     }
 
     private static ClusterException Wrong(string message) => new(ClusterError.WrongState, message);

@@ -39,13 +39,16 @@ internal sealed record FailedCall(string Node, string? Group, string Error)
     /// <summary>The error for a node that Orleans does not list as active.</summary>
     public const string NotInCluster = "its silo is not in the cluster";
 
+    /// <summary>The error for a node that has not answered in time.</summary>
+    public const string TooLate = "no answer in time";
+
     private const int LongestError = 300;
 
     /// <summary>Describes an exception.</summary>
     public static FailedCall Of(string node, string? group, Exception error) => new(node, group, error switch
     {
         NodeUnavailableException => NotInCluster,
-        TimeoutException => "no answer in time",
+        TimeoutException => TooLate,
         _ => Shorten(error.Message),
     });
 

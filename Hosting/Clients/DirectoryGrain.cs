@@ -36,7 +36,7 @@ internal sealed class DirectoryGrain : Grain, IDirectoryGrain
         string host = node.Host ?? node.Address.ToString();
         NodeLayout layout = new(node.Name, description.Nodes.Any(first => first.Name == node.Name), host, node.Gateway, host, node.Peer);
         // An application chooses the ports of its gateways, whatever the configuration says.
-        if (ServiceProvider.GetService<SiloNodes>() is null) return layout;
+        if (ServiceProvider.GetService<SiloNodes>() is null) return layout with { SiloPort = node.Silo };
         MembershipEntry? row = ServiceProvider.GetRequiredService<SiloLocator>().TryFind(node.Name, out SiloAddress? silo)
             ? ServiceProvider.GetService<RaftMembershipTable>()?.FindLastRead(silo)
             : null;
@@ -44,6 +44,10 @@ internal sealed class DirectoryGrain : Grain, IDirectoryGrain
         bool isHidden = ServiceProvider.GetRequiredService<NodeHost>().IsUnlisted && node.IsLocal && row is not null
             && !System.Net.IPAddress.IsLoopback(row.SiloAddress.Endpoint.Address);
         if (isHidden) layout = new(node.Name, layout.IsInitial, host, node.Gateway, host, 0);
-        return layout with { GatewayHost = row?.SiloAddress.Endpoint.Address.ToString() ?? host, Gateway = row?.ProxyPort ?? 0 };
+        return layout with
+        {
+            GatewayHost = row?.SiloAddress.Endpoint.Address.ToString() ?? host, Gateway = row?.ProxyPort ?? 0,
+            SiloPort = row?.SiloAddress.Endpoint.Port ?? 0,
+        };
     }
 }

@@ -37,6 +37,7 @@ internal static class ApplicationPlan
         {
             HasApplication = true, Connection = options.Connection, SpareThreads = options.SpareThreads,
             MemoryBudgetBytes = options.MemoryBudgetBytes,
+            Backup = endpoints is null ? null : options.Backup.Resolve(root),
             ConfigureNode = options.ConfigureNode, MapReduce = options.MapReduce is { } jobs ? new MapReduceShare(jobs) : null,
         }.Validate(QuorleansOptions.Section);
         if (endpoints is null || !options.StoresData || options.Connection is not null) return plan;

@@ -213,6 +213,8 @@ public static class ClusterConfigurationFile
                 throw Wrong(source, names[node.Name] == node.Name ? $"names node '{node.Name}' twice" : $"names both node '{names[node.Name]}' and node '{node.Name}'; names must differ in more than case");
             foreach ((string what, int port) in (ReadOnlySpan<(string, int)>)[("silo", node.Silo), ("gateway", node.Gateway), ("http", node.Http), ("peer", node.Peer)])
             {
+                // The nodes of an application list only their peer ports.
+                if (port == 0) continue;
                 string use = $"\"{what}\" of node '{node.Name}'";
                 string at = node.Host is null ? new IPEndPoint(node.Address, port).ToString() : Say($"{node.Host}:{port}");
                 if (!seen.TryAdd(at, use)) throw Wrong(source, $"gives {at} to both {seen[at]} and {use}");

@@ -106,6 +106,9 @@ public sealed class QuorleansOptions
     /// </summary>
     public ClerkConnectionOptions? Connection { get; set; }
 
+    /// <summary>Scheduled backups, which silos with a node take. They are on if <see cref="BackupOptions.Folder"/> is set.</summary>
+    public BackupOptions Backup { get; } = new();
+
     /// <summary>How this node takes part in MapReduce jobs. Default: null, it runs no tasks.</summary>
     public MapReduceOptions? MapReduce { get; set; }
 

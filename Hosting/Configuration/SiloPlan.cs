@@ -62,6 +62,9 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>The resources for tasks of MapReduce jobs; null if the node runs none.</summary>
     public MapReduceShare? MapReduce { get; init; }
 
+    /// <summary>The scheduled backups, with a full path; null if the node takes none.</summary>
+    public BackupOptions? Backup { get; init; }
+
     /// <summary>Changes the node's options, such as Raft's timers.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 
@@ -120,6 +123,10 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
             yield return $"'{cluster.Source}' has \"tls\" or \"users\", which the silos and clients of an application do not support; "
                 + "set Secret instead";
         }
+
+        if (Backup?.FindProblem() is { } backup) yield return backup;
+        if (Backup is not null && Connection is not null)
+            yield return "Backup is set, but another cluster stores the data; schedule the backups on the nodes of that cluster";
 
         HashSet<Uri> peerPorts = [];
         foreach (ConfiguredNode node in cluster.Nodes)

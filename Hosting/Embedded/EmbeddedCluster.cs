@@ -89,6 +89,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         return new SiloPlan(cluster, null)
         {
             MapReduce = new MapReduceShare(Options.MapReduce),
+            Backup = Options.Backup?.Resolve(Environment.CurrentDirectory),
             ConfigureNode = node =>
             {
                 lock (callback) return Options.ConfigureNode?.Invoke(node) ?? node;
@@ -103,7 +104,10 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     private StandaloneSilo CreateSilo(string node, Action<NodeEnd> ended) => new(_plan with { Node = node, Description = Description },
-        silo => Options.ConfigureSilo?.Invoke(node, silo), ended);
+        silo => Options.ConfigureSilo?.Invoke(node, silo), ended)
+    {
+        Control = new NodeControl(abrupt => StopNodeAsync(node, abrupt), other => StartNodeAsync(other)),
+    };
 
     // The description names the founding nodes. Nodes that were added later have directories beside theirs.
     private int CountNodes()

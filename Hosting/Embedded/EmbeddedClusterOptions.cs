@@ -44,6 +44,9 @@ public sealed record EmbeddedClusterOptions
     /// <summary>Options for MapReduce jobs. All nodes share the slots.</summary>
     public MapReduceOptions MapReduce { get; init; } = new();
 
+    /// <summary>Scheduled backups. A relative folder begins at the current directory. Default: null, none.</summary>
+    public BackupOptions? Backup { get; init; }
+
     /// <summary>Changes options of the nodes, such as Raft's timers. Default: no change.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 

@@ -11,6 +11,7 @@ public sealed class NodeRegistry : IDisposable
     private static readonly TimeSpan FindTimeout = TimeSpan.FromSeconds(5);
     private readonly PeerClient _peers;
     private readonly MembersClient _members;
+    private readonly bool _isShared;
 
     /// <summary>Creates the registry's client without sending anything.</summary>
     /// <param name="configuration">The configuration file's cluster. One of its nodes must be reachable.</param>
@@ -21,6 +22,9 @@ public sealed class NodeRegistry : IDisposable
         _peers = new PeerClient(configuration, time ?? TimeProvider.System);
         _members = new MembersClient(_peers, time ?? TimeProvider.System) { Timeout = patience, NeedsAListener = true };
     }
+
+    /// <summary>Creates the registry's client on a node's own connections, which it does not dispose.</summary>
+    internal NodeRegistry(PeerClient peers, MembersClient members) => (_peers, _members, _isShared) = (peers, members, true);
 
     /// <summary>Reads the current cluster.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
@@ -84,7 +88,10 @@ public sealed class NodeRegistry : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _peers.Dispose();
+    public void Dispose()
+    {
+        if (!_isShared) _peers.Dispose();
+    }
 
     /// <summary>
     /// Returns the configuration for a node's process, which contains that node even if the file does not. The list on the node's own disk comes first, so that a

@@ -26,10 +26,14 @@ public sealed class NodeProcess : IAsyncDisposable
         {
             MapReduce = new MapReduceShare(options.MapReduce), AllowsInsecure = options.AllowsInsecure,
             ConfigureNode = options.ConfigureNode, ConfigureLogging = options.ConfigureLogging,
+            Backup = options.Backup?.Resolve(Environment.CurrentDirectory),
         }.Validate(nameof(NodeProcessOptions));
         Node = plan.Configuration.Find(options.Node);
         _status = new NodeStatus(Node.Name, NodeState.Stopped, Node.GatewayEndPoint, Node.Silo, Node.Data, null);
-        _silo = new StandaloneSilo(plan, options.ConfigureSilo, OnEnd);
+        _silo = new StandaloneSilo(plan, options.ConfigureSilo, OnEnd)
+        {
+            Control = new NodeControl(abrupt => abrupt ? AdminApi.KillSelfAsync() : StopAsync(), StartAsync: null),
+        };
         _ = _silo.BuildAsync();
     }
 
@@ -44,6 +48,9 @@ public sealed class NodeProcess : IAsyncDisposable
 
     /// <summary>The users; null if the cluster has none.</summary>
     internal Authenticator? Users => _silo.Node.Users;
+
+    /// <summary>Changes the users.</summary>
+    internal UserAdministration UserAdministration => new(_silo.Node);
 
     /// <summary>Its current activity.</summary>
     public NodeStatus Status => _status is { State: NodeState.Starting } status ? status with { Detail = _silo.Node.Waiting } : _status;
@@ -86,12 +93,8 @@ public sealed class NodeProcess : IAsyncDisposable
 
     /// <summary>Changes the users, and follows the change.</summary>
     /// <exception cref="ClusterException">The maximum number of users is reached, or no node answers for the group.</exception>
-    internal async Task ChangeUsersAsync(MembersCommand change, CancellationToken cancellationToken)
-    {
-        if (await Members.ExecuteAsync(change, cancellationToken).ConfigureAwait(false) == MembersStatus.Full)
-            throw new ClusterException(ClusterError.WrongState, $"There are {MembersLimits.MaxUsers} users; more are not possible. Remove one first.");
-        await _silo.Node.LearnUsersAsync(cancellationToken).ConfigureAwait(false);
-    }
+    internal Task ChangeUsersAsync(MembersCommand change, CancellationToken cancellationToken) =>
+        UserAdministration.ChangeAsync(change, cancellationToken);
 
     /// <summary>Stops it.</summary>
     /// <param name="cancellationToken">Makes a graceful stop abrupt.</param>

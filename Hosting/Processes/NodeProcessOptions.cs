@@ -18,6 +18,9 @@ public sealed record NodeProcessOptions
     /// <summary>Whether a new cluster may have ports without TLS that other machines reach. Default: it may not.</summary>
     public bool AllowsInsecure { get; init; }
 
+    /// <summary>Scheduled backups. A relative folder begins at the current directory. Default: null, none.</summary>
+    public BackupOptions? Backup { get; init; }
+
     /// <summary>Changes options of the node, such as Raft's timers. Default: no change.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 

@@ -164,7 +164,9 @@ public static class QuorleansHostingExtensions
         // Null when the application's own silos store the data.
         services.AddSingleton(static provider =>
             provider.GetRequiredService<SiloPlan>() is { Connection: { } connection, Configuration: var own }
-                ? new ClerkConnection(connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode))
+                ? new ClerkConnection(
+                    connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode),
+                    ConnectionClerkOptions.Combine(connection.Clerk, provider, isOnlyStore: true))
                 : null!);
     }
 

@@ -89,6 +89,7 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<ReadinessMonitor>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static services => services.GetRequiredService<ReadinessMonitor>());
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupService>();
         silo.Services.AddJobs();
         silo.AddNodePlacement();
     }

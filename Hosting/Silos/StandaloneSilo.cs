@@ -39,6 +39,9 @@ internal sealed class StandaloneSilo : IAsyncDisposable
     /// <summary>The node.</summary>
     public NodeHost Node { get; }
 
+    /// <summary>Stops and starts nodes for the CLI.</summary>
+    public NodeControl? Control { get; init; }
+
     /// <summary>The silo's services; waits until the silo is built.</summary>
     public IServiceProvider Services => _host.Value.GetAwaiter().GetResult().Services;
 
@@ -149,6 +152,7 @@ internal sealed class StandaloneSilo : IAsyncDisposable
         QuorleansHostingExtensions.AddPlannedServices(silo.Services);
         QuorleansHostingExtensions.AddNode(silo);
         _connections.AttachTo(silo);
+        if (Control is not null) silo.Services.AddSingleton(Control);
         if (Node.Users is { } users)
             silo.AddIncomingGrainCallFilter(new CallGuard(users)).AddOutgoingGrainCallFilter(new NodeSignature(users));
         silo.Services.AddSingleton<IFatalErrorHandler>(services =>

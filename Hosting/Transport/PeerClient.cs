@@ -270,6 +270,8 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
         // No redirects and no proxy: a peer listens at its configured address.
         SocketsHttpHandler handler = new()
         {
+            // Without a propagator, the handler makes no spans in the application's traces.
+            ActivityHeadersPropagator = null,
             AllowAutoRedirect = false, UseProxy = false, UseCookies = false, ConnectTimeout = TimeSpan.FromSeconds(1), EnableMultipleHttp2Connections = true,
             KeepAlivePingDelay = TimeSpan.FromSeconds(2), KeepAlivePingTimeout = TimeSpan.FromSeconds(2), MaxResponseDrainSize = 0,
         };

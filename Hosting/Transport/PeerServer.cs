@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -71,6 +72,10 @@ internal sealed class PeerServer : IAsyncDisposable
         builder.Services.AddSingleton<IConnectionListenerFactory>(
             _ => new PeerListener(new DirectServer(_name, _peers, _service), new PendingHandshakes(_peers.Refusals, Time)));
         builder.Services.AddSingleton<IHostLifetime, ManualHostLifetime>();
+        // ASP.NET Core's own sources would put each request into the application's traces. A disposed source has no listeners.
+        ActivitySource silent = new("peer");
+        silent.Dispose();
+        builder.Services.AddSingleton(silent).AddSingleton(static _ => new DiagnosticListener("peer"));
         _app = builder.Build();
         _app.Run(AnswerAsync);
         try

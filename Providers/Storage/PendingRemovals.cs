@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 
 namespace Quorleans.Providers.Storage;
 
@@ -26,6 +27,8 @@ internal sealed class PendingRemovals
 
     private async Task WorkAsync()
     {
+        // The removals belong to other requests than the one that has started this task.
+        Activity.Current = null;
         try
         {
             while (_removals.TryDequeue(out (Func<Task<bool>> Removal, int Attempts) next))

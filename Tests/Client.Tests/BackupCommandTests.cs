@@ -3,6 +3,7 @@ using System.IO.Pipes;
 using System.Text;
 using Quorleans.Client.Backup;
 using Quorleans.Client.Tests.Fakes;
+using Quorleans.Hosting;
 
 namespace Quorleans.Client.Tests;
 

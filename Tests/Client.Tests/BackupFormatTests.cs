@@ -1,4 +1,5 @@
 using Quorleans.Client.Backup;
+using Quorleans.Hosting;
 using Quorleans.Tests.Formats;
 
 namespace Quorleans.Client.Tests;

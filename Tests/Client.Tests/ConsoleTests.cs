@@ -118,12 +118,16 @@ public sealed class ConsoleTests
         Assert.Equal(ExitCode.Ok, await client.RunAsync("node", "stop", "n1", "--http", "other:8080"));
         Assert.Equal(new Endpoint("other", 8080), client.NodeEndpoint);
 
-        // Each of these lines lacks an address that it needs.
+        // This line lacks an address that it needs.
         Assert.Equal(ExitCode.Usage, await client.RunAsync("get", "k", "--http", "other:8080"));
-        Assert.Equal(ExitCode.Usage, await client.RunAsync("node", "stop", "n1", "--gateway", "other:30001"));
-        Assert.Equal(ExitCode.Usage, await client.RunAsync("user", "list", "--gateway", "other:30001"));
         Assert.Equal(2, client.Cluster.Connects.Count);
         Assert.Contains("--http replaces --config missing.json, with which the console was started; this command needs --gateway, too", client.Error, StringComparison.Ordinal);
+
+        // These use neither the file nor the default HTTP port, which belong to other clusters.
+        await client.RunAsync("node", "stop", "n1", "--gateway", "other:30001");
+        await client.RunAsync("user", "list", "--gateway", "other:30001");
+        Assert.Equal([client.Cluster.Connects[1], client.Cluster.Connects[1]], client.Cluster.Connects[2..]);
+        Assert.Equal(["stop n1 graceful"], client.Nodes.Calls);
 
         // This --gateway is the new node's port.
         Assert.Equal(ExitCode.Usage, await client.RunAsync("node", "add", "n4", "--silo", "1", "--gateway", "2", "--http-port", "3", "--peer", "4"));

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net.Sockets;
 using System.Security.Authentication;
 
@@ -47,6 +48,8 @@ internal sealed class ConnectionPool<T>(
 
     private async Task ConnectAsync(string node, Slot slot)
     {
+        // The connection's loops outlive the request that opens it.
+        Activity.Current = null;
         TimeSpan pause = PauseAfterFailure;
         try
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
@@ -127,6 +128,8 @@ public sealed class Lease : IAsyncDisposable
 
     private async Task RenewAsync()
     {
+        // The renewals outlive the request that has started the lease.
+        Activity.Current = null;
         using PeriodicTimer timer = new(TimeToLive / 3, _time);
         try
         {

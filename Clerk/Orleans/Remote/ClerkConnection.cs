@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -24,12 +25,14 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
     /// <param name="time">The Clerk's clock.</param>
     /// <param name="loggers">The application's logs, or null.</param>
     /// <param name="inherited">The application's secret, for options with neither a secret nor certificate files.</param>
+    /// <param name="clerk">The Clerk's options, if they differ from those in <paramref name="options"/>.</param>
     /// <exception cref="ArgumentException">An address is wrong.</exception>
     /// <exception cref="ClusterException">The secret or a certificate is wrong.</exception>
     public ClerkConnection(
         ClerkConnectionOptions options, TimeProvider time, ILoggerFactory? loggers,
-        (ClusterSecret? Secret, TlsMode Mode) inherited = default)
+        (ClusterSecret? Secret, TlsMode Mode) inherited = default, ClerkOptions? clerk = null)
     {
+        clerk ??= options.Clerk;
         GatewayAddresses gateways = new(options.Gateways);
         ClientSecurity security = options.OpenSecurity(inherited);
         Directory = new LearnedDirectory(gateways, security);
@@ -43,8 +46,8 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
         {
             TlsRemedy = $"Set the connection's option {nameof(options.Secret)} or {nameof(options.Tls)}",
         };
-        _opened = new Lazy<Task<IClerk>>(() => Task.Run(() => OpenAsync(options.Clerk.Copy())));
-        Clerk = new DeferredClerk(_opened, options.Clerk.OperationTimeout, time, () => Explain(options));
+        _opened = new Lazy<Task<IClerk>>(() => Task.Run(() => OpenAsync(clerk.Copy())));
+        Clerk = new DeferredClerk(_opened, clerk.OperationTimeout, time, () => Explain(options));
     }
 
     /// <summary>The Clerk. Its operations wait for the connection.</summary>
@@ -80,6 +83,8 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
 
     private async Task<IClerk> OpenAsync(ClerkOptions options)
     {
+        // The client's loops outlive the request whose operation opens it.
+        Activity.Current = null;
         _host = await _connector.ConnectAsync(TimeSpan.MaxValue, _stopping.Token).ConfigureAwait(false);
         options.Controller ??= KeyValue.GroupNames.Controller;
         Directory.Complete(options);

@@ -36,7 +36,10 @@ public sealed class ClerkConnectionOptions
     /// </summary>
     public ClusterCredentials? Credentials { get; set; }
 
-    /// <summary>Options of the Clerk. Its nodes, limits and shard function come from the cluster, unless they are set here.</summary>
+    /// <summary>
+    /// Options of the Clerk. An option that keeps its default here has the value of the host's <c>Configure&lt;ClerkOptions&gt;</c>. The
+    /// nodes, limits and shard function come from the cluster, unless they are set.
+    /// </summary>
     public ClerkOptions Clerk { get; set; } = new();
 
     /// <summary>Checks the settings, and opens the certificates.</summary>

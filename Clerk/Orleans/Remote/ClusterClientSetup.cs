@@ -57,7 +57,8 @@ internal static class ClusterClientSetup
     {
         other.Services.AddSingleton(own.GetRequiredService<IOptions<ClusterOptions>>());
         other.Services.AddSingleton(own.GetRequiredService<IOptions<ClientConnectionOptions>>());
-        foreach (IOutgoingGrainCallFilter filter in own.GetServices<IOutgoingGrainCallFilter>()) other.Services.AddSingleton(filter);
+        foreach (IOutgoingGrainCallFilter filter in own.GetServices<IOutgoingGrainCallFilter>())
+            if (!UntracedCalls.IsTracing(filter)) other.Services.AddSingleton(filter);
         int largest = own.GetRequiredService<IOptions<ClientMessagingOptions>>().Value.MaxMessageBodySize;
         other.Configure<ClientMessagingOptions>(options => options.MaxMessageBodySize = largest);
     }

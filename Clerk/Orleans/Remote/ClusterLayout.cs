@@ -46,4 +46,8 @@ internal sealed record ClusterLayout
 /// <param name="PeerHost">The host of its peer port.</param>
 /// <param name="Peer">Its peer port.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.NodeLayout")]
-internal sealed record NodeLayout(string Name, bool IsInitial, string GatewayHost, int Gateway, string PeerHost, int Peer);
+internal sealed record NodeLayout(string Name, bool IsInitial, string GatewayHost, int Gateway, string PeerHost, int Peer)
+{
+    /// <summary>Its port for other silos.</summary>
+    [Id(0)] public int SiloPort { get; init; }
+}

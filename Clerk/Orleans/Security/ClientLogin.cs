@@ -14,8 +14,9 @@ internal sealed class ClientLogin(ClientSecurity security) : IOutgoingGrainCallF
     /// <inheritdoc/>
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (_text is not null && (security.ChecksAllCalls || context.InterfaceMethod.Module == typeof(INodeGrain).Module))
-            RequestContext.Set(UserEntry, _text);
+        bool isStores = context.InterfaceMethod.Module == typeof(INodeGrain).Module
+            || context.InterfaceMethod.DeclaringType == typeof(IOperatorGrain);
+        if (_text is not null && (security.ChecksAllCalls || isStores)) RequestContext.Set(UserEntry, _text);
         await context.Invoke().ConfigureAwait(true);
     }
 }

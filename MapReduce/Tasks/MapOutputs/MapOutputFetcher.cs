@@ -29,6 +29,8 @@ internal sealed class MapOutputFetcher : IDisposable
     {
         _client = new HttpClient(handler ?? new SocketsHttpHandler
         {
+            // Without a propagator, the handler makes no spans in the application's traces.
+            ActivityHeadersPropagator = null,
             ConnectTimeout = TimeSpan.FromSeconds(2), UseProxy = false, AllowAutoRedirect = false,
             SslOptions = new SslClientAuthenticationOptions
             {

@@ -16,6 +16,10 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public IGroupAdministrator Members => Administrator;
 
+    public Task<OperatorReply> OperateAsync(
+        string node, Func<IOperatorGrain, Task<OperatorReply>> call, TimeSpan timeout, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("GatewayAloneTests has real nodes for these calls.");
+
     public FakeJobs JobsOfIt { get; } = new();
 
     public IJobs Jobs => JobsOfIt;

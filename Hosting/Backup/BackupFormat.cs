@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Quorleans.KeyValue;
 
-namespace Quorleans.Client.Backup;
+namespace Quorleans.Hosting;
 
 /// <summary>The summary at the end of a backup.</summary>
 /// <param name="Keys">The number of keys.</param>

@@ -1,10 +1,12 @@
-namespace Quorleans.Client.Backup;
+namespace Quorleans.Hosting;
 
 /// <summary>The keys that a backup saves: those of applications, and reserved keys such as grain states and reminders.</summary>
 internal static class BackupContent
 {
     // Records of jobs and rows of Orleans' membership table describe running processes. In another cluster they would name dead ones.
-    private static readonly byte[][] Omitted = ["$mr/"u8.ToArray(), "$mr-jobs/"u8.ToArray(), "$members/"u8.ToArray()];
+    // The schedule of backups belongs to one cluster, too.
+    private static readonly byte[][] Omitted =
+        ["$mr/"u8.ToArray(), "$mr-jobs/"u8.ToArray(), "$members/"u8.ToArray(), "$backup/"u8.ToArray()];
 
     /// <summary>Whether a key belongs in a backup.</summary>
     public static bool Includes(ReadOnlySpan<byte> key) => Skip(key) is null;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 
-namespace Quorleans.Client.Backup;
+namespace Quorleans.Hosting;
 
 /// <summary>
 /// Counts items and sums up a hash of each key with its value. Two stores with the same items have the same digest, whatever their shards and the order of

@@ -1,0 +1,46 @@
+using Orleans.Concurrency;
+
+namespace Quorleans.Clerk;
+
+/// <summary>Changes nodes and users for a CLI that knows only gateways. The key is the node that executes the call.</summary>
+[Alias("Quorleans.IOperatorGrain")]
+internal interface IOperatorGrain : IGrainWithStringKey
+{
+    /// <summary>Begins to stop the grain's node, and returns before it is down.</summary>
+    [AlwaysInterleave, Alias("StopNode")]
+    Task<OperatorReply> StopNode(bool abrupt);
+
+    /// <summary>Starts another node of an embedded cluster, and returns when it is up.</summary>
+    [AlwaysInterleave, ResponseTimeout("00:02:00"), Alias("StartNode")]
+    Task<OperatorReply> StartNode(string node);
+
+    /// <summary>Adds a node to the cluster's list.</summary>
+    [AlwaysInterleave, Alias("AddNode")]
+    Task<OperatorReply> AddNode(string node, string address, int siloPort, int gateway, int http, int peer);
+
+    /// <summary>Answers whether a node was removed. A name that the cluster never had is an error.</summary>
+    [AlwaysInterleave, Alias("IsRemoved")]
+    Task<OperatorReply> IsRemoved(string node);
+
+    /// <summary>Removes a node from the cluster's list.</summary>
+    [AlwaysInterleave, Alias("RemoveNode")]
+    Task<OperatorReply> RemoveNode(string node);
+
+    /// <summary>Answers the users.</summary>
+    [AlwaysInterleave, Alias("ListUsers")]
+    Task<OperatorReply> ListUsers();
+
+    /// <summary>Adds or changes a user, and answers it.</summary>
+    [AlwaysInterleave, Alias("PutUser")]
+    Task<OperatorReply> PutUser(string name, string role, string password);
+
+    /// <summary>Removes a user, and answers it.</summary>
+    [AlwaysInterleave, Alias("RemoveUser")]
+    Task<OperatorReply> RemoveUser(string name);
+}
+
+/// <summary>The result of an <see cref="IOperatorGrain"/>.</summary>
+/// <param name="Json">The answer, in the JSON of the HTTP API; <c>true</c> for a call that has none.</param>
+/// <param name="Error">The reason for a refusal; null if the call has succeeded.</param>
+[GenerateSerializer, Immutable, Alias("Quorleans.OperatorReply")]
+internal sealed record OperatorReply(string Json, string? Error);

@@ -1,0 +1,117 @@
+using System.Net;
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Quorleans.Clerk;
+using Quorleans.Grains.Placement;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Does for the CLI by a gateway what <see cref="AdminApi"/>, <see cref="UserApi"/> and the peer port do by HTTP.</summary>
+/// <param name="host">This silo's node.</param>
+/// <param name="silos">Finds the silos of nodes.</param>
+/// <param name="silo">This silo.</param>
+/// <param name="logger">Receives the requests to stop.</param>
+[NodePlacement, GrainType("quorleans.operator")]
+internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, ILocalSiloDetails silo, ILogger<OperatorGrain> logger)
+    : NodeBoundGrain(silos, silo), IOperatorGrain
+{
+    private static readonly TimeSpan TimeForReply = TimeSpan.FromMilliseconds(200);
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> StopNode(bool abrupt) => ReplyAsync(() =>
+    {
+        Func<bool, Task> stop = ServiceProvider.GetService<NodeControl>()?.StopAsync ?? StopOfApplication(abrupt);
+        LogStop(logger, host.Name);
+        // The silo's stop waits for this call.
+        _ = Task.Run(async () =>
+        {
+            await Task.Delay(TimeForReply);
+            await stop(abrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        });
+        return Task.CompletedTask;
+    });
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> StartNode(string node) => ReplyAsync(() => ServiceProvider.GetService<NodeControl>()?.StartAsync is { } start
+        ? start(node)
+        : throw Wrong($"Node {host.Peers.Configuration.Find(node).Name} is a process of its own: start it on its machine."));
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> AddNode(string node, string address, int siloPort, int gateway, int http, int peer) => ReplyAsync(() =>
+    {
+        if (ClusterConfigurationFile.AddressProblem(address, out IPAddress? number) is { } problem)
+            throw Wrong($"The address is '{address}'; {problem}.");
+        if (Array.Exists([siloPort, gateway, http, peer], static port => port is < 1 or > IPEndPoint.MaxPort))
+            throw Wrong("A port is 1 to 65535.");
+        ConfiguredNode added = ConfiguredNode.Describe(node, number ?? IPAddress.Any, siloPort, gateway, http, peer);
+        return ChangeListAsync(list => list.AddAsync(added with { Host = number is null ? address : null }));
+    });
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> IsRemoved(string node) => AnswerAsync(async () =>
+    {
+        await ChangeListAsync(static list => list.ReadAsync());
+        if (host.Peers.Configuration.Removed.Contains(node)) return true;
+        host.Peers.Configuration.Find(node);
+        return false;
+    });
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> RemoveNode(string node) => ReplyAsync(() => ChangeListAsync(list => list.RemoveAsync(node)));
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> ListUsers() => AnswerAsync(() => Task.FromResult(new UserAdministration(host).List()));
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> PutUser(string name, string role, string password) =>
+        AnswerAsync(() => new UserAdministration(host).PutAsync(new UserReport(name, role, password), CancellationToken.None));
+
+    /// <inheritdoc/>
+    public Task<OperatorReply> RemoveUser(string name) =>
+        AnswerAsync(() => new UserAdministration(host).RemoveAsync(name, CancellationToken.None));
+
+    private static ClusterException Wrong(string message) => new(ClusterError.WrongState, message);
+
+    private static Task<OperatorReply> ReplyAsync(Func<Task> action) => AnswerAsync(async () =>
+    {
+        await action();
+        return true;
+    });
+
+    // Leaves the activation's scheduler and the caller's context: the work waits for the node's event loop, and may start a silo.
+    private static async Task<OperatorReply> AnswerAsync<T>(Func<Task<T>> action)
+    {
+        Task<T> work;
+        using (ExecutionContext.SuppressFlow()) work = Task.Run(action);
+        try
+        {
+            return new OperatorReply(JsonSerializer.Serialize(await work, JsonSerializerOptions.Web), null);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new OperatorReply("", e.Message);
+        }
+    }
+
+    private Func<bool, Task> StopOfApplication(bool abrupt)
+    {
+        if (abrupt) throw Wrong($"{host.Name} is part of an application, which the CLI stops only gracefully. Kill its process instead.");
+        IHostApplicationLifetime application = ServiceProvider.GetRequiredService<IHostApplicationLifetime>();
+        return _ => Task.Run(application.StopApplication);
+    }
+
+    // Reads the list afterwards, so that the next command finds the change on this node.
+    private async Task ChangeListAsync(Func<NodeRegistry, Task> change)
+    {
+        if (host.Plan.IsEmbedded) throw Wrong("An embedded cluster has a fixed list of nodes; it gets more with Silo --nodes N.");
+        if (!host.Plan.HasPeers) throw Wrong($"{host.Name} has no peer port, so its cluster has no list of nodes. See docs/hosting.md.");
+        using NodeRegistry list = new(host.Peers, host.Members);
+        await change(list);
+        await list.ReadAsync();
+    }
+
+    [LoggerMessage(268, LogLevel.Warning, "{Node} stops, because a client has sent the command node stop.")]
+    private static partial void LogStop(ILogger logger, string node);
+}

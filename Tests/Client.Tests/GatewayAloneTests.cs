@@ -1,0 +1,205 @@
+using System.CommandLine;
+using System.Text.RegularExpressions;
+using Quorleans.Clerk;
+using Quorleans.Client.Tests.Fakes;
+using Quorleans.Hosting;
+using Quorleans.Tests.Shared;
+using Quorleans.Tests.Shared.Processes;
+
+namespace Quorleans.Client.Tests;
+
+/// <summary>Every command works with <c>--gateway</c> alone. A new command needs a row in <see cref="Script"/>.</summary>
+public sealed class GatewayAloneTests
+{
+    private const Hosts Single = Hosts.Application | Hosts.Process;
+
+    // These commands use no running cluster.
+    private static readonly string[] Offline = ["recover", "demo", "check-history", "secret new", "secret issue"];
+
+    // The rows run in order. DIR is a folder, and ID is the first group of the last pattern that has one.
+    private static readonly Row[] Script =
+    [
+        new("user add ann --role operate --password-file DIR/password", "ann: operate", Hosts.Process),
+        new("user add bob --role read", "bob: read, password .{10}", Hosts.Process),
+        new("user list", "ann: operate\nbob: read", Hosts.Process),
+        new("user remove bob", "bob is removed", Hosts.Process),
+        new("user list", "This cluster has no users", Hosts.Application | Hosts.Embedded, ExitCode.Error),
+        // A fresh cluster has taken a backup, and so has the key of the schedule. It still counts as empty.
+        new("doctor", "ok +the last backup is .* old") { Status = null, Repeats = true },
+        new("backup DIR/empty.qbackup", "0 keys saved"),
+        new("restore DIR/empty.qbackup", "0 keys restored"),
+        new("put k v"),
+        new("append k w"),
+        new("get k", "^vw\n"),
+        new("get k --from n1", "^vw\n"),
+        new("cas new 0 v"),
+        new("increment n", "^1\n"),
+        new("put-if-absent owner ann"),
+        new("append-limited k 100 x"),
+        new("get-and-delete owner", "^ann\n"),
+        new("txn --file DIR/txn"),
+        new("scan --prefix k", "vwx"),
+        new("watch tick --count 1", "^put\ttick") { NeedsChanges = true },
+        new("del new"),
+        new("lease grant 1h", "([0-9a-f]{8,})"),
+        new("lease renew ID"),
+        new("lease revoke ID"),
+        new("export DIR/keys.jsonl"),
+        new("import DIR/keys.jsonl"),
+        new("bench --op put --clients 1 --seconds 0.1"),
+        new("workload --clients 1 --seconds 0.1 --history DIR/history.jsonl"),
+        new("mr run --app wordcount --input DIR/txn --output DIR/words"),
+        new("mr submit --app wordcount --input DIR/txn --output DIR/more", "([0-9]{8}-[0-9]{6}-[0-9a-f]+)"),
+        new("mr status ID --watch"),
+        new("mr logs ID"),
+        new("mr cancel ID", "had published its output", Status: ExitCode.Error),
+        new("mr list", "wordcount"),
+        new("status", "g1") { Repeats = true },
+        new("doctor", "ok +all [12] nodes answer") { Status = null, Repeats = true },
+        new("doctor --may-stop n1", "Without n1, group g1 has 0 of the 1 votes", Status: ExitCode.Error) { Repeats = true },
+        new("doctor --may-stop n2", "n2 may stop", Hosts.Embedded) { Repeats = true },
+        new("nodes", @"n1 +\| Running +\| members ctl g1") { Repeats = true },
+        new("node list", @"n1 +\| Running +\| 127.0.0.1:\d+") { Repeats = true },
+        new("members g1", "n1"),
+        new("groups", "g1"),
+        new("shards"),
+        new("query"),
+        new("rebalance"),
+        new("move 7 1"),
+        new("transfer-leader g1 n1") { Repeats = true },
+        new("join 2 n2", "", Hosts.Embedded),
+        new("node drain n2", "g2 went to n1", Hosts.Embedded) { Repeats = true },
+        new("add-replica g2 n2", "", Hosts.Embedded),
+        new("remove-replica g2 n1 --force", "", Hosts.Embedded),
+        new("replace-replica g2 n2 n1", "", Hosts.Embedded),
+        new("leave 2", "", Hosts.Embedded),
+        new("node drain n1", "every other running node already has one", Single, ExitCode.Error) { Repeats = true },
+        new("node replace n2", "n2 hosts no replicas", Status: ExitCode.Error) { Repeats = true },
+        new("node add n9 NODE", "n9 is a node of the cluster", Single) { Repeats = true },
+        new("node list", @"n9 +\| Down", Single) { Repeats = true },
+        new("node start n9", "n9 is a process of its own", Single, ExitCode.Error) { Repeats = true },
+        new("node remove n9", "n9 is removed", Single) { Repeats = true },
+        new("node remove n2", "An embedded cluster has a fixed list", Hosts.Embedded, ExitCode.Error) { Repeats = true },
+        new("node stop n2 --abrupt", "n2: Stopped", Hosts.Embedded),
+        new("doctor", "Node n2 is not up", Hosts.Embedded, ExitCode.Error) { Repeats = true },
+        new("node start n2", "n2: Running", Hosts.Embedded),
+        new("node stop n1 --abrupt", "only gracefully", Hosts.Application, ExitCode.Error) { Repeats = true },
+        new("node stop n1", "n1: Stopped", Single),
+    ];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public void EveryCommand_HasARow()
+    {
+        using ClientHarness client = new();
+        Assert.Empty(client.Application.Commands.SelectMany(Paths).Except(Offline)
+            .Where(static path => !Script.Any(row => $"{row.Line} ".StartsWith($"{path} ", StringComparison.Ordinal))).ToArray());
+
+        static IEnumerable<string> Paths(Command command) =>
+            command.Subcommands.Count == 0 ? [command.Name] : command.Subcommands.SelectMany(Paths).Select(path => $"{command.Name} {path}");
+    }
+
+    [Theory]
+    [InlineData(Hosts.Application)]
+    [InlineData(Hosts.Embedded)]
+    [InlineData(Hosts.Process)]
+    public async Task EveryCommand_Works_WithAGatewayAlone(Hosts host)
+    {
+        await using GatewayCluster cluster = new();
+        await cluster.StartAsync(host, Cancel);
+        await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "txn"), "then put t 1\n", Cancel);
+        await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "password"), "a long password\n", Cancel);
+        int port = Ports.FindRun(4);
+        string id = "", node = FormattableString.Invariant($"--silo {port} --gateway {port + 1} --http-port {port + 2} --peer {port + 3}");
+        await Eventually.Holds("the CLI connects", async () => (await cluster.RunAsync("get k")).Status == ExitCode.NotMet);
+        List<string> failures = [];
+        foreach (Row row in Script.Where(row => row.On.HasFlag(host)))
+        {
+            string line = row.Line.Replace("ID", id, StringComparison.Ordinal).Replace("NODE", node, StringComparison.Ordinal)
+                .Replace("DIR", cluster.Folder, StringComparison.Ordinal);
+            (int status, string text) = await RunAsync(cluster, row, line);
+            if (!row.IsMetBy(status, text)) failures.Add($"{line} ended with {status}: {text}");
+            if (Regex.Match(text, row.Pattern).Groups is [_, { } group, ..]) id = group.Value;
+            if (host == Hosts.Process) cluster.User = new ClusterCredentials("ann", "a long password");
+        }
+
+        Assert.True(failures.Count == 0, string.Join('\n', failures));
+    }
+
+    [Fact]
+    public async Task ChangesOfNodesAndUsers_NeedTheRoleOperate()
+    {
+        await using GatewayCluster cluster = new();
+        await cluster.StartAsync(Hosts.Process, Cancel);
+        string file = Path.Combine(cluster.Folder, "password");
+        await File.WriteAllTextAsync(file, "a long password\n", Cancel);
+        await Eventually.Holds("ann exists", async () => (await cluster.RunAsync($"user add ann --role operate --password-file {file}")).Status == 0);
+        await RefusesAsync("doctor", "This cluster has users");
+        cluster.User = new ClusterCredentials("ann", "a long password");
+        await Eventually.Holds("bob exists", async () => (await cluster.RunAsync($"user add bob --role write --password-file {file}")).Status == 0);
+        cluster.User = cluster.User with { User = "bob" };
+        await Eventually.Holds("bob sees the nodes", async () => (await cluster.RunAsync("nodes")).Text.Contains("Running", StringComparison.Ordinal));
+        foreach (string line in (string[])["user list", "user add bob --role operate", "user remove ann", "node stop n1", "node remove n1"])
+            await RefusesAsync(line, "User bob has the role write; this needs the role operate");
+
+        Task RefusesAsync(string line, string message) => Eventually.Holds($"{line} is refused", async () =>
+        {
+            (int status, string text) = await cluster.RunAsync(line);
+            Assert.Equal(ExitCode.Error, status);
+            return text.Contains(message, StringComparison.Ordinal) ? true : throw new InvalidOperationException(text);
+        });
+    }
+
+    [Fact]
+    public async Task LostCapture_IsReported_WithoutTheNameOfAnException()
+    {
+        await using GatewayCluster cluster = new();
+        await cluster.StartAsync(Hosts.Application, Cancel);
+        await Eventually.Holds("the CLI connects", async () => (await cluster.RunAsync("put k v")).Status == ExitCode.Ok);
+        await using ICluster connected = await cluster.ConnectAsync(cluster.Connected!, Cancel);
+        IStoreReader capture = await connected.CaptureAsync(Eventually.Timeout, Cancel);
+        await Eventually.Holds("the node has dropped the capture", async () =>
+        {
+            await capture.DisposeAsync();
+            using ClientHarness client = new();
+            await Commands.FailureReport.GuardAsync(client.Context.Output, null, async () => await capture.ReadAsync(0, Cancel).CountAsync(Cancel));
+            if (client.Error.Length > 0) Assert.StartsWith("error: Node n1 has dropped the capture", client.Error, StringComparison.Ordinal);
+            return client.Error.Length > 0;
+        });
+    }
+
+    private static async Task<(int Status, string Text)> RunAsync(GatewayCluster cluster, Row row, string line)
+    {
+        (int Status, string Text) result = default;
+        // A survey gives each node a second, which a busy machine may exceed.
+        for (int attempt = 0; attempt < (row.Repeats ? 40 : 1); attempt++)
+        {
+            Task<(int, string)> command = cluster.RunAsync(line);
+            while (row.NeedsChanges && !command.IsCompleted)
+                await (await cluster.ConnectAsync(cluster.Connected!, Cancel)).Clerk.PutAsync("tick", "1", Cancel);
+            result = await command;
+            if (row.IsMetBy(result.Status, result.Text)) break;
+            using PeriodicTimer pause = new(TimeSpan.FromMilliseconds(250));
+            await pause.WaitForNextTickAsync(Cancel);
+        }
+
+        return result;
+    }
+
+    /// <param name="Line">The command line.</param>
+    /// <param name="Pattern">A part of its output.</param>
+    /// <param name="On">The hosts on which it runs.</param>
+    /// <param name="Status">Its exit status; null for 0 or 1, if that depends on the machine.</param>
+    private sealed record Row(string Line, string Pattern = "", Hosts On = Hosts.All, int? Status = ExitCode.Ok)
+    {
+        /// <summary>Whether it may run again until it has the expected result.</summary>
+        public bool Repeats { get; init; }
+
+        /// <summary>Whether it ends only after the key <c>tick</c> has changed.</summary>
+        public bool NeedsChanges { get; init; }
+
+        public bool IsMetBy(int status, string text) =>
+            (Status is { } expected ? status == expected : status is ExitCode.Ok or ExitCode.Error) && Regex.IsMatch(text, Pattern);
+    }
+}
