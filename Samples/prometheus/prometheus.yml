@@ -1,4 +1,5 @@
 # Scrapes the nodes of Samples/cluster with TLS:  prometheus --config.file Samples/prometheus/prometheus.yml
+rule_files: [rules.yml]
 scrape_configs:
   - job_name: quorleans
     scheme: https
