@@ -27,7 +27,12 @@ internal sealed class GrainCensus(Func<IClerk?> clerk, TimeProvider time)
     {
         lock (_lock)
         {
-            if (Counting.IsCompleted && time.GetElapsedTime(_endedAt) >= _pause && clerk() is { } store) Counting = Task.Run(() => CountAsync(store));
+            if (Counting.IsCompleted && time.GetElapsedTime(_endedAt) >= _pause && clerk() is { } store)
+            {
+                // The count outlives the request, so it must not join its trace.
+                using (ExecutionContext.SuppressFlow()) Counting = Task.Run(() => CountAsync(store));
+            }
+
             return _last;
         }
     }
