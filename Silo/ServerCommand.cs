@@ -73,7 +73,9 @@ internal static class ServerCommand
             Backup = options.Backup with
             {
                 Folder = parsed.GetValue(BackupFolder) ?? options.Backup.Folder,
-                Interval = parsed.GetValue(BackupEvery) is { } hours ? TimeSpan.FromHours(Math.Min(hours, 1_000_000)) : options.Backup.Interval,
+                Interval = parsed.GetValue(BackupEvery) is { } hours
+                    ? TimeSpan.FromHours(Math.Min(hours, 1_000_000))
+                    : options.Backup.Interval,
                 Keep = parsed.GetValue(BackupKeep) ?? options.Backup.Keep,
             },
             Insecure = options.Insecure || parsed.GetValue(Insecure),

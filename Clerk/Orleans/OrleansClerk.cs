@@ -231,7 +231,8 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
     private Task<T> Start<T>(PendingOperation<T> operation, CancellationToken cancellationToken) => OperationTelemetry.IsObserved
         ? OperationTelemetry.ObserveAsync(
-            operation, (Clerk: this, operation, cancellationToken), static call => call.Clerk.Submit(call.operation, call.cancellationToken))
+            operation, (Clerk: this, operation, cancellationToken),
+            static call => call.Clerk.Submit(call.operation, call.cancellationToken))
         : Submit(operation, cancellationToken);
 
     private Task<T> Submit<T>(PendingOperation<T> operation, CancellationToken cancellationToken)

@@ -36,7 +36,8 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
         {
             if (time.GetElapsedTime(start) > StopTimeout) throw new ClientException($"node {node} is still stopping; see: node list");
             await Task.Delay(Pause, time, cancellationToken);
-            misses = (await cluster.SurveyAsync(cancellationToken)).Nodes.Any(one => one.Name == node && one.State == Running) ? 0 : misses + 1;
+            ClusterReports reports = await cluster.SurveyAsync(cancellationToken);
+            misses = reports.Nodes.Any(one => one.Name == node && one.State == Running) ? 0 : misses + 1;
         }
 
         return report with { State = nameof(NodeState.Stopped) };

@@ -13,7 +13,7 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The largest value that the cluster takes, in bytes.</summary>
     int MaxValueBytes => KeyValue.KeyValueLimits.Default.MaxValueBytes;
 
-    /// <summary>The nodes' addresses, as a silo has described them; null with a configuration file, and for silos of earlier releases.</summary>
+    /// <summary>The nodes' addresses, from a silo; null with a configuration file, and for silos of earlier releases.</summary>
     ClusterLayout? Layout => null;
 
     /// <summary>Lets a node change the nodes or users.</summary>

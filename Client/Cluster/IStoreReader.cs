@@ -30,12 +30,12 @@ internal sealed class CaptureReader(StoreCapture capture) : IStoreReader
     public IReadOnlyList<ShardReport> Shards => capture.Shards;
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, CancellationToken cancellationToken) =>
-        Explain(capture.ReadAsync(shard, cancellationToken));
+    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(
+        int shard, CancellationToken cancellationToken) => Explain(capture.ReadAsync(shard, cancellationToken));
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(int shard, CancellationToken cancellationToken) =>
-        Explain(capture.ReadItemsAsync(shard, cancellationToken));
+    public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(
+        int shard, CancellationToken cancellationToken) => Explain(capture.ReadItemsAsync(shard, cancellationToken));
 
     /// <inheritdoc/>
     public IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan scan, CancellationToken cancellationToken) =>

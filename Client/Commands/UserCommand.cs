@@ -195,8 +195,8 @@ internal sealed class UserRemoveCommand : UserAdminCommand
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         string name = parsed.GetRequiredValue(_name);
-        UserReport removed =
-            await AskAsync(parsed, grain => grain.RemoveUser(name), node => node.RemoveUserAsync(name, cancellationToken), cancellationToken);
+        UserReport removed = await AskAsync(
+            parsed, grain => grain.RemoveUser(name), node => node.RemoveUserAsync(name, cancellationToken), cancellationToken);
         Write(parsed, removed, $"{removed.Name} is removed");
         if (removed.WasLast)
         {

@@ -16,7 +16,8 @@ public static class QuorleansHealthCheckExtensions
     /// <param name="tags">The check's tags. Default: <c>ready</c>.</param>
     /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddQuorleans(
-        this IHealthChecksBuilder builder, string name = "quorleans", HealthStatus? failureStatus = null, IEnumerable<string>? tags = null) =>
+        this IHealthChecksBuilder builder, string name = "quorleans", HealthStatus? failureStatus = null,
+        IEnumerable<string>? tags = null) =>
         Add(builder, name, failureStatus, tags ?? ["ready"], StoreHealthCheck.CheckReadinessAsync);
 
     /// <summary>

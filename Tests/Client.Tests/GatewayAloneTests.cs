@@ -46,13 +46,13 @@ public sealed class GatewayAloneTests
         new("lease revoke ID"),
         new("export DIR/keys.jsonl"),
         new("import DIR/keys.jsonl"),
-        new("grains put cart ann {\"Items\":3} --service shop --force"),
+        new("grains import DIR/cart.jsonl"),
+        new("grains put cart ann {\"Items\":3} --force"),
         new("grains types", "cart"),
         new("grains list cart", "ann"),
         new("grains get cart ann", "Items"),
         new("grains export DIR/grains.jsonl"),
-        new("grains import DIR/grains.jsonl --service copy"),
-        new("grains delete cart ann --service shop --force"),
+        new("grains delete cart ann --force"),
         new("reminders list --service shop"),
         new("bench --op put --clients 1 --seconds 0.1"),
         new("workload --clients 1 --seconds 0.1 --history DIR/history.jsonl"),
@@ -104,8 +104,9 @@ public sealed class GatewayAloneTests
         Assert.Empty(client.Application.Commands.SelectMany(Paths).Except(Offline)
             .Where(static path => !Script.Any(row => $"{row.Line} ".StartsWith($"{path} ", StringComparison.Ordinal))).ToArray());
 
-        static IEnumerable<string> Paths(Command command) =>
-            command.Subcommands.Count == 0 ? [command.Name] : command.Subcommands.SelectMany(Paths).Select(path => $"{command.Name} {path}");
+        static IEnumerable<string> Paths(Command command) => command.Subcommands.Count == 0
+            ? [command.Name]
+            : command.Subcommands.SelectMany(Paths).Select(path => $"{command.Name} {path}");
     }
 
     [Theory]
@@ -118,6 +119,8 @@ public sealed class GatewayAloneTests
         await cluster.StartAsync(host, Cancel);
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "txn"), "then put t 1\n", Cancel);
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "password"), "a long password\n", Cancel);
+        const string cart = """{"service":"shop","type":"cart","key":"ann","name":"cart","state":{"Items":1}}""";
+        await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "cart.jsonl"), cart + "\n", Cancel);
         int port = Ports.FindRun(4);
         string id = "", node = FormattableString.Invariant($"--silo {port} --gateway {port + 1} --http-port {port + 2} --peer {port + 3}");
         await Eventually.Holds("the CLI connects", async () => (await cluster.RunAsync("get k")).Status == ExitCode.NotMet);
@@ -142,12 +145,15 @@ public sealed class GatewayAloneTests
         await cluster.StartAsync(Hosts.Process, Cancel);
         string file = Path.Combine(cluster.Folder, "password");
         await File.WriteAllTextAsync(file, "a long password\n", Cancel);
-        await Eventually.Holds("ann exists", async () => (await cluster.RunAsync($"user add ann --role operate --password-file {file}")).Status == 0);
+        await Eventually.Holds("ann exists", async () =>
+            (await cluster.RunAsync($"user add ann --role operate --password-file {file}")).Status == 0);
         await RefusesAsync("doctor", "This cluster has users");
         cluster.User = new ClusterCredentials("ann", "a long password");
-        await Eventually.Holds("bob exists", async () => (await cluster.RunAsync($"user add bob --role write --password-file {file}")).Status == 0);
+        await Eventually.Holds("bob exists", async () =>
+            (await cluster.RunAsync($"user add bob --role write --password-file {file}")).Status == 0);
         cluster.User = cluster.User with { User = "bob" };
-        await Eventually.Holds("bob sees the nodes", async () => (await cluster.RunAsync("nodes")).Text.Contains("Running", StringComparison.Ordinal));
+        await Eventually.Holds("bob sees the nodes", async () =>
+            (await cluster.RunAsync("nodes")).Text.Contains("Running", StringComparison.Ordinal));
         foreach (string line in (string[])["user list", "user add bob --role operate", "user remove ann", "node stop n1", "node remove n1"])
             await RefusesAsync(line, "User bob has the role write; this needs the role operate");
 
@@ -171,8 +177,10 @@ public sealed class GatewayAloneTests
         {
             await capture.DisposeAsync();
             using ClientHarness client = new();
-            await Commands.FailureReport.GuardAsync(client.Context.Output, null, async () => await capture.ReadAsync(0, Cancel).CountAsync(Cancel));
-            if (client.Error.Length > 0) Assert.StartsWith("error: Node n1 has dropped the capture", client.Error, StringComparison.Ordinal);
+            await Commands.FailureReport.GuardAsync(
+                client.Context.Output, null, async () => await capture.ReadAsync(0, Cancel).CountAsync(Cancel));
+            if (client.Error.Length > 0)
+                Assert.StartsWith("error: Node n1 has dropped the capture", client.Error, StringComparison.Ordinal);
             return client.Error.Length > 0;
         });
     }

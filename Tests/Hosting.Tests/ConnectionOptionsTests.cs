@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
@@ -14,12 +16,14 @@ public sealed class ConnectionOptionsTests
     [InlineData("keyed")]
     public async Task HostsTimeout_Applies_ToAConnection(string kind)
     {
-        string unused = FormattableString.Invariant($"127.0.0.1:{Ports.FindRun(1)}");
+        using TcpListener silent = new(IPAddress.Loopback, 0);
+        silent.Start();
+        string gateway = silent.LocalEndpoint.ToString()!;
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
-        if (kind == "silo") builder.UseOrleans(silo => silo.UseQuorleans(options => options.Connect(unused)));
-        else if (kind == "client") builder.UseOrleansClient(client => client.UseQuorleansClustering(options => options.Connect(unused)));
-        else if (kind == "plain") builder.Services.AddQuorleansClerk(unused);
-        else builder.Services.AddQuorleansClerk(kind, unused);
+        if (kind == "silo") builder.UseOrleans(silo => silo.UseQuorleans(options => options.Connect(gateway)));
+        else if (kind == "client") builder.UseOrleansClient(client => client.UseQuorleansClustering(options => options.Connect(gateway)));
+        else if (kind == "plain") builder.Services.AddQuorleansClerk(gateway);
+        else builder.Services.AddQuorleansClerk(kind, gateway);
         builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = TimeSpan.FromMilliseconds(100));
         using IHost host = builder.Build();
         IClerk clerk = host.Services.GetRequiredKeyedService<IClerk>(kind == "keyed" ? kind : null);

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -22,7 +23,7 @@ public sealed class HealthCheckTests
 
     // One test for all states: to start the silos takes most of the time.
     [Fact]
-    public async Task Checks_FollowTheMajority_InSilosAndClients()
+    public async Task Checks_FollowTheMajority_InSilosWithAndWithoutANode_AndInClients()
     {
         await using SecuredSilos silos = new(3);
         await silos.StartAllAsync(static _ => { }, static silo => AddChecks(silo.Services));
@@ -38,11 +39,32 @@ public sealed class HealthCheckTests
             await client.StopAsync(TestContext.Current.CancellationToken);
         }
 
+        await ChecksWithoutANodeAsync(silos.PortsOf(0)[2]);
         await silos.StopAsync(2);
         await ReportsAsync(first, MayStop, HealthStatus.Unhealthy, "Without n1, group g1 has 1 of the 2 votes that it needs");
         await ReportsAsync(first, Ready, HealthStatus.Healthy, "leads g1");
         await silos.StopAsync(1);
         await ReportsAsync(first, Ready, HealthStatus.Unhealthy, "g1 has no leader");
+    }
+
+    private static async Task ChecksWithoutANodeAsync(int peerPort)
+    {
+        int port = Ports.FindRun(2);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, port, port + 1).UseQuorleans(options =>
+        {
+            options.StoresData = false;
+            options.Nodes.Add(FormattableString.Invariant($"127.0.0.1:{peerPort}"));
+        }));
+        AddChecks(builder.Services);
+        using IHost host = builder.Build();
+        await host.StartAsync(TestContext.Current.CancellationToken);
+        await ReportsAsync(host.Services, Ready, HealthStatus.Healthy, "leads g1");
+        await ReportsAsync(host.Services, MayStop, HealthStatus.Healthy, "hosts no node");
+        ClusterObserver page = ApplicationObserver.Of(host.Services);
+        await Eventually.Holds("the silo sees the nodes", async () => await page.LookAsync() is { Nodes.Count: 3, Shards: 64 });
+        await host.StopAsync(TestContext.Current.CancellationToken);
+        await ReportsAsync(host.Services, Ready, HealthStatus.Unhealthy, "the silo is stopping");
     }
 
     private static void AddChecks(IServiceCollection services) => services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();

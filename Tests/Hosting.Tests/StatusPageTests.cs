@@ -18,6 +18,7 @@ public sealed class StatusPageTests(WebSilo silo) : IClassFixture<WebSilo>
     [Theory]
     [InlineData("/quorleans")]
     [InlineData("/quorleans/status.json")]
+    [InlineData("/quorleans/grains.json")]
     [InlineData("/public/store")]
     [InlineData("/public/store/status.json")]
     public async Task Page_IsRefused_OutsideDevelopmentWithoutAPolicy(string path)
@@ -67,10 +68,11 @@ public sealed class StatusPageTests(WebSilo silo) : IClassFixture<WebSilo>
     public async Task MapQuorleans_Throws_WithoutAStore()
     {
         await using WebApplication app = WebSilo.CreateBuilder(Environments.Development).Build();
-        Assert.Contains("UseQuorleans", Assert.Throws<InvalidOperationException>(() => app.MapQuorleans()).Message, StringComparison.Ordinal);
+        InvalidOperationException refusal = Assert.Throws<InvalidOperationException>(() => app.MapQuorleans());
+        Assert.Contains("UseQuorleans", refusal.Message, StringComparison.Ordinal);
     }
 
-    private static Task<TimeSpan> ShowsTheClusterAsync(WebApplication app, string path) => Eventually.Holds("n1 leads all groups", async () =>
+    private static Task<TimeSpan> ShowsTheClusterAsync(WebApplication app, string path) => Eventually.Holds("n1 leads", async () =>
         StatusPage.Read(Encoding.UTF8.GetBytes((await GetAsync(app, path, isOperator: true)).Text)) is
         {
             IsOfApplication: true, OmitsJobs: true, Shards: 64, Nodes: [{ Name: "n1" }],

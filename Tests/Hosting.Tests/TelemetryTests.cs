@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clerk;
-using Quorleans.KeyValue;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -46,7 +45,8 @@ public sealed class TelemetryTests(WebSilo single) : IClassFixture<WebSilo>, IDi
         await Clerk.GetAsync("private-key", Cancel);
         await Clerk.ScanAsync(new ScanRequest { Prefix = "private"u8.ToArray() }, Cancel);
         await Clerk.TransactAsync(Txn.If().Then(Do.Put("private-key", "private-value")), Cancel);
-        ClerkException failure = await Assert.ThrowsAsync<ClerkException>(() => Clerk.PutAsync("private-key"u8.ToArray(), new byte[2 << 20], Cancel));
+        ClerkException failure =
+            await Assert.ThrowsAsync<ClerkException>(() => Clerk.PutAsync("private-key"u8.ToArray(), new byte[2 << 20], Cancel));
         Assert.Same(request, Activity.Current);
 
         Activity[] spans = [.. _spans.Where(span => span.Parent == request)];
@@ -123,7 +123,9 @@ public sealed class TelemetryTests(WebSilo single) : IClassFixture<WebSilo>, IDi
         await Eventually.Holds("a silo sees the backup", async () =>
             BackupAlarms.StatusOf(await ApplicationObserver.AssessAsync(silos.ServicesOf(1))) is { File: { } file } && File.Exists(file));
         Assert.Single(Directory.GetFiles(backups.Path));
-        Assert.Equal(["ITracedGrain/Save"], _spans.Where(static span => span.Source.Name != Store).Select(static span => span.DisplayName).Distinct());
+        Assert.Equal(
+            ["ITracedGrain/Save"],
+            _spans.Where(static span => span.Source.Name != Store).Select(static span => span.DisplayName).Distinct());
         Assert.Equal(["capture", "put"], _spans.Where(static span => span.Source.Name == Store && span.ParentId is null)
             .Select(static span => span.DisplayName).Distinct().Order(StringComparer.Ordinal));
         Assert.Contains(_spans, span => span.Source.Name == Store && span.TraceId == _spans.First(IsSave).TraceId);

@@ -42,7 +42,8 @@ internal static class OperationTelemetry
     public static async Task<T> ObserveAsync<TState, T>(string name, bool mayBeRoot, TState state, Func<TState, Task<T>> run)
     {
         // A background loop keeps the span of the request that started it, long after that span has ended.
-        using Activity? span = mayBeRoot || Activity.Current is { IsStopped: false } ? Source.StartActivity(name, ActivityKind.Client) : null;
+        bool hasSpan = mayBeRoot || Activity.Current is { IsStopped: false };
+        using Activity? span = hasSpan ? Source.StartActivity(name, ActivityKind.Client) : null;
         span?.SetTag("db.system.name", "quorleans").SetTag(OperationTag, name);
         long start = Stopwatch.GetTimestamp();
         string? error = null;

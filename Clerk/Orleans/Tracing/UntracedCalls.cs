@@ -20,7 +20,8 @@ internal sealed partial class UntracedCalls(IServiceProvider services) : IHosted
     private static readonly ConcurrentDictionary<Type, bool> Interfaces = new();
 
     /// <summary>Whether a filter is one of the two of <c>AddActivityPropagation</c>.</summary>
-    public static bool IsTracing(object filter) => filter.GetType().BaseType?.FullName == "Orleans.Runtime.ActivityPropagationGrainCallFilter";
+    public static bool IsTracing(object filter) =>
+        filter.GetType().BaseType?.FullName == "Orleans.Runtime.ActivityPropagationGrainCallFilter";
 
     /// <inheritdoc/>
     public Task StartingAsync(CancellationToken cancellationToken)
