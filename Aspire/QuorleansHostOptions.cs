@@ -1,0 +1,28 @@
+using Aspire.Hosting.ApplicationModel;
+
+namespace Aspire.Hosting;
+
+/// <summary>The store of an Orleans service in an AppHost. Bound from the section <c>Quorleans:NAME</c>; code wins.</summary>
+public sealed class QuorleansHostOptions
+{
+    /// <summary>The folder with the replicas' data, relative to the AppHost's project. Default: <c>.quorleans/NAME</c>.</summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>The peer port of the first replica; the others add 10, 20 and so on. Default: a free one from 12000 to 19999.</summary>
+    public int? Port { get; set; }
+
+    /// <summary>The secret of silos and clients, with 43 characters or more. Default: the generated parameter <c>NAME-secret</c>.</summary>
+    public IResourceBuilder<ParameterResource>? Secret { get; set; }
+
+    /// <summary>The path at which the silos serve their readiness check. Default: <c>/readyz</c>, or else <c>/health</c>.</summary>
+    public string? HealthPath { get; set; }
+
+    /// <summary>
+    /// The stable host names of the first three replicas in a deployment, or that of its only one. Setting them confirms that each replica
+    /// there keeps a disk of its own at <see cref="PublishedDataDirectory"/>. Default: none, and publishing fails.
+    /// </summary>
+    public IList<string> PublishedNodes { get; } = [];
+
+    /// <summary>The path of each replica's disk in a deployment. Default: <c>/data</c>.</summary>
+    public string PublishedDataDirectory { get; set; } = "/data";
+}

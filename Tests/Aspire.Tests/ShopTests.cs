@@ -1,0 +1,95 @@
+using System.Collections.Concurrent;
+using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Testing;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Quorleans.Clerk;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Aspire.Tests;
+
+/// <summary>The Shop's AppHost with real processes.</summary>
+public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
+{
+    private readonly TestDirectory _folder = TestDirectory.OnDisk();
+    private readonly ConcurrentQueue<string> _log = [];
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    // One test for all: each run needs the data of the one before.
+    [SlowFact]
+    public async Task Cart_SurvivesRestartsOfTheAppHost_WithThreeReplicas_AndWithFewer()
+    {
+        await RunAsync(replicas: 3, processes: 3, async shop => await AddAsync(shop, "tea"));
+        await RunAsync(replicas: 3, processes: 3, async shop =>
+        {
+            Assert.Contains("tea", await ReadAsync(shop), StringComparison.Ordinal);
+            await AddAsync(shop, "coffee");
+        });
+        await RunAsync(replicas: 1, processes: 3, async shop => Assert.Contains("coffee", await ReadAsync(shop), StringComparison.Ordinal));
+        Assert.Equal(["n1", "n2", "n3"], Directory.GetDirectories(_folder.Path).Select(Path.GetFileName).Order());
+    }
+
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => this;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    void ILogger.Log<TState>(LogLevel level, EventId id, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        _log.Enqueue($"{formatter(state, exception)} {exception?.Message}");
+
+    private static async Task AddAsync(HttpClient shop, string product)
+    {
+        using HttpResponseMessage response = await shop.PostAsync(new Uri($"/carts/ada/items/{product}", UriKind.Relative), null, Stop);
+        response.EnsureSuccessStatusCode();
+    }
+
+    private static Task<string> ReadAsync(HttpClient shop) => shop.GetStringAsync(new Uri("/carts/ada", UriKind.Relative), Stop);
+
+    // The test's process takes the place of a client's project, with the settings that the AppHost gives to clients.
+    private static async Task UseClientAsync(IResource web, DistributedApplicationExecutionContext mode, int processes)
+    {
+        Dictionary<string, string?> settings = await AppModel.ReadSettingsAsync(web, mode);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddInMemoryCollection(settings);
+        builder.UseOrleansClient();
+        using IHost client = builder.Build();
+        await client.StartAsync(Stop);
+        await client.Services.GetRequiredService<IClerk>().PutAsync("from", "client", Stop);
+        IManagementGrain silos = client.Services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
+        await Eventually.Holds("all replicas are in one cluster", async () => (await silos.GetHosts(onlyActive: true)).Count == processes);
+        await client.StopAsync(Stop);
+    }
+
+    private async Task RunAsync(int replicas, int processes, Func<HttpClient, Task> use)
+    {
+        await using IDistributedApplicationTestingBuilder builder = await DistributedApplicationTestingBuilder
+            .CreateAsync<Projects.Quorleans_Samples_Shop_AppHost>(
+                [$"Replicas={replicas}", $"Quorleans:shop:DataDirectory={_folder.Path}"], Stop);
+        builder.Services.AddLogging(logging => logging.ClearProviders().AddProvider(this));
+        await using DistributedApplication app = await builder.BuildAsync(Stop);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(Stop);
+        limit.CancelAfter(Eventually.Timeout);
+        try
+        {
+            await app.StartAsync(limit.Token);
+            await app.ResourceNotifications.WaitForResourceHealthyAsync("web", limit.Token);
+            IResource web = builder.Resources.Single(static resource => resource.Name == "web");
+            Assert.Contains(web.Annotations, static annotation => annotation is HealthCheckAnnotation);
+            using HttpClient shop = app.CreateHttpClient("web", "http");
+            await use(shop);
+        }
+        catch (Exception failure) when (!Stop.IsCancellationRequested)
+        {
+            throw new InvalidOperationException(string.Join('\n', _log.TakeLast(60)), failure);
+        }
+
+        await app.StopAsync(Stop);
+    }
+}
