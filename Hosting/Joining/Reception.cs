@@ -8,7 +8,7 @@ namespace Quorleans.Hosting;
 /// <remarks>
 /// <code>
 /// this node has         effect
-/// the same store        it learns the sender's address
+/// the same store        it learns the sender's address, and nodes that it does not know
 /// no store yet          it joins the sender's cluster instead of creating one
 /// another store         both log it. If this store has one node and the sender's has a majority, this one stops for good
 /// </code>
@@ -48,7 +48,7 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
         ClusterDescription? own = founding.Description;
         bool isSame = own?.ClusterId == greeting.Cluster.ClusterId;
         bool isInvited = own is null && sender.HasTls && founding.Invite(greeting.To, greeting.From, greeting.Cluster);
-        if (isInvited || (isSame && FollowsSenders && greeting.From.Name != self.Name))
+        if (isInvited || (isSame && (FollowsSenders || sender.HasTls) && greeting.From.Name != self.Name))
             peers.Meet(greeting.Nodes, FollowsSenders ? greeting.From : null);
         if (own is null || isSame || !sender.HasTls) return new GreetingResponse(false);
         string address = FormattableString.Invariant($"{greeting.From.Host}:{greeting.From.Peer}");

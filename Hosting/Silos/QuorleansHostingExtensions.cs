@@ -71,6 +71,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SplitStoreWarning>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeListReader>();
         return silo;
     }
 
@@ -84,6 +85,7 @@ public static class QuorleansHostingExtensions
         IServiceCollection services = client.Services;
         if (!AddStore(services, client.Configuration, configure, isSilo: false)) return client;
         services.AddSingleton<SiloNodes>();
+        services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, NodeListReader>();
         client.UseCluster(
             static provider => new ApplicationDirectory(FindTable(provider), provider), ClusterCredentials.FromEnvironment() is not null);
         services.TryAddSingleton<IClerk>(static provider => provider.GetService<ClerkConnection>()?.Clerk ?? provider.GetRequiredService<OrleansClerk>());

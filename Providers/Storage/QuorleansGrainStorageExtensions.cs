@@ -72,6 +72,7 @@ public static class QuorleansGrainStorageExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddOptions<QuorleansGrainStorageOptions>(name));
+        ServiceIdWarning.Add(services, name);
         services.TryAddSingleton<StateJsonSerializer>();
         services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>>(provider => new SerializerChoice(provider, services));
         services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));

@@ -32,6 +32,9 @@ internal sealed class StateKeys
         _beginning = key.WrittenSpan.ToArray();
     }
 
+    /// <summary>The beginning of all keys of the service.</summary>
+    public ReadOnlyMemory<byte> ServicePrefix => _beginning;
+
     /// <summary>The keys of one state.</summary>
     /// <param name="grain">The grain.</param>
     /// <param name="stateName">The state's name within the grain.</param>

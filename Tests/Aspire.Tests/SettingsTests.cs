@@ -16,9 +16,10 @@ public sealed class SettingsTests : IDisposable
     [Fact]
     public async Task SilosAndClients_GetTheProviders_OneSecret_AndStableIds()
     {
-        (Dictionary<string, string?> silo, Dictionary<string, string?> client) = await ReadAsync(orleans =>
-            orleans.WithQuorleans(options => options.DataDirectory = _folder.Path).WithQuorleansStreams("a").WithQuorleansGrainStorage("b"));
-        string[] providers = ["Clustering", "Streaming:a", "Reminders", "GrainStorage:Default", "GrainStorage:PubSubStore", "GrainStorage:b"];
+        (Dictionary<string, string?> silo, Dictionary<string, string?> client) = await ReadAsync(orleans => orleans
+            .WithQuorleans(options => options.DataDirectory = _folder.Path).WithQuorleansStreams("a").WithQuorleansGrainStorage("b"));
+        string[] providers =
+            ["Clustering", "Streaming:a", "Reminders", "GrainStorage:Default", "GrainStorage:PubSubStore", "GrainStorage:b"];
         Assert.All(providers, provider => Assert.Equal("Quorleans", silo[$"Orleans:{provider}:ProviderType"]));
         Assert.All(providers[..2], provider => Assert.Equal("Quorleans", client[$"Orleans:{provider}:ProviderType"]));
         Assert.DoesNotContain(silo.Keys, static name => name.EndsWith("ServiceKey", StringComparison.Ordinal));

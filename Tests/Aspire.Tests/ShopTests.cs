@@ -52,12 +52,14 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
 
     private static Task<string> ReadAsync(HttpClient shop) => shop.GetStringAsync(new Uri("/carts/ada", UriKind.Relative), Stop);
 
-    // The test's process takes the place of a client's project, with the settings that the AppHost gives to clients.
+    // The test's process takes the place of a client's project. SettingsTests shows that clients get these settings.
     private static async Task UseClientAsync(IResource web, DistributedApplicationExecutionContext mode, int processes)
     {
         Dictionary<string, string?> settings = await AppModel.ReadSettingsAsync(web, mode);
+        string[] common = ["Orleans:Clustering:ProviderType", "Orleans:ServiceId", "Orleans:ClusterId", "Orleans:Quorleans:Secret"];
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddInMemoryCollection(settings);
+        builder.Configuration.AddInMemoryCollection(settings.Where(setting => common.Contains(setting.Key)));
+        builder.Configuration["Orleans:Quorleans:Join"] = $"127.0.0.1:{settings["Orleans:Quorleans:Port"]}";
         builder.UseOrleansClient();
         using IHost client = builder.Build();
         await client.StartAsync(Stop);
@@ -83,6 +85,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
             IResource web = builder.Resources.Single(static resource => resource.Name == "web");
             Assert.Contains(web.Annotations, static annotation => annotation is HealthCheckAnnotation);
             using HttpClient shop = app.CreateHttpClient("web", "http");
+            await UseClientAsync(web, builder.ExecutionContext, processes);
             await use(shop);
         }
         catch (Exception failure) when (!Stop.IsCancellationRequested)

@@ -17,16 +17,22 @@ public sealed class JoinTests
     {
         await using JoiningSilos silos = new();
         Silo first = await silos.BeginSecured("a", 0).StartedAsync();
+        Silo computing = await silos
+            .Begin("d", options => (options.Secret, options.Join, options.StoresData) = (silos.Secret, silos.First, false))
+            .StartedAsync();
         await first.Clerk.PutAsync("k", "1", Stop);
         (Guid cluster, Guid disk) = (first.Node.Description!.ClusterId, first.Node.Service!.NodeId);
         Silo[] others = [silos.BeginSecured("b", 1, silos.First), silos.BeginSecured("c", 2, silos.First)];
         foreach (Silo other in others) Assert.Equal("1", await (await other.StartedAsync()).Clerk.GetStringAsync("k", Stop));
         Assert.Equal(["n2", "n3"], others.Select(static other => other.Node.Self!.Name).Order());
         await AddReplicasAsync(first);
+        await silos.HoldsAsync("a silo without a node learns of the new ones", () =>
+            Task.FromResult(computing.Node.Peers.Configuration.Nodes.Count == 3));
 
         await first.StopAsync();
         Directory.Delete(silos.DataOf("a"), recursive: true);
-        await others[0].Clerk.AppendAsync("k", "2", Stop);
+        await computing.Clerk.AppendAsync("k", "2", Stop);
+        await computing.StopAsync();
         first = await silos.BeginSecured("a", 0).StartedAsync();
         Assert.Equal(("n1", cluster), (first.Node.Self!.Name, first.Node.Description!.ClusterId));
         Assert.NotEqual(disk, first.Node.Service!.NodeId);

@@ -24,6 +24,9 @@ internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
     /// <summary>The address of the first process.</summary>
     public string First => FormattableString.Invariant($"127.0.0.1:{Port}");
 
+    /// <summary>The service id of the silos that begin next.</summary>
+    public string ServiceId { get; set; } = "shop";
+
     /// <summary>The data directory of a machine.</summary>
     public string DataOf(string machine) => Path.Combine(_root.Path, machine);
 
@@ -52,12 +55,14 @@ internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ContentRootPath = _root.Path });
         builder.Logging.AddProvider(this);
+        builder.Configuration["Orleans:ServiceId"] = ServiceId;
         builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = Limit);
         return builder;
     }
 
-    public Task LogsAsync(string text) =>
-        HoldsAsync($"the log says: {text}", () => Task.FromResult(_log.Any(line => line.Contains(text, StringComparison.Ordinal))));
+    public int CountInLog(string text) => _log.Count(line => line.Contains(text, StringComparison.Ordinal));
+
+    public Task LogsAsync(string text) => HoldsAsync($"the log says: {text}", () => Task.FromResult(CountInLog(text) > 0));
 
     /// <summary>Waits for a condition. A failure has the log.</summary>
     public async Task HoldsAsync(string what, Func<Task<bool>> condition)
