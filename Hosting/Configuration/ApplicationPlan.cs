@@ -50,7 +50,11 @@ internal static class ApplicationPlan
                 + "Make one with `quorleans secret new`, and give it to all processes");
         }
 
-        if (joins || (options.Nodes.Count > 0 && !HasOwnNode(configuration, options.Node)))
+        // A process that is told its address need not ask the DNS whether the list names it.
+        bool knowsAddress = options is { Address.Length: > 0, Node: null, Secret: not null, Nodes.Count: > 0 };
+        string? own = !knowsAddress ? options.Node : configuration.Nodes.FirstOrDefault(node => node.Peer == options.Port
+            && node.ToMember().Address.Equals(options.Address, StringComparison.OrdinalIgnoreCase))?.Name;
+        if (joins || (knowsAddress ? own is null : options.Nodes.Count > 0 && !HasOwnNode(configuration, own)))
         {
             return plan with
             {
@@ -59,7 +63,7 @@ internal static class ApplicationPlan
             };
         }
 
-        plan = plan with { Node = Choose(options.Node, configuration, "") };
+        plan = plan with { Node = Choose(own, configuration, "") };
         if (options.ClusterFile is not null) return Place(options, plan, root);
         JoinPlan? join = options.Nodes.Count > 0 ? null : MakeJoin(options, endpoints, configuration, [], folders);
         return plan with { LooksUpOwnName = looksUp, Join = join };
@@ -94,6 +98,7 @@ internal static class ApplicationPlan
         return new JoinPlan
         {
             Folders = folders ?? new NodeFolders(configuration.DataFolder), Seeds = seeds, SeedsAreListed = options.Nodes.Count > 0,
+            IsOutsideList = options is { Address.Length: > 0, Node: null, Nodes.Count: > 0 },
             Name = options.Node, Host = address?.ToString() ?? host, Port = options.Port, SetsPort = options.Sets.Port,
             Listening = address is null || endpoints.SiloListeningEndpoint is not null ? ListeningOf(endpoints) : null,
         };

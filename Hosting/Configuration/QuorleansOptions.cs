@@ -43,8 +43,9 @@ public sealed class QuorleansOptions
     public string? Join { get; set; }
 
     /// <summary>
-    /// The IP address or DNS name by which other nodes reach this one, unless <see cref="Nodes"/> or <see cref="ClusterFile"/> names it.
-    /// Set a DNS name if the IP addresses of several nodes may change at once. Default: the silo's <c>AdvertisedIPAddress</c>.
+    /// The IP address or DNS name by which other nodes reach this one. Set a DNS name if the IP addresses of several nodes may change at
+    /// once. A host of <see cref="Nodes"/> must be written as it is there. It has an effect only with <see cref="Secret"/>, and none with
+    /// <see cref="ClusterFile"/>. Default: the silo's <c>AdvertisedIPAddress</c>.
     /// </summary>
     public string? Address { get; set; }
 

@@ -14,6 +14,9 @@ internal sealed record JoinPlan
     /// <summary>Whether the seeds are <see cref="QuorleansOptions.Nodes"/>. The cluster's list may then have this machine already.</summary>
     public bool SeedsAreListed { get; init; }
 
+    /// <summary>Whether <see cref="QuorleansOptions.Address"/> shows that the process is none of the listed hosts.</summary>
+    public bool IsOutsideList { get; init; }
+
     /// <summary>The node's name, if it is set.</summary>
     public string? Name { get; init; }
 

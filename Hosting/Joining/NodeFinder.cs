@@ -221,7 +221,7 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
         }
 
         // The first process of a machine may take the port of a known node: it replaces that node, whose disk is lost.
-        bool takesFirst = isFirst ? !JoinPlan.AreNeighbours(plan.Seeds, _folders, plan.Port, plan.SetsPort)
+        bool takesFirst = isFirst ? plan.IsOutsideList || !JoinPlan.AreNeighbours(plan.Seeds, _folders, plan.Port, plan.SetsPort)
             : plan.SetsPort && _folders.ListNodes().Count > 0 && !ofOthers.Contains(plan.Port);
         int[] all = [.. PortClaims.From(plan.Port)];
         IEnumerable<int> ports = earlier.Where(all.Contains).Concat(all.Take(takesFirst ? 1 : 0)).Concat(all.Skip(1).Except(ofOthers));

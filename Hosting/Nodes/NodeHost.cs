@@ -145,7 +145,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         if (Self is { } configured) return new FoundNode(configured, MayCreate: true);
         // The seed's list replaces the configuration, so look the node up afterwards.
-        string? name = Plan.Join is null or { SeedsAreListed: true }
+        string? name = Plan.Join is null or { SeedsAreListed: true, IsOutsideList: false }
             ? await SeedList.FindNodeAsync(Plan, Peers, OnWaiting, TimeProvider.System, cancellationToken).ConfigureAwait(false)
             : null;
         if (name is not null) return new FoundNode(Peers.Configuration.Find(name), MayCreate: true);

@@ -1,0 +1,74 @@
+# The Shop as a StatefulSet whose pods store its data. docs/hosting.md explains it.
+#   docker build -f Samples/Shop/Containerfile -t shop:0.1.0 .
+#   kubectl create secret generic shop --from-literal=secret="$(quorleans secret new)"
+#   kubectl apply -f Samples/kubernetes/shop.yaml
+#   kubectl scale statefulset shop --replicas 5
+apiVersion: v1
+kind: Service
+metadata: { name: shop }
+spec:
+  clusterIP: None
+  # Pods find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: { app: shop }
+  ports: [{ name: peer, port: 11115 }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: shop-web }
+spec:
+  selector: { app: shop }
+  ports: [{ name: http, port: 80, targetPort: 8080 }]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: shop }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: shop } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: shop }
+spec:
+  serviceName: shop
+  # Three or more. Lower it by at most two at a time, and wait until the status page shows no alarm before the next change.
+  replicas: 3
+  # After a full stop, no pod is ready before a majority runs.
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: shop } }
+  template:
+    metadata: { labels: { app: shop } }
+    spec:
+      terminationGracePeriodSeconds: 45
+      securityContext: { fsGroup: 1654 }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: shop } } }
+      containers:
+        - name: shop
+          image: shop:0.1.0
+          ports: [{ name: http, containerPort: 8080 }]
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: Orleans__Endpoints__AdvertisedIPAddress, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            - { name: Orleans__Quorleans__Secret, valueFrom: { secretKeyRef: { name: shop, key: secret } } }
+            - { name: Orleans__Quorleans__DataDirectory, value: "/data" }
+            # A pod gets a new IP address at each start, but keeps its name.
+            - { name: Orleans__Quorleans__Address, value: "$(POD).shop" }
+            # These three create the store together, so a pod that has lost its volume cannot create a second one. Further pods join them.
+            - { name: Orleans__Quorleans__Nodes__0, value: "shop-0.shop" }
+            - { name: Orleans__Quorleans__Nodes__1, value: "shop-1.shop" }
+            - { name: Orleans__Quorleans__Nodes__2, value: "shop-2.shop" }
+          # The application listens once its silo has joined. Until then it waits for other pods, or reads its log.
+          startupProbe: { tcpSocket: { port: http }, periodSeconds: 5, failureThreshold: 360 }
+          readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5, timeoutSeconds: 10 }
+          # Liveness must not depend on the store: a restart does not bring a majority back.
+          livenessProbe: { httpGet: { path: /process, port: http }, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6 }
+          resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 2Gi } }
+          volumeMounts: [{ name: data, mountPath: /data }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
