@@ -86,6 +86,8 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<GroupCaller>();
         silo.Services.AddSingleton<ShardingService>();
         silo.Services.AddSingleton<VersionService>();
+        silo.Services.AddSingleton(static services =>
+            new Providers.Indexes.OwnClusterVersion(() => services.GetRequiredService<NodeHost>().Service?.ClusterVersion));
         silo.Services.AddSingleton<ReadinessMonitor>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static services => services.GetRequiredService<ReadinessMonitor>());

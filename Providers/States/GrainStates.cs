@@ -6,6 +6,7 @@ using Orleans.Metadata;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Quorleans.Clerk;
+using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
@@ -44,6 +45,7 @@ public sealed partial class GrainStates
         _keys = new StateKeys(_scope.ServiceId, _scope.KeyPrefix);
         _catalog = new StateCatalog(RangeReaders.Of(_clerk));
         _serializer = options.GrainStorageSerializer;
+        Indexes = services.GetRequiredKeyedService<StateIndexes>(provider);
     }
 
     /// <summary>The type under which Orleans knows a grain class: <c>cart</c> for <c>CartGrain</c>, unless the class names another.</summary>

@@ -47,6 +47,10 @@ internal sealed class StateCatalog(RangeReader read)
     public IAsyncEnumerable<StateEntry> ListAsync(StateScope scope, CancellationToken cancellationToken) =>
         ReadAsync(scope, KeyRange.OfPrefix(scope.Below(StateScope.StatesRoot)), RangeReaders.All, cancellationToken);
 
+    /// <summary>The states of a scope from a key of the store on.</summary>
+    public IAsyncEnumerable<StateEntry> ListAsync(StateScope scope, byte[] from, CancellationToken cancellationToken) => ReadAsync(
+        scope, KeyRange.OfPrefix(scope.Below(StateScope.StatesRoot)).Intersect(new(from, default)), RangeReaders.All, cancellationToken);
+
     /// <summary>The states of one grain.</summary>
     public IAsyncEnumerable<StateEntry> ListAsync(StateScope scope, GrainId grain, CancellationToken cancellationToken) =>
         ReadAsync(scope, KeyRange.OfPrefix(scope.StateOf(grain, "").Record), FewKeys, cancellationToken);

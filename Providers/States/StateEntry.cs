@@ -15,7 +15,7 @@ namespace Quorleans.Providers.States;
 internal sealed record StateEntry(StateScope Scope, GrainId Grain, string Name, StateKey Key, StateRecord Record, long Version)
 {
     /// <summary>The ETag that a grain gets with this record.</summary>
-    public StateETag ETag => new(Version, Record.MayHaveParts);
+    public StateETag ETag => Record.ETag(Version);
 
     /// <summary>Bytes of the serialized state; 0 if it is cleared.</summary>
     public long Bytes => !Record.Exists ? 0 : Record.IsInParts ? Record.StateBytes : Record.Content.Length;

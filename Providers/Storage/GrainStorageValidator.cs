@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Options;
+using Quorleans.Providers.Indexes;
 
 namespace Quorleans.Providers.Storage;
 
@@ -15,5 +16,6 @@ internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsM
             throw new OrleansConfigurationException($"{provider} has {nameof(found.MaxStateBytes)} = {found.MaxStateBytes}. It must be at least 1.");
         if (found.KeyPrefix is null)
             throw new OrleansConfigurationException($"{provider} has {nameof(found.KeyPrefix)} = null. Use an empty text for no prefix.");
+        if (ExpiryRules.Problem(found) is { } problem) throw new OrleansConfigurationException($"{provider} has {problem}");
     }
 }

@@ -1,12 +1,15 @@
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Quorleans.Clerk;
+using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Storage;
 
 /// <summary>Grain states in the store: converts between states and their serialized form. <see cref="StateStore"/> does the rest.</summary>
-internal sealed class QuorleansGrainStorage(StateStore store, StateKeys keys, IGrainStorageSerializer serializer, IActivatorProvider activators, bool deleteOnClear) : IGrainStorage
+internal sealed class QuorleansGrainStorage(
+    StateStore store, StateKeys keys, StateIndexes indexes, IGrainStorageSerializer serializer, IActivatorProvider activators,
+    bool deleteOnClear) : IGrainStorage
 {
     /// <inheritdoc/>
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -39,7 +42,19 @@ internal sealed class QuorleansGrainStorage(StateStore store, StateKeys keys, IG
         ArgumentNullException.ThrowIfNull(grainState);
         StateKey key = keys.Of(grainId, stateName);
         ReadOnlyMemory<byte> content = Serialize(key, grainState.State);
-        StateETag etag = await store.WriteAsync(key, grainState, grainState.ETag, content, cancellationToken).ConfigureAwait(false);
+        Dictionary<IndexDefinition, string[]>? values = indexes.Functions.Evaluate(key, grainState.State);
+        StateETag etag;
+        try
+        {
+            etag = await store.WriteAsync(key, grainState, grainState.ETag, content, values, cancellationToken).ConfigureAwait(false);
+        }
+        catch (UniqueIndexException e)
+        {
+            // Without current entries, this state may have had the value before, or the owner may have lost it.
+            if (!await indexes.CatchUpAsync([key, keys.Of(e.Owner, stateName)], cancellationToken).ConfigureAwait(false)) throw;
+            etag = await store.WriteAsync(key, grainState, grainState.ETag, content, values, cancellationToken).ConfigureAwait(false);
+        }
+
         grainState.RecordExists = true;
         grainState.ETag = etag.Text;
     }

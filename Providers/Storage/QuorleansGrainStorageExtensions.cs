@@ -1,13 +1,19 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Serializers;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
+using Quorleans.Providers.Indexes;
+using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 
@@ -82,20 +88,40 @@ public static class QuorleansGrainStorageExtensions
         services.TryAddKeyedSingleton(name, (provider, _) => new GrainStates(provider, name));
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
+        services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name));
+        services.AddIndexServices(name);
         return services.AddGrainStorage(name, Create);
     }
 
     private static QuorleansGrainStorage Create(IServiceProvider services, string name)
     {
         QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
+        StateIndexes indexes = services.GetRequiredKeyedService<StateIndexes>(name);
         return new QuorleansGrainStorage(
-            new StateStore(services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey), options.MaxStateBytes)
-            {
-                Writer = new StateWriter(name, services),
-            },
-            new StateKeys(services.GetProviderClusterOptions(name).Value.ServiceId, options.KeyPrefix),
+            indexes.Store,
+            indexes.Keys,
+            indexes,
             options.GrainStorageSerializer,
             services.GetRequiredService<IActivatorProvider>(),
             options.DeleteStateOnClear);
+    }
+
+    private static StateIndexes CreateIndexes(IServiceProvider services, string name)
+    {
+        QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
+        (IClerk clerk, KeyValueLimits limits) = (services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey));
+        StateStore store = new(clerk, limits, options.MaxStateBytes, services.GetService<TimeProvider>())
+        {
+            Writer = new StateWriter(name, services),
+        };
+        StateScope scope = new(services.GetProviderClusterOptions(name).Value.ServiceId, options.KeyPrefix);
+        IEnumerable<IndexRegistration> declared = services.GetServices<IndexRegistration>().Where(index => index.Provider == name);
+
+        Lazy<EarlierWriters> earlier = new(() => new EarlierWriters(services, usesOwnStore: options.ClerkKey is null));
+        return new StateIndexes(clerk, limits, store, scope, options, declared.Select(static one => one.Index))
+        {
+            Logger = services.GetService<ILogger<GrainIndex>>() ?? NullLogger<GrainIndex>.Instance,
+            FindObstacle = type => earlier.Value.Find(type),
+        };
     }
 }

@@ -20,6 +20,21 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
     /// <summary>Bytes of a serialized state, at most. Default: 64 MiB. A state that is larger than a value of the store (1 MiB) is kept in parts, and the store limits these to 126 MiB.</summary>
     public int MaxStateBytes { get; set; } = 64 << 20;
 
+    /// <summary>
+    /// Deletes states that were not written for this time: from one second to 100 years. Default: null, for never. An active grain can
+    /// still write after its state has expired.
+    /// </summary>
+    public TimeSpan? ExpireAfter { get; set; }
+
+    /// <summary>
+    /// Replaces <see cref="ExpireAfter"/> for grain types, such as <c>cart</c> for the class <c>CartGrain</c>.
+    /// <see cref="Timeout.InfiniteTimeSpan"/> and zero mean never. Default: empty.
+    /// </summary>
+    public IDictionary<string, TimeSpan> ExpireAfterByGrainType { get; } = new Dictionary<string, TimeSpan>(StringComparer.Ordinal);
+
+    /// <summary>Whether expiry leaves the record of a cleared state instead of none.</summary>
+    internal bool KeepsExpiredRecords { get; set; }
+
     /// <summary>The key of the <see cref="Clerk.IClerk"/> in the host's services. Default: null, for the one without a key.</summary>
     public object? ClerkKey { get; set; }
 

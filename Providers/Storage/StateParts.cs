@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Indexes;
 
 namespace Quorleans.Providers.Storage;
 
@@ -10,10 +11,12 @@ namespace Quorleans.Providers.Storage;
 /// <list type="number">
 /// <item>Append the write's id to the state's list of parts. A writer that fails later leaves parts which the next writer finds by this list.</item>
 /// <item>Put the parts. Their keys hold the write's id, so no reader sees them yet.</item>
-/// <item>In one transaction, check that the record has the expected version and that every part exists, and put the record.</item>
+/// <item>In one transaction, check that the record has the expected version and that no part is deleted, and put the record.</item>
 /// <item>Delete the parts of other writes, while the record is still the one just written. A writer that failed deletes its own.</item>
 /// </list>
 /// Step 4 may delete parts of a writer that is at step 2. That writer then fails at step 3, appends its id again, and begins again or reports the conflict.
+/// <para>Step 3 checks only the even parts and the last one, which leaves room for index entries. The others are put after them. A deletion
+/// removes consecutive parts, so it cannot remove an unchecked part without a checked neighbour.</para>
 /// </remarks>
 internal sealed class StateParts
 {
@@ -38,27 +41,36 @@ internal sealed class StateParts
         _maxOperations = limits.MaxTransactionOperations - OtherOperations;
     }
 
-    /// <summary>Bytes of the largest state that fits: all of its parts are checked in one transaction.</summary>
+    /// <summary>Bytes of the largest state that fits: one transaction can delete all of its parts.</summary>
     public long MaxStateBytes => (long)_maxOperations * _partBytes;
 
     /// <summary>Writes a state in parts.</summary>
     /// <param name="key">The state's key.</param>
-    /// <param name="expected">The version that its record must have.</param>
+    /// <param name="plan">The version that its record must have, and the changes of indexes.</param>
     /// <param name="write">The write's id.</param>
     /// <param name="content">The serialized state.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <returns>The record's new version; null when it had another version than expected, or a part was deleted meanwhile.</returns>
+    /// <returns>The record's new version; null when a condition of the plan is false, or a part was deleted meanwhile.</returns>
     /// <exception cref="ClerkException">The store failed. The outcome is unknown only if the record may have been written.</exception>
-    public async Task<long?> WriteAsync(StateKey key, long expected, WriteId write, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    public async Task<long?> WriteAsync(
+        StateKey key, WritePlan plan, WriteId write, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
         byte[][] parts = PartKeys(key, write, content.Length);
+        ILookup<bool, int> byCheck = Enumerable.Range(0, parts.Length).ToLookup(i => i % 2 == 0 || i == parts.Length - 1);
+        IEnumerable<TransactionCompare> exist = byCheck[true].Select(i => When.Version(parts[i], CompareOperator.NotEqual, 0));
+        plan = plan with { Compares = [.. plan.Compares, .. exist] };
+        if (plan.Compares.Length + plan.Steps.Length > _maxOperations)
+        {
+            throw new ClerkException(ClerkError.TransactionTooLarge, OperationOutcome.DidNotHappen,
+                $"Its {parts.Length} parts and the changes of its indexes do not fit into one transaction. "
+                + "Split the state, or index fewer values.");
+        }
+
         try
         {
             await _clerk.AppendAsync(key.PartList, Entry(write, parts.Length), cancellationToken).ConfigureAwait(false);
-            await ForEachAsync(
-                parts.Length,
-                i => _clerk.PutAsync(parts[i], content.Slice(i * _partBytes, Math.Min(_partBytes, content.Length - i * _partBytes)), cancellationToken),
-                cancellationToken).ConfigureAwait(false);
+            foreach (int[] numbers in (int[][])[[.. byCheck[true]], [.. byCheck[false]]])
+                await ForEachAsync(numbers.Length, i => PutAsync(numbers[i]), cancellationToken).ConfigureAwait(false);
         }
         catch (ClerkException e)
         {
@@ -66,14 +78,15 @@ internal sealed class StateParts
             throw new ClerkException(e.Error, OperationOutcome.DidNotHappen, e.Message);
         }
 
-        TransactionCompare[] compares = [When.Version(key.Record, CompareOperator.Equal, expected), .. parts.Select(static part => When.Version(part, CompareOperator.NotEqual, 0))];
-        TxnResult result = await _clerk.TransactAsync(
-            Txn.If(compares).Then(Do.Put(key.Record, StateRecord.EncodeParts(key, write, parts.Length, content.Length))), cancellationToken).ConfigureAwait(false);
-        if (result.Succeeded) return result.Steps[0].Version;
+        byte[] record = StateRecord.EncodeParts(key, write, parts.Length, content.Length, plan.Flags);
+        if (await plan.ExecuteAsync(_clerk, key, record, cancellationToken).ConfigureAwait(false) is { } version) return version;
 
         // The writer that won may have cleaned while the parts were written, and then the list no longer names all that are left.
         await _clerk.AppendAsync(key.PartList, Entry(write, parts.Length), cancellationToken).ConfigureAwait(false);
         return null;
+
+        Task PutAsync(int i) => _clerk.PutAsync(
+            parts[i], content.Slice(i * _partBytes, Math.Min(_partBytes, content.Length - i * _partBytes)), cancellationToken);
     }
 
     /// <summary>Reads a state in parts.</summary>

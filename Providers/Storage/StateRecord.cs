@@ -6,7 +6,7 @@ namespace Quorleans.Providers.Storage;
 /// <summary>The value under a state's key.</summary>
 /// <remarks>
 /// <code>
-/// byte  format, 1
+/// byte  format: 2 with Indexed, otherwise 1
 /// byte  flags
 /// 16    id of the write
 /// 4 + n identity, with HasIdentity: the key without hashes
@@ -16,7 +16,8 @@ namespace Quorleans.Providers.Storage;
 /// </remarks>
 internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, ReadOnlyMemory<byte> Identity, ReadOnlyMemory<byte> Content)
 {
-    private const byte Format = 1;
+    // Earlier versions refuse format 2, because they would write the record without its index entries.
+    private const byte PlainFormat = 1, IndexedFormat = 2;
     private const int FixedBytes = 2 + WriteId.Size;
     private const int PartsBytes = sizeof(int) + sizeof(long);
 
@@ -29,11 +30,26 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
     /// <summary>Whether the store may hold parts of this state, its own or those of earlier writes.</summary>
     public bool MayHaveParts => (Flags & StateFlags.MayHaveParts) != 0;
 
+    /// <summary>Whether the state belongs to an index, or expires.</summary>
+    public bool IsIndexed => (Flags & StateFlags.Indexed) != 0;
+
+    /// <summary>Whether readers treat the record as missing.</summary>
+    public bool IsDeleted => (Flags & StateFlags.Deleted) != 0;
+
     /// <summary>With <see cref="IsInParts"/>: how many parts there are.</summary>
     public int PartCount => BinaryPrimitives.ReadInt32LittleEndian(Content.Span);
 
     /// <summary>With <see cref="IsInParts"/>: bytes of the serialized state.</summary>
     public long StateBytes => BinaryPrimitives.ReadInt64LittleEndian(Content.Span[sizeof(int)..]);
+
+    /// <summary>The ETag that a reader of this record gets.</summary>
+    /// <param name="version">The record's version.</param>
+    public StateETag ETag(long version) => IsDeleted ? default : new(version, MayHaveParts) { Write = IsIndexed ? Write : null };
+
+    /// <summary>Makes this record again.</summary>
+    /// <param name="key">The state's key.</param>
+    /// <param name="indexed"><see cref="StateFlags.Indexed"/> or no flag.</param>
+    public byte[] Encode(StateKey key, StateFlags indexed) => Encode(key, (Flags & ~StateFlags.Indexed) | indexed, Write, Content.Span);
 
     /// <summary>Bytes of a record without the serialized state.</summary>
     /// <param name="key">The state's key.</param>
@@ -48,7 +64,7 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
     {
         byte[] record = GC.AllocateUninitializedArray<byte>(Overhead(key) + content.Length);
         Span<byte> rest = record;
-        rest[0] = Format;
+        rest[0] = (flags & StateFlags.Indexed) == 0 ? PlainFormat : IndexedFormat;
         rest[1] = (byte)(key.Identity is null ? flags : flags | StateFlags.HasIdentity);
         write.Write(rest[2..]);
         rest = rest[FixedBytes..];
@@ -68,12 +84,13 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
     /// <param name="write">The id of the write that made the parts.</param>
     /// <param name="parts">How many there are.</param>
     /// <param name="stateBytes">Bytes of the serialized state.</param>
-    public static byte[] EncodeParts(StateKey key, WriteId write, int parts, long stateBytes)
+    /// <param name="indexed"><see cref="StateFlags.Indexed"/> or no flag.</param>
+    public static byte[] EncodeParts(StateKey key, WriteId write, int parts, long stateBytes, StateFlags indexed)
     {
         Span<byte> content = stackalloc byte[PartsBytes];
         BinaryPrimitives.WriteInt32LittleEndian(content, parts);
         BinaryPrimitives.WriteInt64LittleEndian(content[sizeof(int)..], stateBytes);
-        return Encode(key, StateFlags.Exists | StateFlags.InParts | StateFlags.MayHaveParts, write, content);
+        return Encode(key, StateFlags.Exists | StateFlags.InParts | StateFlags.MayHaveParts | indexed, write, content);
     }
 
     /// <summary>Reads a record.</summary>
@@ -84,8 +101,12 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
     {
         ReadOnlySpan<byte> bytes = value.Span;
         if (bytes.Length < FixedBytes || bytes[0] == 0) throw Damaged(key, "it is not a grain state's record");
-        if (bytes[0] != Format)
-            throw Damaged(key, $"it has format {bytes[0]}, and this version of Quorleans knows format {Format} only; update the package on this silo");
+        if (bytes[0] > IndexedFormat)
+        {
+            throw Damaged(key, $"it has format {bytes[0]}, and this version of Quorleans knows formats up to {IndexedFormat} only; "
+                + "update the package on this silo");
+        }
+
         StateFlags flags = (StateFlags)bytes[1];
         ReadOnlyMemory<byte> identity = default, content = value[FixedBytes..];
         if ((flags & StateFlags.HasIdentity) != 0)
@@ -137,4 +158,10 @@ internal enum StateFlags : byte
 
     /// <summary>The store may hold parts of this state.</summary>
     MayHaveParts = 8,
+
+    /// <summary>Each change of the record must also change its index entries.</summary>
+    Indexed = 16,
+
+    /// <summary>The record stands for a deleted one until it expires. It refuses every ETag, and accepts a write without one.</summary>
+    Deleted = 32,
 }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Indexes;
 
 namespace Quorleans.Providers.Storage;
 
@@ -10,11 +11,16 @@ namespace Quorleans.Providers.Storage;
 /// A write without an answer is looked up: the record holds the id of the write that made it. If the store cannot be read either, the caller gets an error, and the
 /// id is remembered for its state object. The grain keeps its old ETag in that case, and its next write would conflict with its own earlier one; the id
 /// shows that this is no conflict. Parts that a failed write could not delete are remembered as well: the object's next write deletes them, or <see cref="PendingRemovals"/>.
+/// <para>Every write keeps all indexes right, also those whose functions the caller does not have: see <see cref="IndexPlanner"/>.
+/// An ETag must come from a read or a write, because it shows whether the record is indexed.</para>
 /// </remarks>
 internal sealed class StateStore
 {
     /// <summary>How often a write is sent, at most. Each attempt may take the Clerk's whole timeout.</summary>
     private const int MaxAttempts = 3;
+
+    /// <summary>How often a write is planned, at most. Builds, other holders of unique values and new indexes make plans fail.</summary>
+    private const int MaxPlans = 30;
 
     /// <summary>How often a large state is read again because a writer replaced it, at most.</summary>
     private const int MaxReads = 20;
@@ -38,8 +44,10 @@ internal sealed class StateStore
     /// <param name="clerk">The store's client.</param>
     /// <param name="limits">The cluster's limits.</param>
     /// <param name="maxStateBytes">Bytes of a serialized state, at most.</param>
-    public StateStore(IClerk clerk, KeyValueLimits limits, long maxStateBytes)
+    /// <param name="time">The clock for the write times of states that expire; null for the system's.</param>
+    public StateStore(IClerk clerk, KeyValueLimits limits, long maxStateBytes, TimeProvider? time = null)
     {
+        Planner = new IndexPlanner(clerk, time ?? TimeProvider.System);
         _clerk = clerk;
         _parts = new StateParts(clerk, limits);
         _maxValueBytes = limits.MaxValueBytes;
@@ -48,6 +56,12 @@ internal sealed class StateStore
 
     /// <summary>The provider whose writes these are; null for others, such as the console's.</summary>
     public StateWriter? Writer { get; init; }
+
+    /// <summary>The changes of indexes.</summary>
+    public IndexPlanner Planner { get; }
+
+    /// <summary>The parts of large states.</summary>
+    public StateParts Parts => _parts;
 
     /// <summary>Reads a state.</summary>
     /// <param name="key">Its key.</param>
@@ -77,7 +91,7 @@ internal sealed class StateStore
                 }
 
                 _removals.Retry();
-                return (new StateETag(found.Version, record.MayHaveParts), content);
+                return (record.ETag(found.Version), content);
             }
         }
         catch (ClerkException e)
@@ -86,16 +100,25 @@ internal sealed class StateStore
         }
     }
 
+    /// <summary>Writes a state without its values in indexes, or marks it as cleared. Silos that declare an index add them later.</summary>
+    public Task<StateETag> WriteAsync(
+        StateKey key, object holder, string? etag, ReadOnlyMemory<byte>? content, CancellationToken cancellationToken) =>
+        WriteAsync(key, holder, etag, content, null, cancellationToken);
+
     /// <summary>Writes a state, or marks it as cleared.</summary>
     /// <param name="key">Its key.</param>
     /// <param name="holder">The object that holds the state and its ETag in the grain.</param>
     /// <param name="etag">Its ETag.</param>
     /// <param name="content">The serialized state; null to mark it as cleared.</param>
+    /// <param name="values">Its values in the indexes that the caller declares.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <returns>The new ETag.</returns>
     /// <exception cref="InconsistentStateException">The ETag is not the record's.</exception>
     /// <exception cref="QuorleansStorageException">The store failed.</exception>
-    public async Task<StateETag> WriteAsync(StateKey key, object holder, string? etag, ReadOnlyMemory<byte>? content, CancellationToken cancellationToken)
+    /// <exception cref="UniqueIndexException">Another state has one of the values.</exception>
+    public async Task<StateETag> WriteAsync(
+        StateKey key, object holder, string? etag, ReadOnlyMemory<byte>? content, IReadOnlyDictionary<IndexDefinition, string[]>? values,
+        CancellationToken cancellationToken)
     {
         int length = content?.Length ?? 0;
         if (length > _maxStateBytes)
@@ -106,29 +129,33 @@ internal sealed class StateStore
         }
 
         StateETag expected = Parse(key, etag);
-        if (length > _maxValueBytes - StateRecord.Overhead(key)) return await WriteInPartsAsync(key, holder, expected, content.GetValueOrDefault(), cancellationToken).ConfigureAwait(false);
+        WriteId write = WriteId.Next(Writer);
+        StateChange change = new(write, content is not null, values);
+        if (length > _maxValueBytes - StateRecord.Overhead(key))
+            return await WriteInPartsAsync(key, holder, expected, change, content.GetValueOrDefault(), cancellationToken)
+                .ConfigureAwait(false);
 
         // The new record says whether it may have parts, and so does the ETag, which must be equal to the one that is read later.
         bool hasParts = (expected.MayHaveParts || HasLeftParts(holder)) && await HasPartsAsync(key, cancellationToken).ConfigureAwait(false);
-        WriteId write = WriteId.Next(Writer);
         StateFlags flags = (content is null ? StateFlags.None : StateFlags.Exists) | (hasParts ? StateFlags.MayHaveParts : StateFlags.None);
-        byte[] record = StateRecord.Encode(key, flags, write, content.GetValueOrDefault().Span);
-        long version = await SettleAsync(key, holder, expected, write, async at =>
-        {
-            CompareAndSetResult result = await _clerk.CompareAndSetAsync(key.Record, at, record, cancellationToken).ConfigureAwait(false);
-            return result.Succeeded ? result.Version : null;
-        }, cancellationToken).ConfigureAwait(false);
-        if (hasParts) await _parts.CleanAsync(key, version, null, 0, cancellationToken).ConfigureAwait(false);
-        return new StateETag(version, hasParts);
+        StateETag written = await SettleAsync(key, holder, expected, change, plan => plan.ExecuteAsync(
+            _clerk, key, StateRecord.Encode(key, flags | plan.Flags, write, content.GetValueOrDefault().Span), cancellationToken),
+            cancellationToken).ConfigureAwait(false);
+        if (hasParts) await _parts.CleanAsync(key, written.Version, null, 0, cancellationToken).ConfigureAwait(false);
+        return written with { MayHaveParts = hasParts };
     }
 
-    private async Task<StateETag> WriteInPartsAsync(StateKey key, object holder, StateETag expected, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    private async Task<StateETag> WriteInPartsAsync(
+        StateKey key, object holder, StateETag expected, StateChange change, ReadOnlyMemory<byte> content,
+        CancellationToken cancellationToken)
     {
-        WriteId write = WriteId.Next(Writer);
-        long version;
+        WriteId write = change.Write.GetValueOrDefault();
+        StateETag written;
         try
         {
-            version = await SettleAsync(key, holder, expected, write, at => _parts.WriteAsync(key, at, write, content, cancellationToken), cancellationToken).ConfigureAwait(false);
+            written = await SettleAsync(
+                key, holder, expected, change, plan => _parts.WriteAsync(key, plan, write, content, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
         }
         catch
         {
@@ -141,8 +168,8 @@ internal sealed class StateStore
             throw;
         }
 
-        await _parts.CleanAsync(key, version, write, content.Length, cancellationToken).ConfigureAwait(false);
-        return new StateETag(version, true);
+        await _parts.CleanAsync(key, written.Version, write, content.Length, cancellationToken).ConfigureAwait(false);
+        return written with { MayHaveParts = true };
     }
 
     // A lambda in the method that has the state would keep the whole state in memory.
@@ -160,12 +187,11 @@ internal sealed class StateStore
     {
         StateETag expected = Parse(key, etag);
         bool mayHaveParts = expected.MayHaveParts || HasLeftParts(holder);
-        await SettleAsync(key, holder, expected, write: null, async at =>
-        {
-            Txn delete = Txn.If(When.Version(key.Record, CompareOperator.Equal, at)).Then(Do.Delete(key.Record));
-            return (await _clerk.TransactAsync(delete, cancellationToken).ConfigureAwait(false)).Succeeded ? 0 : null;
-        }, cancellationToken).ConfigureAwait(false);
-        if (!mayHaveParts || await _parts.CleanAsync(key, 0, null, 0, cancellationToken).ConfigureAwait(false)) return;
+        StateFlags flags = StateFlags.Deleted | StateFlags.Indexed | (mayHaveParts ? StateFlags.MayHaveParts : StateFlags.None);
+        StateETag left = await SettleAsync(key, holder, expected, change: default, plan => plan.ExecuteAsync(
+            _clerk, key, plan.Sections is null ? null : StateRecord.Encode(key, flags, Deletion, default), cancellationToken),
+            cancellationToken).ConfigureAwait(false);
+        if (!mayHaveParts || await _parts.CleanAsync(key, left.Version, null, 0, cancellationToken).ConfigureAwait(false)) return;
         FailuresOf(holder).LeftParts = true;
         _removals.Add(() => _parts.CleanAsync(key, CancellationToken.None));
     }
@@ -187,41 +213,66 @@ internal sealed class StateStore
     /// <param name="key">The state's key.</param>
     /// <param name="holder">The object that holds the state and its ETag in the grain.</param>
     /// <param name="etag">The ETag that the record must have.</param>
-    /// <param name="write">The id that the change gives the record; null when it deletes the record.</param>
-    /// <param name="change">Sends the change for an expected version. Returns the new version, or null when the record has another one.</param>
+    /// <param name="change">The change.</param>
+    /// <param name="send">Sends the change with a plan. Returns the new version, or null when a condition is false.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <returns>The record's new version; 0 when it was deleted.</returns>
-    private async Task<long> SettleAsync(
-        StateKey key, object holder, StateETag etag, WriteId? write, Func<long, Task<long?>> change, CancellationToken cancellationToken)
+    /// <returns>The record's new ETag, without the mark for parts. Its version is 0 when the record was deleted.</returns>
+    private async Task<StateETag> SettleAsync(
+        StateKey key, object holder, StateETag etag, StateChange change, Func<WritePlan, Task<long?>> send,
+        CancellationToken cancellationToken)
     {
-        long expected = etag.Version;
+        WriteId? write = change.Write;
         bool isOpen = false;
         try
         {
-            for (int attempts = 1; ; attempts++)
+            RecordBasis basis = await Planner.BasisAsync(key, holder, etag, cancellationToken).ConfigureAwait(false);
+            for (int attempts = 0, plans = 0; ;)
             {
                 ClerkException? problem = null;
+                UniqueIndexException? violation = null;
                 try
                 {
-                    if (await change(expected).ConfigureAwait(false) is { } changed) return Settled(holder, changed);
+                    WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
+                    if (await send(plan).ConfigureAwait(false) is { } version)
+                    {
+                        StateETag written = Settled(holder, version, plan.Sections is null ? null : write);
+                        if (plan.Sections is { } entries) Planner.Remember(holder, written, entries);
+                        return written;
+                    }
                 }
                 catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
                 {
                     isOpen = true;
                     problem = e;
                 }
+                catch (UniqueIndexException e)
+                {
+                    // It counts only if the record is unchanged: the value may be that of this write's earlier attempt.
+                    violation = e;
+                }
 
                 GetResult now = await _clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
                 StateRecord record = now.Found ? StateRecord.Decode(key, now.Value) : default;
-                if (record.Write == (write ?? Deletion)) return Settled(holder, now.Version);
-                if (_failures.TryGetValue(holder, out Failures? own) && own.Unsettled.Contains(record.Write)) expected = now.Version;
-                StateETag stored = new(now.Version, record.MayHaveParts);
-                if (now.Version != expected) throw Conflict(key, stored, etag, record.Write);
-                if (attempts < MaxAttempts) continue;
+                if (record.Write == (write ?? Deletion)) return Settled(holder, now.Version, record.IsIndexed ? write : null);
+                if (now.Version != basis.Version)
+                {
+                    basis = await ContinueAsync(key, holder, etag, now.Version, record, cancellationToken).ConfigureAwait(false);
+                }
+                else if (violation is not null)
+                {
+                    throw isOpen ? Failed(key, holder, write, isOpen, ClerkError.DeadlineExceeded, Unanswered(violation)) : violation;
+                }
+                else if (problem is null
+                    && (await Planner.Catalogs.RefreshAsync(key, cancellationToken).ConfigureAwait(false)).Token is null
+                    && ++attempts >= MaxAttempts)
+                {
+                    // Without indexes, other writers created and deleted the record in between, each time.
+                    throw Conflict(key, record.ETag(now.Version), etag, record.Write);
+                }
 
-                // Without a problem, other writers created and deleted the record in between, each time.
-                if (problem is null) throw Conflict(key, stored, etag, record.Write);
-                throw Failed(key, holder, write, isOpen, problem.Error, problem.Message);
+                if (problem is not null && ++attempts >= MaxAttempts)
+                    throw Failed(key, holder, write, isOpen, problem.Error, problem.Message);
+                if (plans >= MaxPlans) throw Failed(key, holder, write, isOpen, ClerkError.Busy, "Its indexes keep changing. Try again.");
             }
         }
         catch (ClerkException e)
@@ -240,11 +291,27 @@ internal sealed class StateStore
         }
     }
 
-    private long Settled(object holder, long version)
+    /// <summary>Returns the basis for the next attempt if a record is still the state that an ETag stands for.</summary>
+    /// <exception cref="InconsistentStateException">Another writer has changed the state.</exception>
+    private async Task<RecordBasis> ContinueAsync(
+        StateKey key, object holder, StateETag etag, long version, StateRecord record, CancellationToken cancellationToken)
+    {
+        IndexSections? sections = record.IsIndexed ? await Planner.ReadSectionsAsync(key, cancellationToken).ConfigureAwait(false) : null;
+        bool isOwn = _failures.TryGetValue(holder, out Failures? own) && own.Unsettled.Contains(record.Write);
+        bool isRewritten = (version != 0 && record.Write == etag.Write) || (etag.Version != 0 && sections?.FormerVersion == etag.Version);
+        bool isSame = version == etag.Version || isOwn || isRewritten || (record.IsDeleted && etag.Version == 0);
+
+        // After expiry the write creates the record, so it cannot replace a state that another activation has written since.
+        if (isSame || (version == 0 && await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
+            return new(version, sections);
+        throw Conflict(key, record.ETag(version), etag, record.Write);
+    }
+
+    private StateETag Settled(object holder, long version, WriteId? indexed)
     {
         if (_hasFailures) _failures.Remove(holder);
         _removals.Retry();
-        return version;
+        return new StateETag(version, false) { Write = indexed };
     }
 
     private void Remember(object holder, WriteId? write) => FailuresOf(holder).Unsettled.Add(write ?? Deletion);
@@ -265,6 +332,10 @@ internal sealed class StateStore
             : (OperationOutcome.DidNotHappen, "The state was not written.");
         return new QuorleansStorageException(error, outcome, $"Cannot write {key}: {problem} {effect}");
     }
+
+    // The attempt without a response may still arrive after the owner has released the value.
+    private static string Unanswered(UniqueIndexException violation) =>
+        $"One attempt got no response, and the grain {violation.Owner} has the same value in the unique index '{violation.IndexName}'.";
 
     private static StateETag Parse(StateKey key, string? etag) =>
         StateETag.TryParse(etag, out StateETag parsed)

@@ -28,6 +28,14 @@ internal readonly record struct WriteId(ulong High, ulong Low)
     public static WriteId Read(ReadOnlySpan<byte> bytes) =>
         new(BinaryPrimitives.ReadUInt64BigEndian(bytes), BinaryPrimitives.ReadUInt64BigEndian(bytes[sizeof(ulong)..]));
 
+    /// <summary>Reads the result of <see cref="ToString"/>.</summary>
+    public static bool TryParse(ReadOnlySpan<char> text, out WriteId id)
+    {
+        bool isValid = UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 number);
+        id = new WriteId((ulong)(number >> 64), (ulong)number);
+        return isValid && text.Length == 2 * Size;
+    }
+
     /// <summary>Writes the id.</summary>
     /// <param name="bytes">At least <see cref="Size"/> bytes.</param>
     public void Write(Span<byte> bytes)

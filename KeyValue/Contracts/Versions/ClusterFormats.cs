@@ -38,6 +38,11 @@ public sealed record ClusterFormats
     /// <summary>From this version on, the token of a watch names its history. Earlier programs cannot read such a token.</summary>
     public const int WatchHistory = 3;
 
+    /// <summary>
+    /// From this version on, silos create indexes of grain states. Earlier programs would write states without their entries.
+    /// </summary>
+    public const int Indexes = 4;
+
     /// <summary>The formats of this program.</summary>
     public static ClusterFormats Own { get; } = new();
 

@@ -1,0 +1,97 @@
+using Orleans.Storage;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+using Quorleans.Providers.Storage;
+
+namespace Quorleans.Providers.Indexes;
+
+/// <summary>The functions of the indexes that a provider declares.</summary>
+internal sealed class IndexFunctions(
+    IReadOnlyDictionary<IndexDefinition, GrainIndex> declared, IGrainStorageSerializer serializer, KeyValueLimits limits)
+{
+    /// <summary>The number of indexes of one state, at most.</summary>
+    public const int MaxIndexes = 8;
+
+    // For the record, the guard, the sections, the write time, and the pending marks.
+    private const int OtherOperations = 16;
+
+    // An entry, the comparison and the change of a claim, and the mark of a duplicate.
+    private const int UniqueOperations = 4;
+
+    public IReadOnlyDictionary<IndexDefinition, GrainIndex> Declared => declared;
+
+    // One transaction must be able to replace all values.
+    private int MaxWeight => (limits.MaxTransactionOperations - OtherOperations) / 2;
+
+    /// <summary>The values of a state that is about to be written; null if it has no declared index.</summary>
+    /// <exception cref="QuorleansStorageException">A function has failed, or there are too many values.</exception>
+    public Dictionary<IndexDefinition, string[]>? Evaluate(StateKey key, object? state)
+    {
+        if (declared.Count == 0) return null;
+        Dictionary<IndexDefinition, string[]>? values = null;
+        int room = MaxWeight;
+        foreach ((IndexDefinition definition, GrainIndex index) in declared)
+        {
+            if (!definition.Covers(key)) continue;
+            try
+            {
+                (values ??= [])[definition] = ValuesOf(index, state, ref room);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen,
+                    $"Cannot write {key}: the {index} has failed. {Describe(e)} The state was not written.");
+            }
+        }
+
+        return values;
+    }
+
+    /// <summary>Computes the values of a stored state.</summary>
+    /// <param name="key">The state's key.</param>
+    /// <param name="index">The index.</param>
+    /// <param name="content">The serialized state.</param>
+    /// <param name="failure">The reason why the state cannot be deserialized or indexed.</param>
+    /// <returns>Null after a failure.</returns>
+    public string[]? TryEvaluate(StateKey key, GrainIndex index, ReadOnlyMemory<byte> content, out string? failure)
+    {
+        failure = null;
+        int room = MaxWeight;
+        try
+        {
+            object? state = index.Deserialize(serializer, content);
+            string[] values = ValuesOf(index, state, ref room);
+
+            // A state with more entries than a write may have could not be cleared in one transaction.
+            foreach ((IndexDefinition definition, GrainIndex other) in declared.TakeWhile(earlier => earlier.Value.Name != index.Name
+                || !earlier.Key.Covers(key)))
+            {
+                if (definition.Covers(key)) ValuesOf(other, state, ref room);
+            }
+
+            return values;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            failure = Describe(e);
+            return null;
+        }
+    }
+
+    private static string Describe(Exception e) => $"{e.GetType().Name}: {e.Message.TrimEnd('.')}.";
+
+    private string[] ValuesOf(GrainIndex index, object? state, ref int room)
+    {
+        SortedSet<string> values = new(StringComparer.Ordinal);
+        foreach (string value in state is null ? [] : index.ValuesOf(state))
+        {
+            if (values.Add(value) && (room -= index.IsUnique ? UniqueOperations : 1) < 0)
+            {
+                throw new InvalidOperationException($"A state has at most {MaxWeight} values in all of its indexes, "
+                    + $"and a unique value counts as {UniqueOperations}. Index fewer values, or split the state.");
+            }
+        }
+
+        return [.. values];
+    }
+}

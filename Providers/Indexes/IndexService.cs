@@ -1,0 +1,81 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Quorleans.Clerk;
+
+namespace Quorleans.Providers.Indexes;
+
+/// <summary>Says that a silo has a Quorleans storage provider.</summary>
+/// <param name="Name">The provider's name.</param>
+internal sealed record IndexedProvider(string Name);
+
+/// <summary>Says that a storage provider declares an index.</summary>
+/// <param name="Provider">The provider's name.</param>
+/// <param name="Index">The index.</param>
+internal sealed record IndexRegistration(string Provider, GrainIndex Index);
+
+/// <summary>Runs the background work of all providers' indexes while the silo is active.</summary>
+internal sealed class IndexService(IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private static readonly TimeSpan KeepEvery = TimeSpan.FromSeconds(2), CleanEvery = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(3), WarnEvery = TimeSpan.FromMinutes(1);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly List<Task> _loops = [];
+
+    /// <inheritdoc/>
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe("Quorleans indexes", ServiceLifecycleStage.Active, StartAsync, StopAsync);
+
+    /// <inheritdoc/>
+    public void Dispose() => _stop.Cancel();
+
+    private async Task StartAsync(CancellationToken cancellationToken)
+    {
+        List<Task> firstSteps = [];
+        foreach (IndexedProvider provider in services.GetServices<IndexedProvider>().Distinct())
+        {
+            StateIndexes indexes = services.GetRequiredKeyedService<StateIndexes>(provider.Name);
+            foreach (IndexKeeper keeper in indexes.CreateKeepers())
+                firstSteps.Add(Repeat(keeper.StepAsync, KeepEvery, keeper.Definition, indexes.Logger));
+            _ = Repeat(new IndexCleaner(indexes).StepAsync, CleanEvery, "removed indexes", indexes.Logger);
+        }
+
+        // The indexes of a new application are then ready before its first request.
+        await Task.WhenAll(firstSteps).WaitAsync(MaxStartDelay, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(_loops).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <returns>The end of the first step.</returns>
+    private Task Repeat(Func<CancellationToken, Task> step, TimeSpan pause, object subject, ILogger logger)
+    {
+        TaskCompletionSource first = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        CancellationToken stop = _stop.Token;
+        _loops.Add(Task.Run(async () =>
+        {
+            for (long warnedAt = 0; !stop.IsCancellationRequested;)
+            {
+                try
+                {
+                    await step(stop).ConfigureAwait(false);
+                }
+                catch (Exception e)
+                {
+                    // A cancellation is the silo's stop, or the loss of a lock.
+                    if (e is not OperationCanceledException && (warnedAt == 0 || TimeProvider.System.GetElapsedTime(warnedAt) >= WarnEvery))
+                    {
+                        logger.LogFailed(subject, e.Message, e is ClerkException or QuorleansStorageException ? null : e);
+                        warnedAt = TimeProvider.System.GetTimestamp();
+                    }
+                }
+
+                first.TrySetResult();
+                await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }, CancellationToken.None));
+        return first.Task;
+    }
+}

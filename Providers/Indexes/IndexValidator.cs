@@ -1,0 +1,89 @@
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Providers;
+
+namespace Quorleans.Providers.Indexes;
+
+/// <summary>Checks the names in indexes and expiry rules before the silo starts. With a wrong name, an index would be empty.</summary>
+internal sealed class IndexValidator(IServiceProvider services, ILogger<IndexValidator> logger) : IConfigurationValidator
+{
+    /// <inheritdoc/>
+    public void ValidateConfiguration()
+    {
+        IndexRegistration[] all = [.. services.GetServices<IndexRegistration>().Distinct()];
+        string[] providers = [.. services.GetServices<IndexedProvider>().Select(static provider => provider.Name).Distinct()];
+        foreach (IndexRegistration one in all)
+        {
+            GrainIndex index = one.Index;
+            GrainIndex[] ofState = [.. all.Where(other => other.Provider == one.Provider).Select(static other => other.Index)
+                .Where(other => other.GrainType == index.GrainType && other.StateName == index.StateName)];
+            if (!providers.Contains(one.Provider))
+                throw Wrong(index, $"needs the Quorleans grain storage provider '{one.Provider}'. Add it, or name another one.");
+            if (ofState.Count(other => other.Name == index.Name) > 1)
+                throw Wrong(index, "is declared twice. Give one of them another name.");
+            if (ofState.Length > IndexFunctions.MaxIndexes)
+                throw Wrong(index, $"is one of {ofState.Length} indexes of this state. A state has at most {IndexFunctions.MaxIndexes}.");
+            if (FindClass($"The {index}", index.GrainType) is { } grain) CheckState(one, grain);
+        }
+
+        IOptionsMonitor<QuorleansGrainStorageOptions> options =
+            services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>();
+        foreach (string provider in providers)
+        {
+            foreach (string type in options.Get(provider).ExpireAfterByGrainType.Keys.Where(static type => type.Length > 0))
+                FindClass($"The option ExpireAfterByGrainType of the provider '{provider}'", GrainType.Create(type));
+        }
+    }
+
+    private static OrleansConfigurationException Wrong(GrainIndex index, string problem) => new($"The {index} {problem}");
+
+    // A grain may also create states at run time. So only a declared state of the index's class shows that a name is wrong.
+    private static void CheckState(IndexRegistration registration, Type grain)
+    {
+        GrainIndex index = registration.Index;
+        (string Name, string Provider, Type Class)[] states = [.. StatesOf(grain)];
+        (string Name, string Provider, Type Class)[] named =
+            [.. states.Where(state => state.Name == index.StateName && state.Provider == registration.Provider)];
+        if (named is [var found, ..] && found.Class != index.StateType)
+            throw Wrong(index, $"is declared for {index.StateType}, but {grain.Name} stores a {found.Class} there.");
+        if (named.Length == 0 && states.FirstOrDefault(state => state.Class == index.StateType) is { Name: not null } other)
+        {
+            throw Wrong(index, $"is registered with the provider '{registration.Provider}', but {grain.Name} calls that state "
+                + $"'{other.Name}' and keeps it in the provider '{other.Provider}'. Use these names.");
+        }
+    }
+
+    private static IEnumerable<(string Name, string Provider, Type Class)> StatesOf(Type grain)
+    {
+        const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+        foreach (ParameterInfo parameter in grain.GetConstructors().SelectMany(static constructor => constructor.GetParameters()))
+        {
+            if (parameter.GetCustomAttribute<PersistentStateAttribute>() is not { } state) continue;
+            if (parameter.ParameterType.GenericTypeArguments is not [{ } type]) continue;
+            string name = string.IsNullOrEmpty(state.StateName) ? parameter.Name! : state.StateName;
+            yield return (name, string.IsNullOrWhiteSpace(state.StorageName) ? Default : state.StorageName, type);
+        }
+
+        for (Type? type = grain; type is not null; type = type.BaseType)
+        {
+            if (!type.IsGenericType || type.GetGenericTypeDefinition() != typeof(Grain<>)) continue;
+            string provider = grain.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName ?? Default;
+            yield return ("state", provider, type.GenericTypeArguments[0]);
+        }
+    }
+
+    // Another silo may host the type, so an unknown one is no error.
+    private Type? FindClass(string subject, GrainType type)
+    {
+        if (GenericGrainType.TryParse(type, out _)) return null;
+        GrainTypeResolver resolver = services.GetRequiredService<GrainTypeResolver>();
+        Type? found = services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+            .FirstOrDefault(grain => resolver.GetGrainType(grain) == type);
+        if (found is null) logger.LogUnknownType(subject, type.ToString()!);
+        return found;
+    }
+}

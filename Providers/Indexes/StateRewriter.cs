@@ -1,0 +1,193 @@
+using Quorleans.Clerk;
+using Quorleans.Providers.States;
+using Quorleans.Providers.Storage;
+
+namespace Quorleans.Providers.Indexes;
+
+/// <summary>Changes records in the background: adds their entries, or lets them expire. Thread-safe.</summary>
+/// <remarks>
+/// A rewritten record keeps the id of its write. An active grain's ETag therefore stays valid, although the version changes.
+/// </remarks>
+internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctions functions)
+{
+    private const int MaxAttempts = 20;
+
+    private IndexPlanner Planner => store.Planner;
+
+    /// <summary>Brings a state's entries up to date in the declared indexes, and drops the sections of removed indexes.</summary>
+    /// <param name="recordKey">The key of its record.</param>
+    /// <param name="scanned">The record, if the caller has just read it.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <returns>Whether the record was changed. A state that cannot be indexed becomes pending.</returns>
+    public async Task<bool> ReindexAsync(string recordKey, StateEntry? scanned, CancellationToken cancellationToken)
+    {
+        for (int attempts = 0; attempts < MaxAttempts; attempts++)
+        {
+            if (await LoadAsync(recordKey, attempts == 0 ? scanned : null, cancellationToken).ConfigureAwait(false) is not { } state)
+                return false;
+            if (attempts > 0) await Planner.Catalogs.RefreshAsync(state.Key, cancellationToken).ConfigureAwait(false);
+            CatalogIndex[] covering = Planner.Catalogs.Current.Covering(state.Key);
+            IndexSections old = state.Basis.Sections ?? IndexSections.None;
+            Dictionary<string, IndexSection> sections = new(old.ByIndex);
+            CatalogIndex[] due = [.. covering.Where(index => sections.GetValueOrDefault(index.Id) is null or { IsPending: true }
+                && (index.Definition.IsExpiry || functions.Declared.ContainsKey(index.Definition)))];
+            if (due.Length == 0 && (covering.Length > 0 || !state.Record.IsIndexed)) return false;
+            bool needsContent = state.Record.Exists && due.Any(static index => !index.Definition.IsExpiry);
+            ReadOnlyMemory<byte>? content = needsContent ? await ContentAsync(state, cancellationToken).ConfigureAwait(false) : null;
+            if (needsContent && content is null) continue;
+
+            // The changes of all indexes together may exceed one transaction, so each index has its own.
+            bool isChanged = due.Length == 0;
+            foreach (CatalogIndex index in due.TakeWhile(_ => !isChanged))
+            {
+                IndexSection section = SectionOf(state, index, content);
+                isChanged = !section.IsPending || !sections.ContainsKey(index.Id);
+                sections[index.Id] = section;
+            }
+
+            if (!isChanged) return false;
+            long former = state.Record.IsIndexed ? old.FormerVersion : state.Basis.Version;
+            WritePlan plan = await Planner.PlanAsync(
+                state.Key, state.Basis, indexes => Keep(sections, indexes, former), isStrict: false, attempts > 0, cancellationToken)
+                .ConfigureAwait(false);
+            if (plan.Sections is null && !state.Record.IsIndexed) return false;
+
+            // Only expiry needs the record of a deleted state.
+            byte[]? record = state.Record.IsDeleted && plan.Sections is null ? null : state.Record.Encode(state.Key, plan.Flags);
+            if (await TryAsync(plan, state.Key, record, cancellationToken).ConfigureAwait(false) is null) continue;
+            if (due.Length > 1) await ReindexAsync(recordKey, null, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+
+        throw Busy(recordKey);
+    }
+
+    /// <summary>Removes a state with its parts and entries, unless it was written again.</summary>
+    /// <param name="index">The index of write times.</param>
+    /// <param name="entry">The key of the state's entry in it.</param>
+    /// <param name="keepsRecord">Whether the record of a cleared state remains.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <returns>Whether the state was removed.</returns>
+    public async Task<bool> ExpireAsync(CatalogIndex index, string entry, bool keepsRecord, CancellationToken cancellationToken)
+    {
+        string recordKey = IndexKeys.RecordOf(index.Definition, entry);
+        for (int attempts = 0; attempts < MaxAttempts; attempts++)
+        {
+            if (await LoadAsync(recordKey, null, cancellationToken).ConfigureAwait(false) is not { Basis.Sections: { } old } state)
+                return false;
+            if (old.ByIndex.GetValueOrDefault(index.Id) is not { Values: [{ } written] } time) return false;
+            if (IndexKeys.Entry(index.Id, written, state.Key) != entry) return false;
+            if (attempts > 0) await Planner.Catalogs.RefreshAsync(state.Key, cancellationToken).ConfigureAwait(false);
+            if (Planner.Catalogs.Current.Find(index.Id) is null) return false;
+
+            // A state in parts is cleared first and keeps its write time. After a crash, the next sweep then deletes the remaining parts.
+            bool isLast = !state.Record.IsInParts;
+            if (isLast && state.Record.MayHaveParts
+                && !await store.Parts.CleanAsync(state.Key, state.Basis.Version, null, 0, cancellationToken).ConfigureAwait(false))
+            {
+                continue;
+            }
+
+            WritePlan plan = await Planner.PlanAsync(state.Key, state.Basis, After, isStrict: false, attempts > 0, cancellationToken)
+                .ConfigureAwait(false);
+            StateFlags flags = plan.Flags | (isLast ? state.Record.Flags & StateFlags.Deleted : StateFlags.MayHaveParts);
+            byte[]? record = isLast && !keepsRecord ? null : StateRecord.Encode(state.Key, flags, state.Record.Write, default);
+            if (await TryAsync(plan, state.Key, record, cancellationToken).ConfigureAwait(false) is not null && isLast) return true;
+
+            IndexSections After(CatalogIndex[] covering) => isLast && !keepsRecord
+                ? IndexSections.None
+                : new(covering.ToDictionary(static each => each.Id, each => each.Id == index.Id && !isLast ? time : IndexSection.Empty),
+                    old.FormerVersion);
+        }
+
+        throw Busy(recordKey);
+    }
+
+    /// <summary>Deletes sections whose record is missing or has format 1, as after a restore.</summary>
+    /// <param name="sections">Their key and version, which were read before the call.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    public async Task DropUnusedAsync(ScanItem sections, CancellationToken cancellationToken)
+    {
+        string key = IndexKeys.Text(sections.Key);
+        if (await LoadAsync(IndexKeys.RecordOfSections(key), null, cancellationToken).ConfigureAwait(false) is { Record.IsIndexed: true })
+            return;
+        await clerk.TransactAsync(Txn.If(When.Version(key, sections.Version)).Then(Do.Delete(key)), cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Computes a stored state's values in one index, and changes nothing.</summary>
+    /// <returns>Null if the state does not exist.</returns>
+    public async Task<Evaluation?> EvaluateAsync(GrainIndex index, string recordKey, CancellationToken cancellationToken)
+    {
+        for (int attempts = 0; attempts < MaxAttempts; attempts++)
+        {
+            if (await LoadAsync(recordKey, null, cancellationToken).ConfigureAwait(false) is not { Record.Exists: true } state) return null;
+            if (await ContentAsync(state, cancellationToken).ConfigureAwait(false) is not { } content) continue;
+            return new Evaluation(state.Key, state.Basis, functions.TryEvaluate(state.Key, index, content, out string? failure), failure);
+        }
+
+        throw Busy(recordKey);
+    }
+
+    private static IndexSections Keep(Dictionary<string, IndexSection> sections, CatalogIndex[] covering, long formerVersion) => new(
+        covering.Where(index => sections.ContainsKey(index.Id)).ToDictionary(static index => index.Id, index => sections[index.Id]),
+        formerVersion);
+
+    private static ClerkException Busy(string key) => new(
+        ClerkError.Busy, OperationOutcome.DidNotHappen,
+        $"The state {key} changed {MaxAttempts} times in a row, or parts of it are missing.");
+
+    private IndexSection SectionOf(Loaded state, CatalogIndex index, ReadOnlyMemory<byte>? content)
+    {
+        if (index.Definition.IsExpiry) return Planner.WrittenNow(state.Key);
+        if (content is not { } bytes) return IndexSection.Empty;
+        return functions.TryEvaluate(state.Key, functions.Declared[index.Definition], bytes, out _) is { } values
+            ? new(values)
+            : new(state.Basis.Sections?.ByIndex.GetValueOrDefault(index.Id)?.Values ?? [], IsPending: true);
+    }
+
+    // The next attempt reads the record again, which shows whether the change has happened.
+    private async Task<long?> TryAsync(WritePlan plan, StateKey key, byte[]? record, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await plan.ExecuteAsync(clerk, key, record, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
+        {
+            return null;
+        }
+    }
+
+    private async Task<Loaded?> LoadAsync(string recordKey, StateEntry? scanned, CancellationToken cancellationToken)
+    {
+        (StateKey? key, StateRecord record, long version) = (scanned?.Key, scanned?.Record ?? default, scanned?.Version ?? 0);
+        if (key is null)
+        {
+            GetResult found = await clerk.GetAsync(recordKey, cancellationToken).ConfigureAwait(false);
+            if (!found.Found) return null;
+            key = new StateKey(IndexKeys.Bytes(recordKey), StateRecord.IdentityOf(found.Value.Span));
+            (record, version) = (StateRecord.Decode(key, found.Value), found.Version);
+        }
+
+        IndexSections? sections = record.IsIndexed ? await Planner.ReadSectionsAsync(key, cancellationToken).ConfigureAwait(false) : null;
+        return new Loaded(key, record, new RecordBasis(version, sections));
+    }
+
+    /// <returns>Null if another writer has replaced the parts.</returns>
+    private async Task<ReadOnlyMemory<byte>?> ContentAsync(Loaded state, CancellationToken cancellationToken)
+    {
+        if (!state.Record.IsInParts) return state.Record.Content;
+        byte[]? content = await store.Parts.ReadAsync(state.Key, state.Record, cancellationToken).ConfigureAwait(false);
+        return content is null ? default(ReadOnlyMemory<byte>?) : content;
+    }
+
+    private sealed record Loaded(StateKey Key, StateRecord Record, RecordBasis Basis);
+}
+
+/// <summary>The result of an index's function for a stored state.</summary>
+/// <param name="Key">The state's key.</param>
+/// <param name="Basis">The record's version, and its sections. The sections may belong to a later version.</param>
+/// <param name="Values">The encoded values; null after a failure.</param>
+/// <param name="Failure">The reason why the state cannot be indexed.</param>
+internal sealed record Evaluation(StateKey Key, RecordBasis Basis, string[]? Values, string? Failure);

@@ -1,0 +1,162 @@
+using Orleans.Storage;
+using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Tests.Clusters;
+using static Quorleans.Providers.Tests.Indexes.Application;
+
+namespace Quorleans.Providers.Tests.Indexes;
+
+/// <summary>States that are deleted when they were not written for a time.</summary>
+[Collection(nameof(IndexedNode))]
+public sealed class ExpiryTests(OneNode node)
+{
+    private readonly Application _application = new(node);
+
+    private static QuorleansGrainStorageOptions AfterAnHour => new() { ExpireAfter = TimeSpan.FromHours(1) };
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4 * Silo.ValueBytes)]
+    public async Task State_ThatIsNotWritten_GoesWithItsPartsAndEntries_AndItsGrainCanStillWrite(int bytes)
+    {
+        Silo silo = await StartAsync(AfterAnHour, ByMail, ByAge);
+        GrainState<User> ann = await silo.PutAsync("ann", new() { Mail = "a@x", Notes = new('n', bytes) });
+        await PassAsync(silo, 59);
+        await silo.WriteAsync("ann", ann);
+        await PassAsync(silo, 59);
+        Assert.True((await silo.ReadAsync("ann")).RecordExists);
+
+        await PassAsync(silo, 1);
+        Assert.Empty(await _application.KeysAsync());
+        Assert.Null(await silo.Indexes.FirstKeyAsync(IndexKeys.Of(silo.Listed(ByMail).Id) + "claim/", "$", default));
+
+        await silo.WriteAsync("ann", ann);
+        Assert.Equal((bytes, "ann"), ((await silo.ReadAsync("ann")).State!.Notes!.Length, await silo.FindAsync(ByMail, "a@x")));
+    }
+
+    [Fact]
+    public async Task StaleActivation_AfterExpiry_CannotOverwriteANewerState()
+    {
+        Silo silo = await StartAsync(AfterAnHour);
+        GrainState<User> stale = await silo.PutAsync("ann", new() { Age = 1 });
+        await PassAsync(silo, 60);
+        await silo.PutAsync("ann", new() { Age = 2 });
+        await Assert.ThrowsAsync<InconsistentStateException>(() => silo.WriteAsync("ann", stale));
+        Assert.Equal(2, (await silo.ReadAsync("ann")).State!.Age);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task StaleActivation_CannotUndoAClear_WhoseRecordExpiresToo(bool deletes)
+    {
+        Silo silo = await StartAsync(new() { ExpireAfter = TimeSpan.FromHours(1), DeleteStateOnClear = deletes });
+        GrainState<User> stale = await silo.PutAsync("ann", new()), active = await silo.ReadAsync("ann");
+        await silo.ClearAsync("ann", active);
+        Assert.Equal((deletes, active.ETag), (active.ETag is null, (await silo.ReadAsync("ann")).ETag));
+        await Assert.ThrowsAsync<InconsistentStateException>(() => silo.WriteAsync("ann", stale));
+        await silo.WriteAsync("ann", active);
+        await silo.ClearAsync("ann", active);
+        await PassAsync(silo, 60);
+        Assert.Empty(await _application.KeysAsync());
+    }
+
+    [Fact]
+    public async Task Lifetimes_OfGrainTypes_ReplaceThatOfTheProvider()
+    {
+        QuorleansGrainStorageOptions options = AfterAnHour;
+        options.ExpireAfterByGrainType["short"] = TimeSpan.FromMinutes(5);
+        options.ExpireAfterByGrainType["kept"] = Timeout.InfiniteTimeSpan;
+        Silo silo = await StartAsync(options);
+        foreach (string type in (string[])["short", "shorter", "kept"])
+            await silo.Storage.WriteStateAsync("any", GrainId.Create(type, "k"), new GrainState<User>(new()));
+        await PassAsync(silo, 5);
+        Assert.Equal(["kept", "shorter"], await TypesAsync());
+        await PassAsync(silo, 60);
+        Assert.Equal(["kept"], await TypesAsync());
+    }
+
+    [Fact]
+    public async Task States_FromBeforeTheRuleAndOfOtherWriters_Expire_AndOtherTypesDoNot()
+    {
+        Silo old = _application.Start();
+        GrainState<User> ann = await old.PutAsync("ann", new());
+        await old.Storage.WriteStateAsync("any", GrainId.Create("other", "k"), new GrainState<User>(new()));
+        _application.Time.Advance(TimeSpan.FromDays(9));
+        Silo silo = await StartAsync(new() { ExpireAfterByGrainType = { ["user"] = TimeSpan.FromHours(1) } });
+        await PassAsync(silo, 30);
+        await old.PutAsync("bob", new());
+        Assert.Equal(["other", "user", "user"], await TypesAsync());
+        await PassAsync(silo, 30);
+        Assert.Equal(["other", "user"], await TypesAsync());
+        await PassAsync(silo, 30);
+        Assert.Equal(["other"], await TypesAsync());
+        await old.WriteAsync("ann", ann);
+    }
+
+    [Fact]
+    public async Task Write_DuringTheSweep_KeepsTheState()
+    {
+        ObservedClerk clerk = new(node.Clerk);
+        Silo sweeper = new(_application, clerk, AfterAnHour), silo = await StartAsync(AfterAnHour);
+        GrainState<User> ann = await silo.PutAsync("ann", new());
+        string? etag = ann.ETag;
+        clerk.Calling = async (method, key) =>
+        {
+            if (method == "txn" && key.Contains("/ann}")) await silo.WriteAsync("ann", ann);
+            return Loss.None;
+        };
+        await PassAsync(sweeper, 60);
+        Assert.NotEqual(etag, ann.ETag);
+        Assert.Equal(ann.ETag, (await silo.ReadAsync("ann")).ETag);
+    }
+
+    [Fact]
+    public async Task Parts_ThatACrashedSweepLeft_AreDeletedByTheNext()
+    {
+        ObservedClerk clerk = new(node.Clerk);
+        Silo silo = await StartAsync(AfterAnHour);
+        await silo.PutAsync("ann", new() { Notes = new('n', 4 * Silo.ValueBytes) });
+        clerk.Calling = static (_, key) =>
+            key.Contains("/parts") ? throw new InvalidOperationException("crash") : Task.FromResult(Loss.None);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => PassAsync(new Silo(_application, clerk, AfterAnHour), 60));
+        Assert.False((await silo.ReadAsync("ann")).RecordExists);
+        await PassAsync(silo, 1);
+        Assert.Empty(await _application.KeysAsync());
+    }
+
+    [Fact]
+    public async Task Record_ThatAMigrationNeeds_StaysAsACleared()
+    {
+        Silo silo = await StartAsync(new() { ExpireAfter = TimeSpan.FromHours(1), KeepsExpiredRecords = true });
+        GrainState<User> ann = await silo.PutAsync("ann", new());
+        await PassAsync(silo, 60);
+        await PassAsync(silo, 600);
+        Assert.True(await silo.ReadAsync("ann") is { RecordExists: false, ETag: not null });
+        await silo.WriteAsync("ann", ann);
+    }
+
+    [Fact]
+    public void Lifetime_OutOfRange_IsNamed()
+    {
+        Assert.Null(ExpiryRules.Problem(AfterAnHour));
+        Assert.StartsWith("ExpireAfter = -", ExpiryRules.Problem(new() { ExpireAfter = TimeSpan.FromHours(-1) }));
+        Assert.StartsWith(
+            "ExpireAfterByGrainType[cart]", ExpiryRules.Problem(new() { ExpireAfterByGrainType = { ["cart"] = TimeSpan.FromTicks(30) } }));
+    }
+
+    private async Task<Silo> StartAsync(QuorleansGrainStorageOptions options, params GrainIndex[] indexes)
+    {
+        Silo silo = _application.Start(options, indexes);
+        await silo.WorkAsync();
+        return silo;
+    }
+
+    private Task PassAsync(Silo silo, int minutes)
+    {
+        _application.Time.Advance(TimeSpan.FromMinutes(minutes));
+        return silo.WorkAsync();
+    }
+
+    private async Task<IEnumerable<string>> TypesAsync() =>
+        (await _application.KeysAsync("$grains/")).Select(static key => key.Split('/')[2]);
+}
