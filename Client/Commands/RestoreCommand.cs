@@ -3,6 +3,8 @@ using Quorleans.Clerk;
 using Quorleans.Client.Backup;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Indexes;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
 
@@ -46,6 +48,7 @@ internal sealed class RestoreCommand : ClusterCommand
         string name = path == "-" ? "standard input" : path;
         BackupReader reader = new(file, name);
         StoreFiller store = new(clerk, "Repeat the command with --overwrite to continue") { Replaces = overwrite };
+        bool hasStates = false;
         await store.FillAsync(
             async () =>
             {
@@ -58,10 +61,17 @@ internal sealed class RestoreCommand : ClusterCommand
                     if (times.TryTake(key.Span, value.Span)) continue;
                     // Backups of earlier programs contain membership tables, which must not replace those of running silos.
                     if (prefix.Length == 0 && !BackupContent.Includes(key.Span)) continue;
+                    if (!hasStates && prefix.Length == 0 && key.Span.StartsWith(StateScope.StatesRoot))
+                    {
+                        await CatalogStore.BeginRestoreAsync(clerk, cancellationToken);
+                        hasStates = true;
+                    }
+
                     await store.AddAsync(prefix.Length == 0 ? key : (byte[])[.. prefix, .. key.Span], value, times.Take(key.Span), cancellationToken);
                     progress.Report(++keys, bytes += key.Length + value.Length, all);
                 }
             });
+        if (hasStates) await CatalogStore.EndRestoreAsync(clerk, cancellationToken);
         BackupCommand.WriteSummary(Output, reader.Summary!, Json(parsed), toError: false, "restored");
         return ExitCode.Ok;
     }

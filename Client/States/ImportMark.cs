@@ -13,7 +13,7 @@ namespace Quorleans.Client.States;
 /// <code>
 /// byte  format, 1
 /// 8     the source's version of the copy
-/// 8     the copy's version in the store; 0 for a reminder
+/// 8     the copy's version in the store; the second half of the write's id for an indexed state; 0 for a reminder
 /// 16    the first half of the copy's SHA-256; zero for a cleared state
 /// </code>
 /// </remarks>

@@ -67,7 +67,7 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
         // The mark comes first: with it in hand, a missing record was deleted and is not merely about to be written.
         ImportMark? mark = ImportMark.Read(await store.Clerk.GetAsync(markKey));
         (StateETag etag, byte[]? stored) = await store.ReadAsync(key, CancellationToken.None);
-        bool isOutdated = mark?.IsOutdated(item.SourceVersion, etag.Version, stored) == true;
+        bool isOutdated = mark is { } known && known.IsOutdated(item.SourceVersion, await MarkedVersionAsync(key, etag, known), stored);
         ImportOutcome outcome = Decide(etag.Version != 0, GrainStore.AreEqual(stored, item.Content), mark is not null, isOutdated);
         try
         {
@@ -78,10 +78,19 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
             return null;
         }
 
-        if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, etag.Version, item.Content)) is { } next)
+        if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, VersionOf(etag), item.Content)) is { } next)
             await store.Clerk.PutAsync(markKey, next.Encode());
         return outcome;
     }
+
+    // Indexing changes a record's version, but not the id of its write.
+    private static long VersionOf(StateETag etag) => etag.Write is { } write ? (long)write.Low : etag.Version;
+
+    // The mark may be older than the state's first index.
+    private async Task<long> MarkedVersionAsync(StateKey key, StateETag etag, ImportMark mark) =>
+        etag.Write is not null && (await store.States.Planner.ReadSectionsAsync(key, default)).FormerVersion == mark.Version
+            ? mark.Version
+            : VersionOf(etag);
 
     private async Task<ImportOutcome?> TryWriteAsync(ReminderItem item)
     {

@@ -105,6 +105,8 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
 
         public IGrainStorage Storage => _silo.Services.GetRequiredService<IGrainStorage>();
 
+        public Providers.GrainStates States => _silo.Services.GetRequiredService<Providers.GrainStates>();
+
         public IClerk Clerk => _silo.Services.GetRequiredService<IClerk>();
 
         public string PathOf(string name) => Path.Combine(_folder.Path, name);
@@ -117,7 +119,8 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
             builder.Configuration["Orleans:Endpoints:SiloPort"] = _port.ToString(CultureInfo.InvariantCulture);
             builder.Configuration["Orleans:Endpoints:GatewayPort"] = (_port + 1).ToString(CultureInfo.InvariantCulture);
             builder.Configuration["Orleans:Quorleans:Secret"] = Secret;
-            builder.UseOrleans(static silo => silo.UseQuorleans(static options => options.MapReduce = new MapReduceOptions()));
+            builder.UseOrleans(static silo => silo.UseQuorleans(static options => options.MapReduce = new MapReduceOptions())
+                .AddQuorleansIndex(GrainIndexTests.ByTea));
             _silo = builder.Build();
             await _silo.StartAsync();
             await File.WriteAllTextAsync(PathOf("secret"), Secret);
