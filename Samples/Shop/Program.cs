@@ -1,3 +1,4 @@
+using Quorleans.Samples.Shop;
 using Quorleans.Samples.Shop.Grains;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
@@ -5,6 +6,7 @@ builder.UseOrleans(silo =>
 {
     // Clustering, grain states and reminders: all in this process, on its own disk.
     silo.UseQuorleans();
+    silo.AddQuorleansIndex(OrderGrain.ByCustomer);
 
     // The stream keeps its messages in memory, and its subscriptions in the store.
     silo.AddMemoryStreams(Orders.Provider);
@@ -25,5 +27,6 @@ cart.MapPost("/items/{product}", (string customer, string product, IGrainFactory
 cart.MapDelete("/items/{product}", (string customer, string product, IGrainFactory grains) => grains.GetGrain<ICartGrain>(customer).Remove(product));
 cart.MapPost("/checkout", (string customer, IGrainFactory grains) => grains.GetGrain<ICartGrain>(customer).CheckOut());
 app.MapGet("/orders", (IGrainFactory grains) => grains.GetGrain<IWarehouseGrain>(Orders.Warehouse).Latest());
+app.MapOrderSearch();
 app.MapGet("/process", () => Environment.ProcessId);
 await app.RunAsync();

@@ -111,5 +111,9 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
         return await Get();
     }
 
-    private Task PublishAsync(Order order) => this.GetStreamProvider(Orders.Provider).GetStream<Order>(Orders.Stream, Orders.Warehouse).OnNextAsync(order);
+    private async Task PublishAsync(Order order)
+    {
+        await GrainFactory.GetGrain<IOrderGrain>(order.Id).Place(order);
+        await this.GetStreamProvider(Orders.Provider).GetStream<Order>(Orders.Stream, Orders.Warehouse).OnNextAsync(order);
+    }
 }

@@ -23,6 +23,9 @@ internal static class Programs
     /// <summary>An application whose silos keep its data.</summary>
     public static string GuestApplication => Find("Quorleans.GuestApplication");
 
+    /// <summary>The sample application.</summary>
+    public static string Shop => Find("Quorleans.Samples.Shop");
+
     private static string Find(string name)
     {
         string assembly = Metadata($"Program:{name}");
