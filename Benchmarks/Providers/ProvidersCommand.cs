@@ -16,13 +16,29 @@ internal sealed class ProvidersCommand : Command
     private const int Grains = 64;
     private readonly Option<int> _rounds = new("--rounds") { Description = "How many rounds; in each of them both storages are written and read.", DefaultValueFactory = static _ => 7, HelpName = "N" };
     private readonly Option<double> _seconds = new("--seconds") { Description = "How long each storage is written, and then read, in a round. At most 8.", DefaultValueFactory = static _ => 2, HelpName = "S" };
-    private readonly Option<string?> _only = new("--only") { Description = "Only one storage: quorleans or redis. Shows figures without marks.", HelpName = "NAME" };
+    private readonly Option<string?> _only = new("--only")
+    {
+        Description = "Only one part: indexes; or one storage, quorleans or redis, whose figures have no marks.", HelpName = "NAME",
+    };
+
+    private readonly Option<int> _states = new("--states")
+    {
+        Description = "How many states the index has. Its marks are meant for a million.",
+        DefaultValueFactory = static _ => 100_000, HelpName = "N",
+    };
+
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
 
     public ProvidersCommand()
-        : base("providers", "Measure grain states in Quorleans beside Microsoft.Orleans.Persistence.Redis: about a minute. Status 1 when a mark is missed.")
+        : base("providers", "Measure grain states in Quorleans beside Microsoft.Orleans.Persistence.Redis, and their indexes: "
+            + "about three minutes. Status 1 when a mark is missed.")
     {
-        foreach (Option option in (Option[])[_rounds, _seconds, _only.AcceptOnlyFromAmong("quorleans", "redis"), _folder]) Add(option);
+        _only.AcceptOnlyFromAmong("quorleans", "redis", "indexes");
+        foreach (Option option in (Option[])[_rounds, _seconds, _states, _only, _folder]) Add(option);
+        _states.Validators.Add(static result =>
+        {
+            if (result.GetValueOrDefault<int>() is < 1 or > 100_000_000) result.AddError("--states must be from 1 to 100000000.");
+        });
         _rounds.Validators.Add(static result =>
         {
             if (result.GetValueOrDefault<int>() is < 1 or > 1000) result.AddError("--rounds must be from 1 to 1000.");
@@ -39,7 +55,7 @@ internal sealed class ProvidersCommand : Command
     {
         Report.Begin("three silos, their nodes and Redis share them");
         string? only = parsed.GetValue(_only);
-        if (only != "quorleans" && StoreKind.Of(StoreKind.Redis).Missing() is { } missing)
+        if (only is null or "redis" && StoreKind.Of(StoreKind.Redis).Missing() is { } missing)
         {
             AnsiConsole.Console.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[red]{missing}[/]");
             return 1;
@@ -48,7 +64,7 @@ internal sealed class ProvidersCommand : Command
         DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
         try
         {
-            await using IPeerServers? redis = only == "quorleans"
+            await using IPeerServers? redis = only is "quorleans" or "indexes"
                 ? null
                 : await RedisServer.StartAsync(folder.CreateSubdirectory("redis").FullName, cancellationToken);
             await using EmbeddedCluster cluster = new(new EmbeddedClusterOptions
@@ -57,7 +73,11 @@ internal sealed class ProvidersCommand : Command
             });
             await cluster.StartAsync(cancellationToken);
             string[] storages = only is null ? [Storages.Quorleans, Storages.Redis] : ["bench-" + only];
-            return Report.End(await MeasureAsync(cluster, storages, parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)), cancellationToken));
+            (int rounds, TimeSpan time) = (parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)));
+            List<Mark> marks = only == "indexes" ? [] : [.. await MeasureAsync(cluster, storages, rounds, time, cancellationToken)];
+            IndexRun indexes = new(cluster.GetServices("n1")!, parsed.GetValue(_states));
+            if (only is null or "indexes") marks.AddRange(await indexes.MeasureAsync(rounds, time, cancellationToken));
+            return Report.End(marks);
         }
         finally
         {
@@ -69,6 +89,7 @@ internal sealed class ProvidersCommand : Command
     {
         silo.Services.AddQuorleansClerk();
         silo.AddQuorleansGrainStorage(Storages.Quorleans);
+        IndexRun.Configure(silo);
         if (redis is not null) silo.AddRedisGrainStorage(Storages.Redis, options => options.ConfigurationOptions = ConfigurationOptions.Parse(redis));
     }
 

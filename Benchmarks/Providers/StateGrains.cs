@@ -71,6 +71,9 @@ internal static class Storages
     /// <summary>Ours.</summary>
     public const string Quorleans = "bench-quorleans";
 
+    /// <summary>Ours with indexes. No grain uses it.</summary>
+    public const string Indexed = "bench-indexes";
+
     /// <summary>Orleans' provider for Redis.</summary>
     public const string Redis = "bench-redis";
 }
