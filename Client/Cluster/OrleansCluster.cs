@@ -151,7 +151,9 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     }
 
     /// <inheritdoc/>
-    /// <remarks>Ending a capture needs the role in every release, and has no effect for the ticket 0, which no capture has.</remarks>
+    /// <remarks>
+    /// Reading a capture needs the role in every release that has users. No capture has the ticket 0, so nothing is read.
+    /// </remarks>
     public async Task RequireOperatorAsync(CancellationToken cancellationToken)
     {
         IEnumerable<string> listed = (await FindMapAsync(cancellationToken))?.Nodes.Select(static node => node.Name) ?? [];
@@ -170,16 +172,16 @@ internal sealed class OrleansCluster(IHost host) : ICluster
         {
             try
             {
-                return await _calls.CallAsync(node, EndAsync, HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+                return await _calls.CallAsync(node, ReadAsync, HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
                 return (e as UnauthorizedAccessException)?.Message;
             }
 
-            async Task<string> EndAsync(IGrainFactory route)
+            async Task<string> ReadAsync(IGrainFactory route)
             {
-                await Replica(route, _options.Group, node).EndCapture(0);
+                await Replica(route, _options.Group, node).ReadCapture(0, 0, []);
                 return "";
             }
         }

@@ -37,7 +37,8 @@ internal sealed class RestoreCommand : ClusterCommand
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
         string path = parsed.GetRequiredValue(_file);
-        if (_grain.IsGiven(parsed)) return await _grain.RestoreAsync(Context, parsed, cluster, path, parsed.GetValue(_overwrite), cancellationToken);
+        if (_grain.IsGiven(parsed))
+            return await _grain.RestoreAsync(Context, parsed, cluster, path, parsed.GetValue(_overwrite), cancellationToken);
         byte[] prefix = ShellArguments.ToBytes(parsed.GetValue(_prefix) ?? "");
         if (!BackupContent.Includes(prefix))
             throw ClientException.Usage($"keys with the prefix {TextEscaper.Quote(prefix)} hold the cluster's own records; choose another");

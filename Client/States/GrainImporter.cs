@@ -112,8 +112,8 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new ClientException(
-                $"the import needs room for a copy of its source in {Path.GetTempPath()} ({e.Message.TrimEnd('.')}); TMPDIR names another folder", e);
+            throw new ClientException($"the import needs room for a copy of its source in {Path.GetTempPath()} "
+                + $"({e.Message.TrimEnd('.')}); TMPDIR names another folder", e);
         }
     }
 }

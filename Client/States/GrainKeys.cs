@@ -5,8 +5,8 @@ namespace Quorleans.Client.States;
 
 /// <summary>Turns a key that a user typed into the keys that Orleans stores.</summary>
 /// <remarks>
-/// Orleans stores a Guid as 32 digits, an integer in hexadecimal, and an extension after a <c>+</c>. The store does not say which kind a grain
-/// type uses, so <c>42</c> may be the text, the integer 42 (<c>2A</c>), or the integer 66.
+/// Orleans stores a Guid as 32 digits, an integer in hexadecimal, and an extension after a <c>+</c>. The store does not say which kind a
+/// grain type uses, so <c>42</c> may be the text, the integer 42 (<c>2A</c>), or the integer 66.
 /// </remarks>
 internal static class GrainKeys
 {
@@ -38,7 +38,9 @@ internal static class GrainKeys
     /// <param name="key">The key.</param>
     /// <param name="candidates">The result of <see cref="Of"/>.</param>
     /// <param name="stored">Those of them that are stored.</param>
-    /// <param name="writes">Whether the command changes the grain. It then takes no number for an integer that is stored as another one.</param>
+    /// <param name="writes">
+    /// Whether the command changes the grain. It then takes no number for an integer that is stored as another one.
+    /// </param>
     /// <returns>The stored one; without one, the one that Orleans would use.</returns>
     /// <exception cref="ClientException">The key is ambiguous.</exception>
     public static GrainId Pick(string key, GrainId[] candidates, IReadOnlyList<GrainId> stored, bool writes)
@@ -47,8 +49,8 @@ internal static class GrainKeys
         if (OfGuid(key) is not null) return stored.Count > 0 ? stored[0] : writes ? throw AmbiguousGuid(key, other) : typed;
         if (stored.Count == 1 && (stored[0] == typed || !writes)) return stored[0];
         return stored.Count == 0 && !writes ? typed : throw ClientException.Usage(
-            $"the key {GrainText.Quote(key)} may mean {GrainText.Of(typed)}, or the integer key that Orleans stores as {GrainText.Of(other)}; "
-            + $"add --key-type {Text} for the first, or --key-type {Integer} for the second");
+            $"the key {GrainText.Quote(key)} may mean {GrainText.Of(typed)}, or the integer key that Orleans stores as "
+            + $"{GrainText.Of(other)}; add --key-type {Text} for the first, or --key-type {Integer} for the second");
     }
 
     /// <summary>A stored key as a command with this <c>--key-type</c> takes it.</summary>
@@ -62,17 +64,19 @@ internal static class GrainKeys
     }
 
     private static ClientException AmbiguousGuid(string key, GrainId asGuid) => ClientException.Usage(
-        $"no grain has the key {GrainText.Quote(key)}; for a new one with a Guid key write {GrainText.Escape(asGuid.Key.ToString() ?? "")}, "
-        + $"and for one with a string key add --key-type {Text}");
+        $"no grain has the key {GrainText.Quote(key)}; for a new one with a Guid key write "
+        + $"{GrainText.Escape(asGuid.Key.ToString() ?? "")}, and for one with a string key add --key-type {Text}");
 
     private static IdSpan? OfGuid(string key) => key.Split('+', 2) is var parts && Guid.TryParse(parts[0], out Guid guid)
         ? Join(guid.ToString("N"), parts)
         : null;
 
     private static IdSpan? OfInteger(string key) =>
-        key.Split('+', 2) is var parts && long.TryParse(parts[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
+        key.Split('+', 2) is var parts
+        && long.TryParse(parts[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? Join(number.ToString("X", CultureInfo.InvariantCulture), parts)
             : null;
 
-    private static IdSpan Join(string key, string[] parts) => new(Encoding.UTF8.GetBytes(parts is [_, var extension] ? $"{key}+{extension}" : key));
+    private static IdSpan Join(string key, string[] parts) =>
+        new(Encoding.UTF8.GetBytes(parts is [_, var extension] ? $"{key}+{extension}" : key));
 }

@@ -41,7 +41,8 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
 
         kept.Sort(static (one, other) => one.Key.Span.SequenceCompareTo(other.Key.Span));
         RangeReader read = (range, _, _) => kept.Where(item => range.Contains(item.Key.Span)).ToAsyncEnumerable();
-        return await GrainSnapshot.ReadAsync(read, scopes, type: null, cancellationToken).Select(static one => one.Item).ToListAsync(cancellationToken);
+        return await GrainSnapshot.ReadAsync(read, scopes, type: null, cancellationToken).Select(static one => one.Item)
+            .ToListAsync(cancellationToken);
     }
 
     /// <summary>Writes the items of one grain, after it has checked all of them.</summary>
@@ -65,7 +66,8 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
             {
                 byte[] key = ItemWriter.KeyOf(item), row = ReminderRow.Encode(((ReminderItem)item).Entry);
                 GetResult stored = await store.Clerk.GetAsync(key, cancellationToken);
-                if (Differs(item, stored.Found ? stored.Value.ToArray() : null, row)) writes.Add(() => store.Clerk.PutAsync(key, row, cancellationToken));
+                if (Differs(item, stored.Found ? stored.Value.ToArray() : null, row))
+                    writes.Add(() => store.Clerk.PutAsync(key, row, cancellationToken));
             }
         }
 

@@ -38,10 +38,14 @@ internal static class GrainSnapshot
                 ? catalog.ListAsync(scope, one, [], RangeReaders.All, cancellationToken)
                 : catalog.ListAsync(scope, cancellationToken);
             await foreach (StateEntry entry in entries)
-                yield return (new StateItem(scope, entry.Grain, entry.Name, await catalog.ReadContentAsync(entry, cancellationToken)), entry.ETag.Text);
+            {
+                byte[]? content = await catalog.ReadContentAsync(entry, cancellationToken);
+                yield return (new StateItem(scope, entry.Grain, entry.Name, content), entry.ETag.Text);
+            }
         }
 
-        await foreach ((StateScope scope, ReminderEntry entry) in new ReminderCatalog(read).ListAsync(scopes, grain: null, cancellationToken))
+        await foreach ((StateScope scope, ReminderEntry entry) in
+            new ReminderCatalog(read).ListAsync(scopes, grain: null, cancellationToken))
             if (type is null || entry.GrainId.Type == type) yield return (new ReminderItem(scope, entry), entry.ETag);
     }
 }

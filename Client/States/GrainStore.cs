@@ -34,7 +34,8 @@ internal sealed class GrainStore
     public StateCatalog Catalog { get; }
 
     /// <summary>Whether two states are equal. Null stands for a cleared one.</summary>
-    public static bool AreEqual(byte[]? one, byte[]? other) => one is null ? other is null : other is not null && one.AsSpan().SequenceEqual(other);
+    public static bool AreEqual(byte[]? one, byte[]? other) =>
+        one is null ? other is null : other is not null && one.AsSpan().SequenceEqual(other);
 
     /// <summary>Reads a state.</summary>
     /// <returns>Its ETag, which is null without a record; and its bytes, which are also null if it is cleared.</returns>
@@ -46,7 +47,8 @@ internal sealed class GrainStore
 
     /// <summary>Writes a state, or marks it as cleared, if it still has an ETag.</summary>
     /// <exception cref="Orleans.Storage.InconsistentStateException">It has another one.</exception>
-    public Task<StateETag> WriteAsync(StateKey key, StateETag expected, byte[]? content, CancellationToken cancellationToken) => content is null
+    public Task<StateETag> WriteAsync(StateKey key, StateETag expected, byte[]? content, CancellationToken cancellationToken) =>
+        content is null
         ? States.WriteAsync(key, new object(), expected.Text, content: null, cancellationToken)
         : States.WriteAsync(key, new object(), expected.Text, content.AsMemory(), cancellationToken);
 }

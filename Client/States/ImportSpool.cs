@@ -33,7 +33,8 @@ internal sealed class ImportSpool : IDisposable
     public long Bytes { get; private set; }
 
     /// <summary>The bytes that the store keeps for an item; null for a cleared state.</summary>
-    public static byte[]? ContentOf(GrainItem item) => item is ReminderItem reminder ? ReminderRow.Encode(reminder.Entry) : ((StateItem)item).Content;
+    public static byte[]? ContentOf(GrainItem item) =>
+        item is ReminderItem reminder ? ReminderRow.Encode(reminder.Entry) : ((StateItem)item).Content;
 
     /// <summary>Adds an item.</summary>
     /// <exception cref="IOException">The disk is full.</exception>

@@ -19,7 +19,9 @@ internal enum ImportOutcome
     Kept,
 }
 
-/// <summary>Imports single items. It writes one if the store has never had it, or still has the untouched copy of an older source.</summary>
+/// <summary>
+/// Imports single items. It writes one if the store has never had it, or still has the untouched copy of an older source.
+/// </summary>
 /// <remarks>The calls cannot be cancelled, so that an interrupted import leaves no state without its <see cref="ImportMark"/>.</remarks>
 /// <param name="store">The store.</param>
 /// <param name="overwrites">Whether the source's items replace all others.</param>
@@ -42,7 +44,9 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
         {
             if (StateRecord.Overhead(item.Scope.StateOf(item.Grain, item.Name)) + longerKey > store.Limits.MaxValueBytes)
                 return "its grain key is longer than a value of the store";
-            return state.Content?.Length > store.MaxStateBytes ? $"it has {state.Content.Length} bytes; the limit is {store.MaxStateBytes}" : null;
+            return state.Content?.Length > store.MaxStateBytes
+                ? $"it has {state.Content.Length} bytes; the limit is {store.MaxStateBytes}"
+                : null;
         }
 
         ReminderEntry reminder = ((ReminderItem)item).Entry;
@@ -101,13 +105,16 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
         ImportOutcome outcome = Decide(stored.Found, stored.Value.Span.SequenceEqual(row), mark is not null, isOutdated);
         if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, 0, row)) is not { } next) return outcome;
         TransactionStep putMark = Do.Put(markKey, next.Encode());
-        Txn write = Txn.If(When.Version(key, CompareOperator.Equal, stored.Version), When.Version(markKey, CompareOperator.Equal, marked.Version))
+        Txn write = Txn
+            .If(When.Version(key, CompareOperator.Equal, stored.Version), When.Version(markKey, CompareOperator.Equal, marked.Version))
             .Then(outcome == ImportOutcome.Written ? [Do.Put(key, row), putMark] : [putMark]);
         return (await store.Clerk.TransactAsync(write)).Succeeded ? outcome : null;
     }
 
     private ImportOutcome Decide(bool exists, bool isEqual, bool wasSeen, bool isOutdated) =>
-        exists && isEqual ? ImportOutcome.Equal : overwrites || isOutdated || !(exists || wasSeen) ? ImportOutcome.Written : ImportOutcome.Kept;
+        exists && isEqual
+            ? ImportOutcome.Equal
+            : overwrites || isOutdated || !(exists || wasSeen) ? ImportOutcome.Written : ImportOutcome.Kept;
 
     private static ImportMark? NextMark(ImportOutcome outcome, ImportMark? mark, bool isOutdated, ImportMark ofCopy) => outcome switch
     {

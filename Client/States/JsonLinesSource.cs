@@ -10,7 +10,9 @@ using Quorleans.Providers.States;
 
 namespace Quorleans.Client.States;
 
-/// <summary>Reads the lines of <see cref="GrainLines"/>. It refuses unknown members: a misspelt one could store a state under another name.</summary>
+/// <summary>
+/// Reads the lines of <see cref="GrainLines"/>. It refuses unknown members: a misspelt one could store a state under another name.
+/// </summary>
 /// <param name="open">Opens the lines.</param>
 /// <param name="name">Their name for messages.</param>
 /// <param name="target">The service and the prefix that replace those of the lines.</param>
@@ -50,7 +52,8 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
         // The reader of a pipe sees a writer that failed at once as an empty input.
         if (isEmpty) throw ClientException.Usage($"{name} is empty");
         if (_exportedAt is not null)
-            throw ClientException.Usage($"{name} is cut off after line {number}: the last line of the export, {{\"export\":\"end\"}}, is missing");
+            throw ClientException.Usage(
+                $"{name} is cut off after line {number}: the last line of the export, {{\"export\":\"end\"}}, is missing");
     }
 
     private GrainItem? Read(ReadOnlyMemory<byte> line, long number)
@@ -83,7 +86,9 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
         }
         catch (JsonException e)
         {
-            string hint = line.Span.Trim(" \t"u8) is [(byte)'{' or (byte)'['] ? "; each object must be in one line, as `jq -c` writes it" : "";
+            string hint = line.Span.Trim(" \t"u8) is [(byte)'{' or (byte)'[']
+                ? "; each object must be in one line, as `jq -c` writes it"
+                : "";
             throw new FormatException($"it is no JSON at byte {e.BytePositionInLine + 1}: {StateInput.CauseOf(e)}{hint}", e);
         }
     }
@@ -162,7 +167,8 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
     private DateTime Time(string member) =>
         Text(member) is var text && _members[member].TryGetDateTime(out DateTime time) && time.Kind != DateTimeKind.Unspecified
             ? _members[member].GetDateTimeOffset().UtcDateTime
-            : throw new FormatException($"\"{member}\" is {GrainText.Quote(text)}; write a time with its zone, such as 2030-01-31T08:00:00Z");
+            : throw new FormatException(
+                $"\"{member}\" is {GrainText.Quote(text)}; write a time with its zone, such as 2030-01-31T08:00:00Z");
 
     private byte[] Bytes(string member) => (Find(member), Find(member + "Base64")) switch
     {

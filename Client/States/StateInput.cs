@@ -5,7 +5,9 @@ using Quorleans.Providers.States;
 
 namespace Quorleans.Client.States;
 
-/// <summary>Checks the JSON that a user gives as a state. The console does not have the state's class, so it looks for common mistakes.</summary>
+/// <summary>
+/// Checks the JSON that a user gives as a state. The console does not have the state's class, so it looks for common mistakes.
+/// </summary>
 internal static class StateInput
 {
     private const int MostCauseLength = 160;
@@ -17,7 +19,8 @@ internal static class StateInput
     /// <exception cref="ClientException">It is no JSON, or a grain would silently lose a part of it.</exception>
     public static byte[] Read(byte[] input, string name)
     {
-        byte[] json = ToUtf8(input) ?? throw ClientException.Usage($"{name} is not UTF-8; save it as UTF-8, or add --binary to store its bytes");
+        byte[] json = ToUtf8(input)
+            ?? throw ClientException.Usage($"{name} is not UTF-8; save it as UTF-8, or add --binary to store its bytes");
         if (json.AsSpan().Trim(" \t\r\n"u8).IsEmpty) throw ClientException.Usage($"{name} is empty; `grains delete` clears a state");
         try
         {
@@ -25,17 +28,21 @@ internal static class StateInput
                 json, new JsonDocumentOptions { MaxDepth = StateText.MaxDepth, AllowDuplicateProperties = false });
             JsonElement root = document.RootElement;
             if (root.ValueKind == JsonValueKind.Null) throw ClientException.Usage($"{name} is null; `grains delete` clears a state");
-            if (root.ValueKind == JsonValueKind.Object && ((string[])["service", "type", "key", "etag"]).All(one => root.TryGetProperty(one, out _)))
+            if (root.ValueKind == JsonValueKind.Object
+                && ((string[])["service", "type", "key", "etag"]).All(one => root.TryGetProperty(one, out _)))
                 throw ClientException.Usage($"{name} is a line of `grains get --json` or of an export; give only its member \"state\"");
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            string where = e is JsonException { LineNumber: { } line, BytePositionInLine: { } at } ? $" in line {line + 1} at byte {at + 1}" : "";
+            string where = e is JsonException { LineNumber: { } line, BytePositionInLine: { } at }
+                ? $" in line {line + 1} at byte {at + 1}"
+                : "";
             throw ClientException.Usage($"{name} is no valid JSON{where}: {CauseOf(e)}");
         }
 
         return PlainState.FindBrokenReference(json) is { } id
-            ? throw ClientException.Usage($"{name} has a \"$ref\" to {GrainText.Quote(id)}, but no object with that \"$id\"; copy the object there")
+            ? throw ClientException.Usage(
+                $"{name} has a \"$ref\" to {GrainText.Quote(id)}, but no object with that \"$id\"; copy the object there")
             : StateText.Compact(json);
     }
 
@@ -48,14 +55,16 @@ internal static class StateInput
         const string remedy = "so the grain could not read this; --binary stores bytes without a check";
         if (!StateText.IsJson(current)) throw ClientException.Usage($"the stored state is not JSON, {remedy}");
         (string given, string stored) = (KindOf(json), KindOf(current));
-        if (given != stored && stored != "null") throw ClientException.Usage($"the stored state is {stored} and the new one {given}, {remedy}");
+        if (given != stored && stored != "null")
+            throw ClientException.Usage($"the stored state is {stored} and the new one {given}, {remedy}");
     }
 
     /// <summary>The parser's reason, without its position. It may quote the input.</summary>
     public static string CauseOf(Exception e)
     {
         string cause = e.Message.Split(" LineNumber:")[0].Replace(" Change the reader options.", "", StringComparison.Ordinal).TrimEnd('.');
-        return GrainText.Escape(cause.Length <= MostCauseLength ? cause : $"{cause[..(MostCauseLength / 2)]}…{cause[^(MostCauseLength / 2)..]}");
+        return GrainText.Escape(
+            cause.Length <= MostCauseLength ? cause : $"{cause[..(MostCauseLength / 2)]}…{cause[^(MostCauseLength / 2)..]}");
     }
 
     // The serializers read a list with and without the object around it.

@@ -3,10 +3,12 @@ using Quorleans.Providers.States;
 
 namespace Quorleans.Hosting;
 
-/// <summary>The grain types on the status page. Counting reads every record, so all readers share one result, which is renewed rarely.</summary>
+/// <summary>
+/// The grain types on the status page. Counting reads every record, so all readers share one result, which is renewed rarely.
+/// </summary>
 /// <remarks>
-/// A count begins only when a reader asks, and runs in the background. The pause after it is a hundred times as long as the count took, so an
-/// open page keeps one reader of the store busy for at most 1 % of the time.
+/// A count begins only when a reader asks, and runs in the background. The pause after it is a hundred times as long as the count took, so
+/// an open page keeps one reader of the store busy for at most 1 % of the time.
 /// </remarks>
 /// <param name="clerk">Returns the store, or null while no silo runs.</param>
 /// <param name="time">The clock.</param>
@@ -43,9 +45,11 @@ internal sealed class GrainCensus(Func<IClerk?> clerk, TimeProvider time)
         GrainOverview result;
         try
         {
-            GrainTypeCount[] all = await GrainTypeCount.CountAsync(
-                new StateCatalog(RangeReaders.Of(store)), default, _ => lastRead = time.GetTimestamp(), CancellationToken.None).ConfigureAwait(false);
-            result = new([.. all.OrderByDescending(static type => type.Bytes).Take(MostTypes)], Math.Max(0, all.Length - MostTypes), startedMs, null);
+            StateCatalog catalog = new(RangeReaders.Of(store));
+            GrainTypeCount[] all = await GrainTypeCount
+                .CountAsync(catalog, default, _ => lastRead = time.GetTimestamp(), CancellationToken.None).ConfigureAwait(false);
+            GrainTypeCount[] largest = [.. all.OrderByDescending(static type => type.Bytes).Take(MostTypes)];
+            result = new(largest, all.Length - largest.Length, startedMs, null);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

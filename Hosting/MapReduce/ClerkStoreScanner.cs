@@ -23,6 +23,7 @@ internal sealed class ClerkStoreScanner(IClerk clerk) : IStoreScanner
     {
         await using StoreCapture snapshot = await clerk.CaptureAsync(cancellation).ConfigureAwait(false);
         StateCatalog catalog = new(RangeReaders.Of(snapshot.ScanAsync));
-        await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(catalog, inputs, cancellation).ConfigureAwait(false)) yield return line;
+        await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(catalog, inputs, cancellation).ConfigureAwait(false))
+            yield return line;
     }
 }

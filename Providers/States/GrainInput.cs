@@ -29,7 +29,8 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
                 ["state", var name] => result with { Name = name },
                 ["service", var service] => result with { Scopes = result.Scopes with { ServiceId = service } },
                 ["prefix", var prefix] => result with { Scopes = result.Scopes with { KeyPrefix = prefix } },
-                _ => throw new FormatException($"the input {input} has the setting '{setting}'; there are state=NAME, service=ID and prefix=P"),
+                _ => throw new FormatException(
+                    $"the input {input} has the setting '{setting}'; there are state=NAME, service=ID and prefix=P"),
             };
         }
 
@@ -41,7 +42,9 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
     /// <param name="inputs">The inputs.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
     /// <returns>The lines. Each is valid until the next one is requested.</returns>
-    /// <exception cref="FormatException">An input is malformed, names a type or a state that is not stored, or fits several scopes.</exception>
+    /// <exception cref="FormatException">
+    /// An input is malformed, names a type or a state that is not stored, or fits several scopes.
+    /// </exception>
     /// <exception cref="QuorleansStorageException">A record cannot be read.</exception>
     public static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
         StateCatalog snapshot, IEnumerable<string> inputs, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -109,7 +112,7 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
         List<GrainType> known = await snapshot.ScopesAsync(Scopes, cancellationToken)
             .SelectMany(scope => snapshot.TypesAsync(scope, cancellationToken)).Distinct().Take(MostTypesNamed)
             .ToListAsync(cancellationToken).ConfigureAwait(false);
-        throw new FormatException(
-            $"no state of the grain type '{Type}' is stored; {(known.Count == 0 ? "there are no states" : "there are " + string.Join(", ", known))}");
+        string others = known.Count == 0 ? "no states" : string.Join(", ", known);
+        throw new FormatException($"no state of the grain type '{Type}' is stored; there are {others}");
     }
 }

@@ -48,7 +48,9 @@ public sealed partial class GrainStates
         Indexes = services.GetRequiredKeyedService<StateIndexes>(provider);
     }
 
-    /// <summary>The type under which Orleans knows a grain class: <c>cart</c> for <c>CartGrain</c>, unless the class names another.</summary>
+    /// <summary>
+    /// The type under which Orleans knows a grain class: <c>cart</c> for <c>CartGrain</c>, unless the class names another.
+    /// </summary>
     /// <typeparam name="TGrain">The grain's class, not its interface.</typeparam>
     /// <exception cref="ArgumentException">The type is an interface or an abstract class.</exception>
     public GrainType TypeOf<TGrain>() where TGrain : class => typeof(TGrain).IsAbstract
@@ -93,12 +95,15 @@ public sealed partial class GrainStates
     /// <typeparam name="T">The state's class.</typeparam>
     /// <param name="type">The grain type; see <see cref="TypeOf{TGrain}"/>. An unknown one has no grains.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
-    /// <param name="limit">The most states of the page, 1 to 10,000. Default: 100. A page also ends after 16 MiB of serialized states.</param>
+    /// <param name="limit">
+    /// The most states of the page, 1 to 10,000. Default: 100. A page also ends after 16 MiB of serialized states.
+    /// </param>
     /// <param name="continuation">The token of the previous page; null for the first.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ArgumentException">The limit is out of range, or the token belongs to another list.</exception>
     public async Task<GrainPage<StoredState<T>>> ListAsync<T>(
-        GrainType type, string stateName, int limit = DefaultLimit, string? continuation = null, CancellationToken cancellationToken = default)
+        GrainType type, string stateName, int limit = DefaultLimit, string? continuation = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(stateName);
         List<StoredState<T>> states = [];
@@ -159,6 +164,7 @@ public sealed partial class GrainStates
                 ClerkError.Invalid, OperationOutcome.DidNotHappen, $"Cannot read {key} as {typeof(T)}: {e.Message}");
         }
 
-        return new StoredState<T>(grainId, state ?? _services.GetRequiredService<IActivatorProvider>().GetActivator<T>().Create(), etag.Text!);
+        return new StoredState<T>(
+            grainId, state ?? _services.GetRequiredService<IActivatorProvider>().GetActivator<T>().Create(), etag.Text!);
     }
 }

@@ -8,9 +8,9 @@ namespace Quorleans.Providers.States;
 
 /// <summary>Turns the JSON of Orleans' and the provider's serializer into the JSON that people and reports expect.</summary>
 /// <remarks>
-/// Ids and the types of .NET's collections are removed, lists become arrays, and a reference becomes a copy of its object. The application's
-/// classes keep their <c>$type</c> without the assembly, because it tells derived classes apart. A reference stays a <c>$ref</c> if it closes
-/// a cycle, or if copies would multiply the state's size.
+/// Ids and the types of .NET's collections are removed, lists become arrays, and a reference becomes a copy of its object. The
+/// application's classes keep their <c>$type</c> without the assembly, because it tells derived classes apart. A reference stays a
+/// <c>$ref</c> if it closes a cycle, or if copies would multiply the state's size.
 /// </remarks>
 internal sealed class PlainState
 {

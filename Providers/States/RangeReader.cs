@@ -19,7 +19,8 @@ internal static class RangeReaders
     private const int Growth = 8;
 
     /// <summary>Reads the store as it is when each page is requested.</summary>
-    public static RangeReader Of(IClerk clerk) => (range, expected, cancellationToken) => ScanAsync(clerk, range, expected, cancellationToken);
+    public static RangeReader Of(IClerk clerk) =>
+        (range, expected, cancellationToken) => ScanAsync(clerk, range, expected, cancellationToken);
 
     /// <summary>Reads a snapshot of the store.</summary>
     /// <param name="scan">The snapshot's <see cref="StoreCapture.ScanAsync"/>.</param>
@@ -38,7 +39,8 @@ internal static class RangeReaders
         }
 
         KeyRange rest = KeyRange.OfPrefix(root);
-        while (await read(rest, 1, cancellationToken).FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false) is { Key.Length: > 0 } first)
+        while (await read(rest, 1, cancellationToken).FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false)
+            is { Key.Length: > 0 } first)
         {
             StateScope scope = StateScope.Parse(first.Key.Span, out int length) ?? throw StateEntry.Unreadable(first.Key.Span);
             if (filter.Includes(scope)) yield return scope;

@@ -17,7 +17,8 @@ internal sealed class ReminderCatalog(RangeReader read)
     public async IAsyncEnumerable<(StateScope Scope, ReminderEntry Entry)> ListAsync(
         ScopeFilter filter, GrainId? grain, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (StateScope scope in read.ScopesAsync(StateScope.RemindersRoot.ToArray(), filter, cancellationToken).ConfigureAwait(false))
+        await foreach (StateScope scope in
+            read.ScopesAsync(StateScope.RemindersRoot.ToArray(), filter, cancellationToken).ConfigureAwait(false))
         {
             ReminderKeys keys = scope.Reminders();
             KeyRange range = KeyRange.OfPrefix(grain is { } one ? keys.OfGrain(one) : keys.All.Span);

@@ -4,7 +4,9 @@ using System.Text.Unicode;
 
 namespace Quorleans.Providers.States;
 
-/// <summary>Checks serialized states for JSON and changes their white space. Numbers, escapes and the order of members stay as they are.</summary>
+/// <summary>
+/// Checks serialized states for JSON and changes their white space. Numbers, escapes and the order of members stay as they are.
+/// </summary>
 internal static class StateText
 {
     /// <summary>The levels of JSON that a state may have.</summary>
@@ -41,7 +43,9 @@ internal static class StateText
         while (!json.IsEmpty)
         {
             byte first = json[0];
-            int length = first == '"' ? LengthOfString(json) : json.IndexOfAny(Marks) is >= 0 and int next ? Math.Max(1, next) : json.Length;
+            int length = first == '"'
+                ? LengthOfString(json)
+                : json.IndexOfAny(Marks) is >= 0 and int next ? Math.Max(1, next) : json.Length;
             ReadOnlySpan<byte> token = json[..length];
             json = json[length..];
             if (first <= ' ') continue;

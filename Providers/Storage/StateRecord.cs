@@ -125,7 +125,9 @@ internal readonly record struct StateRecord(StateFlags Flags, WriteId Write, Rea
         return record;
     }
 
-    /// <summary>The identity that a record repeats, for a reader that knows only its hashed key. <see cref="Decode"/> checks the rest.</summary>
+    /// <summary>
+    /// The identity that a record repeats, for a reader that knows only its hashed key. <see cref="Decode"/> checks the rest.
+    /// </summary>
     /// <param name="value">The value in the store.</param>
     /// <returns>Null if the record has none.</returns>
     public static byte[]? IdentityOf(ReadOnlySpan<byte> value)

@@ -9,8 +9,8 @@ namespace Quorleans.Providers.Storage;
 
 /// <summary>A named provider as the author of writes. It tells a conflict with another provider from one with another activation.</summary>
 /// <remarks>
-/// Providers with one key prefix are not refused at the start: they work as long as no grain uses one state name with two of them. A write's
-/// id begins with <see cref="Tag"/>, so a record names the provider that wrote it.
+/// Providers with one key prefix are not refused at the start: they work as long as no grain uses one state name with two of them. A
+/// write's id begins with <see cref="Tag"/>, so a record names the provider that wrote it.
 /// </remarks>
 /// <param name="name">The provider's name.</param>
 /// <param name="services">The silo's services, which have an instance for each provider.</param>
@@ -32,11 +32,13 @@ internal sealed class StateWriter(string name, IServiceProvider services)
         bool isDeleted = stored == default;
         StateWriter? other = services.GetServices<StateWriter>().FirstOrDefault(one => one.Name != name && (isDeleted
             ? one.Name != ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME && one.Options.DeleteStateOnClear
-                && one.Options.KeyPrefix == Options.KeyPrefix && Equals(one.Options.ClerkKey, Options.ClerkKey)
+                && one.Options.KeyPrefix == Options.KeyPrefix
             : one.Tag == stored.Writer));
         if (other is null) return null;
-        string cause = isDeleted ? $"Another activation or the provider '{other.Name}' deleted it" : $"The provider '{other.Name}' wrote it";
-        return $"{cause}. The providers '{other.Name}' and '{name}' have the same KeyPrefix ('{Options.KeyPrefix}'), so their states of one "
-            + "name and grain share a record. Give the states different names, or give one provider its own KeyPrefix.";
+        string cause = isDeleted
+            ? $"Another activation or the provider '{other.Name}' deleted it"
+            : $"The provider '{other.Name}' wrote it";
+        return $"{cause}. The providers '{other.Name}' and '{name}' have the same KeyPrefix ('{Options.KeyPrefix}'), so their states of "
+            + "one name and grain share a record. Give the states different names, or give one provider its own KeyPrefix.";
     }
 }

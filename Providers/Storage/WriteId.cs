@@ -15,10 +15,14 @@ internal readonly record struct WriteId(ulong High, ulong Low)
     private static readonly ulong Process = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
     private static ulong s_last = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
-    /// <summary>The <see cref="StateWriter.Tag"/> of the provider that made the id. Other writers and earlier versions have random bits here.</summary>
+    /// <summary>
+    /// The <see cref="StateWriter.Tag"/> of the provider that made the id. Other writers and earlier versions have random bits here.
+    /// </summary>
     public uint Writer => (uint)(High >> 32);
 
-    /// <summary>An id that no other write has: random bits of the process, and a counter of 64 bits that begins at a random number.</summary>
+    /// <summary>
+    /// An id that no other write has: random bits of the process, and a counter of 64 bits that begins at a random number.
+    /// </summary>
     /// <param name="writer">The provider that writes, if any.</param>
     public static WriteId Next(StateWriter? writer = null) =>
         new(writer is null ? Process : ((ulong)writer.Tag << 32) | (uint)Process, Interlocked.Increment(ref s_last));

@@ -41,7 +41,11 @@ public sealed class ProjectReferenceTests
         ["Samples.InvertedIndex"] = ["MapReduce"],
         ["Samples.TopWords"] = ["MapReduce"],
         ["Samples.WordCount"] = ["MapReduce"],
-        ["Client"] = ["Hosting", "Providers", "Linearizability", "Clerk", "Clerk.Core", "GrainInterfaces", "KeyValue.Contracts", "KeyValue.Members", "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks"],
+        ["Client"] =
+        [
+            "Hosting", "Providers", "Linearizability", "Clerk", "Clerk.Core", "GrainInterfaces", "KeyValue.Contracts", "KeyValue.Members",
+            "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks",
+        ],
     };
 
     private static readonly string[] Pure =

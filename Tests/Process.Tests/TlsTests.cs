@@ -68,6 +68,28 @@ public sealed class TlsTests : IDisposable
         }
     }
 
+    [SlowFact]
+    public async Task GrainStates_AreReadByEveryRole_AndChangedOnlyByOperators()
+    {
+        await MakeCertificatesAsync("n1");
+        await using HostedCluster cluster = new(_data.Path, nodes: 1) { HasTls = true };
+        string settings = await File.ReadAllTextAsync(cluster.Config), file = Path.Combine(_data.Path, "states.jsonl");
+        await File.WriteAllTextAsync(
+            cluster.Config, settings.Replace("\"nodes\"", "\"tls\": {}, \"users\": true, \"nodes\"", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(file, """{"service":"shop","type":"cart","key":"a","name":"cart","state":1}""");
+        await cluster.StartAsync("n1");
+        string ann = await AddAsync(cluster, null, "ann", "operate");
+        string bob = await AddAsync(cluster, ann, "bob", "read"), shop = await AddAsync(cluster, ann, "shop", "write");
+        await AllowsAsync(cluster, ann, ["grains", "import", file], ["grains", "put", "cart", "a", "2", "--force"]);
+
+        await RefusesAsync(
+            cluster, shop, "this needs the role operate", ["grains", "put", "cart", "a", "3", "--force"],
+            ["grains", "delete", "cart", "a", "--force"],
+            ["grains", "import", file, "--overwrite"], ["grains", "export"], ["restore", file, "--grain", "cart/a"]);
+        await AllowsAsync(cluster, bob, ["grains", "types"], ["grains", "list", "cart"], ["reminders", "list", "--json"]);
+        Assert.Equal("2\n", (await RunAsync(cluster, bob, "grains", "get", "cart", "a")).Output);
+    }
+
     private async Task CertificatesAsync(HostedCluster cluster, NodePlace[] places)
     {
         // Prometheus and browsers compare names.

@@ -35,8 +35,8 @@ internal sealed class JobRequestOptions
 
     private readonly Option<string[]> _input = new("--input")
     {
-        Description = "Files, folders or patterns (*, ?, [a-z], {a,b}, **); grains:TYPE for the states of a grain type; with --local also - for "
-            + "standard input, on a cluster also kv:PREFIX for keys of the store.",
+        Description = "Files, folders or patterns (*, ?, [a-z], {a,b}, **); grains:TYPE for the states of a grain type; with --local also "
+            + "- for standard input, on a cluster also kv:PREFIX for keys of the store.",
         HelpName = "GLOB",
         Required = true,
         AllowMultipleArgumentsPerToken = true,

@@ -4,7 +4,9 @@ using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
 
-/// <summary>The input of a job in this process that reads grain states: a temporary file with the records of one snapshot of the cluster.</summary>
+/// <summary>
+/// The input of a job in this process that reads grain states: a temporary file with the records of one snapshot of the cluster.
+/// </summary>
 internal sealed class LocalGrainInput : IDisposable
 {
     // Only this user can read the folder.
@@ -14,7 +16,9 @@ internal sealed class LocalGrainInput : IDisposable
     public string Path => System.IO.Path.Combine(_folder.FullName, "grains.jsonl");
 
     /// <summary>Connects to the cluster of a command line, and fills the file.</summary>
-    /// <exception cref="ClientException">An input is wrong, the cluster or the disk failed, or the user interrupted the command.</exception>
+    /// <exception cref="ClientException">
+    /// An input is wrong, the cluster or the disk failed, or the user interrupted the command.
+    /// </exception>
     public async Task ReadAsync(ClientContext context, ParseResult parsed, IReadOnlyList<string> inputs, CancellationToken interrupt)
     {
         try
@@ -32,7 +36,8 @@ internal sealed class LocalGrainInput : IDisposable
         }
         catch (IOException e)
         {
-            throw new ClientException($"the states cannot be saved in {_folder.Parent} ({e.Message.TrimEnd('.')}); TMPDIR names another folder", e);
+            throw new ClientException(
+                $"the states cannot be saved in {_folder.Parent} ({e.Message.TrimEnd('.')}); TMPDIR names another folder", e);
         }
         catch (OperationCanceledException) when (interrupt.IsCancellationRequested)
         {

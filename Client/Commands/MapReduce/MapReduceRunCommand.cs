@@ -53,7 +53,8 @@ internal sealed class MapReduceRunCommand : ClientCommand
         using LocalGrainInput? grains = inputs is null ? null : new();
         if (grains is not null) await grains.ReadAsync(Context, parsed, inputs!, interrupt);
         return await new LocalJob(Context, merged).RunAsync(
-            () => _request.Local(parsed, parsed.GetRequiredValue(_slots), merged, grains?.Path), _request.IsBuiltIn(parsed), Json(parsed), interrupt);
+            () => _request.Local(parsed, parsed.GetRequiredValue(_slots), merged, grains?.Path), _request.IsBuiltIn(parsed), Json(parsed),
+            interrupt);
     }
 
     private async Task<ICluster> ConnectAsync(ParseResult parsed, CancellationToken interrupt)

@@ -27,7 +27,7 @@ internal sealed class ColumnLines(ClientOutput output, params string[] header) :
         if (output.IsTerminal && _widths is null)
         {
             _waiting.Insert(0, header);
-            _widths = [.. header.Select((_, i) => _waiting.Select(cells => CellWidth.Of(cells[i])).Where(static width => width <= WidestColumn).Max())];
+            _widths = [.. Enumerable.Range(0, header.Length).Select(WidthOf)];
         }
 
         string text = string.Concat(_waiting.Select(cells => (_widths is null ? string.Join('\t', cells) : Align(cells, _widths)) + "\n"));
@@ -35,6 +35,10 @@ internal sealed class ColumnLines(ClientOutput output, params string[] header) :
         output.Out.Write(text);
     }
 
+    private int WidthOf(int column) =>
+        _waiting.Select(cells => CellWidth.Of(cells[column])).Where(static width => width <= WidestColumn).Max();
+
     private static string Align(string[] cells, int[] widths) => string.Join(
-        "  ", cells.Select((cell, i) => i == cells.Length - 1 ? cell : cell + new string(' ', Math.Max(0, widths[i] - CellWidth.Of(cell)))));
+        "  ",
+        cells.Select((cell, i) => i == cells.Length - 1 ? cell : cell + new string(' ', Math.Max(0, widths[i] - CellWidth.Of(cell)))));
 }

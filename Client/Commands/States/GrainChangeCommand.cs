@@ -8,8 +8,8 @@ namespace Quorleans.Client.Commands;
 internal abstract class GrainChangeCommand : OneGrainCommand
 {
     /// <summary>A part of the help of each such command.</summary>
-    protected const string ChangeHelp = "The state must still have the ETag that `grains get` showed; otherwise nothing changes and the exit "
-        + "status is 3. An active grain keeps its old state until it reads it again or its next write fails with the usual conflict. "
+    protected const string ChangeHelp = "The state must still have the ETag that `grains get` showed; otherwise nothing changes and the "
+        + "exit status is 3. An active grain keeps its old state until it reads it again or its next write fails with the usual conflict. "
         + "The command needs the role operate. ";
 
     private readonly Option<string?> _etag = new("--etag") { Description = "The ETag that the state must have.", HelpName = "ETAG" };
@@ -23,7 +23,8 @@ internal abstract class GrainChangeCommand : OneGrainCommand
         OptionRules.RefuseEmpty(_etag);
         Validators.Add(result =>
         {
-            if (result.GetResult(_etag) is not null && result.GetValue(_force)) result.AddError($"{name} takes --etag or --force, not both.");
+            if (result.GetResult(_etag) is not null && result.GetValue(_force))
+                result.AddError($"{name} takes --etag or --force, not both.");
         });
     }
 

@@ -46,15 +46,17 @@ internal sealed class GrainOptions
     public static async Task<ClientException> UnknownAsync(
         StateCatalog catalog, ScopeFilter filter, GrainType type, CancellationToken cancellationToken)
     {
-        string name = TextEscaper.Escape(type.AsSpan()), unknown = $"no state of the grain type {TextEscaper.Quote(type.AsSpan())} is stored";
-        if (filter != default && await catalog.ScopesAsync(default, type, cancellationToken) is [_, ..] others)
-            return NotFound($"{unknown} there; it is under {string.Join(" and under ", others.Select(GrainText.Of))}");
-        List<string> known = await catalog.ScopesAsync(filter, cancellationToken).SelectMany(scope => catalog.TypesAsync(scope, cancellationToken))
+        string name = TextEscaper.Escape(type.AsSpan());
+        string unknown = $"no state of the grain type {TextEscaper.Quote(type.AsSpan())} is stored";
+        if (filter != default && await catalog.ScopesAsync(default, type, cancellationToken) is [_, ..] scopes)
+            return NotFound($"{unknown} there; it is under {string.Join(" and under ", scopes.Select(GrainText.Of))}");
+        List<string> known = await catalog.ScopesAsync(filter, cancellationToken)
+            .SelectMany(scope => catalog.TypesAsync(scope, cancellationToken))
             .Select(static one => TextEscaper.Escape(one.AsSpan())).Distinct().Take(MostTypesCompared).ToListAsync(cancellationToken);
         // Users often type the class or the interface, as in CartGrain or ICartGrain.
         string? nearest = NearestName.Find(name, known) ?? known.Find(one => name.Contains(one, StringComparison.OrdinalIgnoreCase));
-        return NotFound(nearest is not null ? $"{unknown}; did you mean {nearest}?"
-            : known.Count is > 0 and <= MostTypesNamed ? $"{unknown}; there are {string.Join(", ", known)}" : $"{unknown}; see: grains types");
+        string others = known.Count is > 0 and <= MostTypesNamed ? $"there are {string.Join(", ", known)}" : "see: grains types";
+        return NotFound($"{unknown}; {(nearest is null ? others : $"did you mean {nearest}?")}");
     }
 
     /// <summary>The scopes that a command line selects.</summary>
@@ -62,7 +64,8 @@ internal sealed class GrainOptions
 
     /// <summary>Finds the one selected scope that has a grain type.</summary>
     /// <exception cref="ClientException">None has it, or several have.</exception>
-    public async Task<StateScope> FindScopeAsync(ParseResult parsed, StateCatalog catalog, GrainType type, CancellationToken cancellationToken) =>
+    public async Task<StateScope> FindScopeAsync(
+        ParseResult parsed, StateCatalog catalog, GrainType type, CancellationToken cancellationToken) =>
         await catalog.ScopesAsync(FilterOf(parsed), type, cancellationToken) switch
         {
             [] => throw await UnknownAsync(catalog, FilterOf(parsed), type, cancellationToken),

@@ -47,5 +47,6 @@ internal abstract class GrainStoreCommand : ClusterCommand
     protected abstract Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken);
 
     /// <summary>Shows the progress of a list, unless its own lines do that on the terminal.</summary>
-    protected ProgressLine? ProgressOfList(string noun) => Output.IsTerminal ? null : new ProgressLine(Output, Context.Time, "listed", noun);
+    protected ProgressLine? ProgressOfList(string noun) =>
+        Output.IsTerminal ? null : new ProgressLine(Output, Context.Time, "listed", noun);
 }

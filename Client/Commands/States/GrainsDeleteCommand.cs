@@ -15,7 +15,8 @@ internal sealed class GrainsDeleteCommand : GrainChangeCommand
             "grains delete cart ann --etag 17", "grains delete account 42 profile --key-type integer --force") => Add(_purge);
 
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         await cluster.RequireOperatorAsync(cancellationToken);
         FoundGrain grain = await FindAsync(parsed, store, writes: true, cancellationToken);
@@ -24,9 +25,11 @@ internal sealed class GrainsDeleteCommand : GrainChangeCommand
         (StateETag etag, byte[]? current) = await store.ReadAsync(key, cancellationToken);
         bool purges = parsed.GetValue(_purge);
         if (etag.Text is null) throw grain.Missing(name);
-        if (current is null && !purges) throw GrainOptions.NotFound($"{grain.Describe(name)} is cleared already; --purge removes its record");
+        if (current is null && !purges)
+            throw GrainOptions.NotFound($"{grain.Describe(name)} is cleared already; --purge removes its record");
         CheckETag(parsed, grain.Describe(name), etag, exists: current is not null);
-        if (!purges) return Report(parsed, grain.Describe(name), "cleared", await store.WriteAsync(key, etag, content: null, cancellationToken));
+        if (!purges)
+            return Report(parsed, grain.Describe(name), "cleared", await store.WriteAsync(key, etag, content: null, cancellationToken));
         await store.States.DeleteAsync(key, new object(), etag.Text, cancellationToken);
         return Report(parsed, grain.Describe(name), "deleted", default);
     }

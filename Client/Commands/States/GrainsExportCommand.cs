@@ -9,14 +9,18 @@ namespace Quorleans.Client.Commands;
 internal sealed class GrainsExportCommand : GrainStoreCommand
 {
     private const int BufferBytes = 1 << 16;
-    private readonly Argument<string> _file = new("FILE") { Description = "The file to write; - is standard output.", DefaultValueFactory = _ => "-" };
+    private readonly Argument<string> _file = new("FILE")
+    {
+        Description = "The file to write; - is standard output.", DefaultValueFactory = _ => "-",
+    };
+
     private readonly Option<string?> _type = new("--type") { Description = "Only grains of this type.", HelpName = "TYPE" };
     private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Replace an existing file." };
 
     public GrainsExportCommand(ClientContext context)
         : base(context, "export", "Write states and reminders as JSON lines, for `grains import` and other tools.",
-            "The lines are a consistent snapshot, and include cleared states. The first and the last line mark the export, so that an import "
-            + "notices a file that was cut off. The command needs the role operate.",
+            "The lines are a consistent snapshot, and include cleared states. The first and the last line mark the export, so that an "
+            + "import notices a file that was cut off. The command needs the role operate.",
             "grains export shop.jsonl", "grains export --type cart | jq 'select(.state) | .key'")
     {
         Add(_file);
@@ -26,7 +30,8 @@ internal sealed class GrainsExportCommand : GrainStoreCommand
     }
 
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         string path = parsed.GetRequiredValue(_file);
         GrainType? type = parsed.GetValue(_type) is { } name ? GrainOptions.TypeOf(name) : null;
@@ -36,7 +41,8 @@ internal sealed class GrainsExportCommand : GrainStoreCommand
         // The snapshot has every write up to this time.
         DateTimeOffset time = Context.Time.GetUtcNow();
         await CommandFiles.WriteAsync(
-            Context, path, parsed.GetValue(_overwrite), file => GrainSnapshot.UseAsync(cluster, read => WriteAsync(read, file), cancellationToken));
+            Context, path, parsed.GetValue(_overwrite),
+            file => GrainSnapshot.UseAsync(cluster, read => WriteAsync(read, file), cancellationToken));
         if (path == "-") return ExitCode.Ok;
         if (Json(parsed)) Output.WriteRaw(lines.End(states, reminders).Span);
         else Output.Out.WriteLine($"ok, {GrainText.Count(states, "state")} and {GrainText.Count(reminders, "reminder")} exported");

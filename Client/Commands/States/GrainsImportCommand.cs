@@ -12,17 +12,25 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
         Description = "The lines of `grains export`; - is standard input.", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Also replace newer states, and bring cleared ones back." };
+    private readonly Option<bool> _overwrite = new("--overwrite")
+    {
+        Description = "Also replace newer states, and bring cleared ones back.",
+    };
+
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Read and check the source, and write nothing." };
-    private readonly Option<bool> _forget = new("--forget") { Description = "Import nothing, and delete the marks of all earlier imports." };
+    private readonly Option<bool> _forget = new("--forget")
+    {
+        Description = "Import nothing, and delete the marks of all earlier imports.",
+    };
 
     public GrainsImportCommand(ClientContext context)
         : base(context, "import", "Copy states and reminders into the store.",
-            "The command reads and checks the whole source before it writes, and keeps a temporary copy of it in TMPDIR meanwhile. It can be "
-            + "repeated: it replaces only the untouched copies of an earlier import, and brings nothing back that was cleared or deleted since. "
-            + "For that it keeps a small mark for each state and reminder. Running silos find new reminders within five minutes. "
-            + "The command needs the role operate.",
-            "grains import shop.jsonl", "grains import shop.jsonl --service shop-test", "gunzip < shop.jsonl.gz | quorleans grains import -")
+            "The command reads and checks the whole source before it writes, and keeps a temporary copy of it in TMPDIR meanwhile. It can "
+            + "be repeated: it replaces only the untouched copies of an earlier import, and brings nothing back that was cleared or "
+            + "deleted since. For that it keeps a small mark for each state and reminder. Running silos find new reminders within five "
+            + "minutes. The command needs the role operate.",
+            "grains import shop.jsonl", "grains import shop.jsonl --service shop-test",
+            "gunzip < shop.jsonl.gz | quorleans grains import -")
     {
         Add(_source);
         Add(_overwrite);
@@ -33,14 +41,16 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
         Validators.Add(result =>
         {
             bool hasSource = result.GetResult(_source) is { Tokens.Count: > 0 };
-            bool hasOthers = ((Option[])[_overwrite, _dryRun, Grains.Service, Grains.Prefix]).Any(one => result.GetResult(one) is { Implicit: false });
+            bool hasOthers = ((Option[])[_overwrite, _dryRun, Grains.Service, Grains.Prefix])
+                .Any(one => result.GetResult(one) is { Implicit: false });
             if (result.GetValue(_forget) && (hasSource || hasOthers)) result.AddError("--forget takes no source and no other option.");
             if (!result.GetValue(_forget) && !hasSource) result.AddError("import needs a FILE, or - for standard input.");
         });
     }
 
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         await cluster.RequireOperatorAsync(cancellationToken);
         if (parsed.GetValue(_forget)) return await ForgetAsync(parsed, store.Clerk, cancellationToken);
@@ -55,7 +65,8 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
     private JsonLinesSource OpenSource(ParseResult parsed)
     {
         string path = parsed.GetValue(_source)!;
-        return new JsonLinesSource(() => CommandFiles.OpenRead(Context, path), path == "-" ? "standard input" : path, Grains.FilterOf(parsed));
+        return new JsonLinesSource(
+            () => CommandFiles.OpenRead(Context, path), path == "-" ? "standard input" : path, Grains.FilterOf(parsed));
     }
 
     private void WriteText(ImportSummary summary, bool isDry)
@@ -63,7 +74,8 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
         string items = $"{GrainText.Count(summary.States, "state")} and {GrainText.Count(summary.Reminders, "reminder")}";
         Output.Out.WriteLine(isDry
             ? $"ok, {items} checked; nothing was written"
-            : FormattableString.Invariant($"ok, {items}: {summary.Written} written, {summary.Equal} already equal, {summary.Kept} skipped"));
+            : FormattableString.Invariant(
+                $"ok, {items}: {summary.Written} written, {summary.Equal} already equal, {summary.Kept} skipped"));
         if (summary.Kept == 0) return;
         Output.Error.WriteLine("skipped, because the store has a newer or cleared one (--overwrite replaces it):");
         foreach (string item in summary.FirstKept) Output.Error.WriteLine($"  {item}");
@@ -84,7 +96,8 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
         long seen = 0, removed;
         using (ProgressLine progress = new(Output, Context.Time, "deleted", "marks"))
         {
-            IAsyncEnumerable<ScanItem> marks = clerk.ScanAllAsync(new ScanRequest { Prefix = ImportMark.Root.ToArray() }, cancellationToken);
+            IAsyncEnumerable<ScanItem> marks =
+                clerk.ScanAllAsync(new ScanRequest { Prefix = ImportMark.Root.ToArray() }, cancellationToken);
             removed = await clerk.DeleteAllAsync(marks.Select(Count), cancellationToken);
 
             ScanItem Count(ScanItem mark)

@@ -19,9 +19,9 @@ internal sealed class GrainsListCommand : GrainStoreCommand
 
     public GrainsListCommand(ClientContext context)
         : base(context, "list", "List the grains of a type that have stored states.",
-            "Prints one line for each state: the grain's key, the state's name, its bytes and its ETag. In a pipe, tabs separate them. Control "
-            + "characters are escaped. Orleans stores integer keys in hexadecimal; --key-type integer shows them in decimal. If there are more "
-            + "states, the last line has the token for --continue.",
+            "Prints one line for each state: the grain's key, the state's name, its bytes and its ETag. In a pipe, tabs separate them. "
+            + "Control characters are escaped. Orleans stores integer keys in hexadecimal; --key-type integer shows them in decimal. If "
+            + "there are more states, the last line has the token for --continue.",
             "grains list cart", "grains list account --key-type integer --limit 0", "grains list cart --json")
     {
         Add(_type);
@@ -30,7 +30,8 @@ internal sealed class GrainsListCommand : GrainStoreCommand
     }
 
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         GrainType type = GrainOptions.TypeOf(parsed.GetRequiredValue(_type));
         StateScope scope = await Grains.FindScopeAsync(parsed, store.Catalog, type, cancellationToken);

@@ -14,14 +14,19 @@ internal sealed class GrainsPutCommand : GrainChangeCommand
         Description = "The new state; - reads standard input.", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string?> _file = new("--file") { Description = "A file with the new state, in place of JSON.", HelpName = "FILE" };
+    private readonly Option<string?> _file = new("--file")
+    {
+        Description = "A file with the new state, in place of JSON.", HelpName = "FILE",
+    };
+
     private readonly Option<bool> _binary = new("--binary") { Description = "Store the bytes as they are, for a binary serializer." };
 
     public GrainsPutCommand(ClientContext context)
         : base(context, "put", "Replace or create a grain's state.",
             "The command checks the JSON, but cannot know whether it fits the state's class: edit the output of `grains get`. "
             + ChangeHelp + KeyHelp,
-            "grains get cart ann > cart.json", "grains put cart ann --file cart.json --etag 17", "grains put counter 7 '{\"Count\":0}' --force")
+            "grains get cart ann > cart.json", "grains put cart ann --file cart.json --etag 17",
+            "grains put counter 7 '{\"Count\":0}' --force")
     {
         Add(_json);
         Add(_file);
@@ -35,7 +40,8 @@ internal sealed class GrainsPutCommand : GrainChangeCommand
     }
 
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         // STATE is optional, so the JSON may be in its place.
         (string? given, string? text, string? file) = (parsed.GetValue(State), parsed.GetValue(_json), parsed.GetValue(_file));
@@ -57,7 +63,8 @@ internal sealed class GrainsPutCommand : GrainChangeCommand
         CheckETag(parsed, grain.Describe(name), etag, exists: current is not null);
 
         // Another grain's state of the same name shows the serializer of a new one.
-        byte[]? model = current ?? others.Find(other => other.Name == name && other.Record is { Exists: true, IsInParts: false })?.Record.Content.ToArray();
+        byte[]? model = current
+            ?? others.Find(other => other.Name == name && other.Record is { Exists: true, IsInParts: false })?.Record.Content.ToArray();
         if (!isBinary && model is not null) StateInput.RequireSameKind(content, model);
         etag = await store.WriteAsync(key, etag, content, cancellationToken);
         return Report(parsed, grain.Describe(name), current is null ? "created" : "replaced", etag);

@@ -14,23 +14,28 @@ internal sealed class GrainsTypesCommand(ClientContext context) : GrainStoreComm
     "grains types", "grains types --service shop --json")
 {
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         GrainTypeCount[] counts;
         using (ProgressLine progress = new(Output, Context.Time, "counted", "states"))
-            counts = await GrainTypeCount.CountAsync(store.Catalog, Grains.FilterOf(parsed), read => progress.Report(read), cancellationToken);
+            counts =
+                await GrainTypeCount.CountAsync(store.Catalog, Grains.FilterOf(parsed), read => progress.Report(read), cancellationToken);
         if (Json(parsed)) WriteJson(counts);
-        else if (counts.Length == 0) Output.Out.WriteLine($"no grain states are stored{(Grains.FilterOf(parsed) == default ? "" : " there")}");
+        else if (counts.Length == 0)
+            Output.Out.WriteLine($"no grain states are stored{(Grains.FilterOf(parsed) == default ? "" : " there")}");
         else foreach (var scope in counts.GroupBy(static count => (count.Service, count.Prefix))) WriteTable(scope.Key, scope);
         return ExitCode.Ok;
     }
 
     private void WriteTable((string Service, string Prefix) scope, IEnumerable<GrainTypeCount> counts)
     {
-        Output.Out.WriteLine($"service {GrainText.Quote(scope.Service)}{(scope.Prefix == "" ? "" : $", key prefix {GrainText.Quote(scope.Prefix)}")}");
+        Output.Out.WriteLine(
+            $"service {GrainText.Quote(scope.Service)}{(scope.Prefix == "" ? "" : $", key prefix {GrainText.Quote(scope.Prefix)}")}");
         Table table = new Table { Border = Output.IsTerminal ? TableBorder.Rounded : TableBorder.Ascii2 }.BorderColor(Color.Grey);
         table.AddColumn("Type");
-        foreach (string name in (string[])["Grains", "States", "Cleared", "Size"]) table.AddColumn(new TableColumn(name).RightAligned().NoWrap());
+        foreach (string name in (string[])["Grains", "States", "Cleared", "Size"])
+            table.AddColumn(new TableColumn(name).RightAligned().NoWrap());
         foreach (GrainTypeCount count in counts)
         {
             table.AddRow(

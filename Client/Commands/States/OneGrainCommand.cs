@@ -9,10 +9,10 @@ namespace Quorleans.Client.Commands;
 internal abstract class OneGrainCommand : GrainStoreCommand
 {
     /// <summary>The end of the help of each such command.</summary>
-    protected const string KeyHelp = "KEY is as `grains list` shows it. A Guid may have dashes. Orleans stores integer keys in hexadecimal: "
-        + "write 42 with --key-type integer, or 2A. A compound key is KEY+EXTENSION.";
+    protected const string KeyHelp = "KEY is as `grains list` shows it. A Guid may have dashes. Orleans stores integer keys in "
+        + "hexadecimal: write 42 with --key-type integer, or 2A. A compound key is KEY+EXTENSION.";
 
-    private const int MostStates = 1_000;
+    private const int MostStates = 100_000;
     private readonly Argument<string> _type = GrainOptions.Type();
     private readonly Argument<string> _key = new("KEY") { Description = "The grain's key." };
 

@@ -24,8 +24,8 @@ internal sealed class RemindersListCommand : GrainStoreCommand
 
     public RemindersListCommand(ClientContext context)
         : base(context, "list", "List reminders, with their periods and next times.",
-            "Prints one line for each reminder: its service, its grain, its name, its period, and the next time at which it is due, in UTC. "
-            + "In a pipe, tabs separate them. With --json the lines are as in `grains export`.",
+            "Prints one line for each reminder: its service, its grain, its name, its period, and the next time at which it is due, in "
+            + "UTC. In a pipe, tabs separate them. With --json the lines are as in `grains export`.",
             "reminders list", "reminders list cart ann", "reminders list --limit 0 --json")
     {
         Add(_type);
@@ -36,7 +36,8 @@ internal sealed class RemindersListCommand : GrainStoreCommand
     }
 
     /// <inheritdoc/>
-    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(
+        ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
         GrainType? type = parsed.GetValue(_type) is { } name ? GrainOptions.TypeOf(name) : null;
         GrainId?[] grains = type is { } one && parsed.GetValue(_key) is { } key
@@ -51,7 +52,8 @@ internal sealed class RemindersListCommand : GrainStoreCommand
         if (limit > 0 && count > limit) Output.Error.WriteLine("there are more reminders: raise --limit, or name a grain type");
         if (count > 0) return ExitCode.Ok;
         if (type is { } unknown)
-            throw GrainOptions.NotFound($"{(grains[0] is { } grain ? GrainText.Of(grain) : TextEscaper.Quote(unknown.AsSpan()))} has no reminders");
+            throw GrainOptions.NotFound(
+                $"{(grains[0] is { } grain ? GrainText.Of(grain) : TextEscaper.Quote(unknown.AsSpan()))} has no reminders");
         if (!Json(parsed)) Output.Error.WriteLine("no reminders are stored");
         return ExitCode.Ok;
     }
@@ -89,6 +91,8 @@ internal sealed class RemindersListCommand : GrainStoreCommand
         if (reminder.Period <= TimeSpan.Zero) return "never";
         Int128 period = reminder.Period.Ticks, late = Math.Max(0, (now - reminder.StartAt).Ticks);
         Int128 next = reminder.StartAt.Ticks + (late + period - 1) / period * period;
-        return next > DateTime.MaxValue.Ticks ? "never" : new DateTime((long)next, DateTimeKind.Utc).ToString("s", CultureInfo.InvariantCulture) + "Z";
+        return next > DateTime.MaxValue.Ticks
+            ? "never"
+            : new DateTime((long)next, DateTimeKind.Utc).ToString("s", CultureInfo.InvariantCulture) + "Z";
     }
 }

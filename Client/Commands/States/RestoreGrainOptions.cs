@@ -48,7 +48,8 @@ internal sealed class RestoreGrainOptions
             List<GrainItem> items = await restore.FindAsync(
                 new BackupReader(file, name), file.CanSeek ? file.Length : 0, candidates, _grains.FilterOf(parsed), cancellationToken);
             if (items.Count == 0) throw GrainOptions.NotFound($"{name} has no state and no reminder of {GrainText.Of(candidates[0])}");
-            GrainId grain = GrainKeys.Pick(key, candidates, [.. candidates.Where(one => items.Exists(item => item.Grain == one))], writes: true);
+            GrainId grain =
+                GrainKeys.Pick(key, candidates, [.. candidates.Where(one => items.Exists(item => item.Grain == one))], writes: true);
             items.RemoveAll(item => item.Grain != grain);
 
             // One grain may use providers with several prefixes, but each service has grains of its own.
@@ -59,7 +60,8 @@ internal sealed class RestoreGrainOptions
                     + string.Join(" or ", scopes.Select(static scope => $"--service {GrainText.Quote(scope.ServiceId)}")));
             }
 
-            int changed = await restore.WriteAsync(items, overwrites, cancellationToken), states = items.Count(static item => item is StateItem);
+            int changed = await restore.WriteAsync(items, overwrites, cancellationToken);
+            int states = items.Count(static item => item is StateItem);
             Report(context.Output, parsed.GetValue(context.Options.Json), grain, states, items.Count - states, changed);
             return ExitCode.Ok;
         });
@@ -68,8 +70,8 @@ internal sealed class RestoreGrainOptions
     {
         if (!json)
         {
-            output.Out.WriteLine($"ok, {GrainText.Count(states, "state")} and {GrainText.Count(reminders, "reminder")} of {GrainText.Of(grain)} "
-                + $"restored; {changed} differed");
+            output.Out.WriteLine($"ok, {GrainText.Count(states, "state")} and {GrainText.Count(reminders, "reminder")} of "
+                + $"{GrainText.Of(grain)} restored; {changed} differed");
             return;
         }
 

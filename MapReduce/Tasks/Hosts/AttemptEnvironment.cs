@@ -15,6 +15,8 @@ public sealed record AttemptEnvironment
     /// <summary>Whether the attempt runs in the tracker's own process, where the output of a map task can stay in memory.</summary>
     public bool IsInTracker { get; init; }
 
-    /// <summary>For a plan task: the files that hold what was scanned of the store, for the <c>kv:</c> or <c>grains:</c> inputs, in order.</summary>
+    /// <summary>
+    /// For a plan task: the files that hold what was scanned of the store, for the <c>kv:</c> or <c>grains:</c> inputs, in order.
+    /// </summary>
     public IReadOnlyList<string> StoreFiles { get; init; } = [];
 }

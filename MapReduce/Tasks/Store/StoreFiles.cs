@@ -24,7 +24,8 @@ internal static class StoreFiles
         {
             foreach (string prefix in StoreInput.PrefixesOf(spec))
             {
-                await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in scanner.ScanAsync(prefix, cancellation).ConfigureAwait(false))
+                await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in
+                    scanner.ScanAsync(prefix, cancellation).ConfigureAwait(false))
                     StoreRecordFormat.Write(Reserve(StoreRecordFormat.SizeOf(key.Span, value.Span)), key.Span, value.Span);
             }
         }

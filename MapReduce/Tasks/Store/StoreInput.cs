@@ -30,7 +30,9 @@ public static class StoreInput
         return true;
     }
 
-    /// <summary>Gives a job that reads grain states the format <c>jsonl</c>, unless it names one. Other jobs are returned as they are.</summary>
+    /// <summary>
+    /// Gives a job that reads grain states the format <c>jsonl</c>, unless it names one. Other jobs are returned as they are.
+    /// </summary>
     /// <exception cref="MapReduceException">As for <see cref="ReadsGrains"/>.</exception>
     public static JobSpec WithFormat(JobSpec spec) => ReadsGrains(spec) ? spec with { Format = spec.Format ?? "jsonl" } : spec;
 

@@ -1,3 +1,4 @@
+using Orleans.Storage;
 using Orleans.Streams;
 
 namespace Quorleans.Samples.Shop.Grains;
@@ -48,10 +49,27 @@ public sealed class CartState
 /// <param name="state">The state, in the default storage.</param>
 /// <param name="configuration">Has the setting <c>Shop:CartMinutes</c>.</param>
 /// <param name="time">The clock.</param>
-public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartState> state, IConfiguration configuration, TimeProvider time) : Grain, ICartGrain, IRemindable
+public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartState> state, IConfiguration configuration, TimeProvider time)
+    : Grain, ICartGrain, IRemindable, IIncomingGrainCallFilter
 {
     private const string CareReminder = "care";
     private static readonly TimeSpan CareEvery = TimeSpan.FromMinutes(1);
+
+    /// <summary>Surrounds each call. An operator may correct the stored cart with <c>grains put</c> while this grain is active.</summary>
+    public async Task Invoke(IIncomingGrainCallContext context)
+    {
+        if (context.MethodName == nameof(Get)) await state.ReadStateAsync();
+        try
+        {
+            await context.Invoke();
+        }
+        catch (InconsistentStateException) when (context.MethodName is nameof(Add) or nameof(Remove))
+        {
+            // A checkout is not repeated: the customer must see the corrected cart before ordering it.
+            await state.ReadStateAsync();
+            await context.Invoke();
+        }
+    }
 
     /// <inheritdoc/>
     public Task<Cart> Get() => Task.FromResult(new Cart(new Dictionary<string, int>(state.State.Items), state.State.Unconfirmed.Count));

@@ -36,9 +36,11 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
     public async Task Job_GetsEachStateAsARecordWithFields(bool isLocal)
     {
         string type = isLocal ? "local" : "remote", output = app.PathOf(type);
-        string[] run = ["mr", "run", "--app", "sort", "--arg", "by=Tea:number:reverse", "--reducers", "1", .. isLocal ? ["--local"] : (string[])[]];
+        string[] run =
+            ["mr", "run", "--app", "sort", "--arg", "by=Tea:number:reverse", "--reducers", "1", .. isLocal ? ["--local"] : (string[])[]];
         foreach (int tea in (int[])[2, 10, 1]) await app.WriteAsync(GrainId.Create(type, $"k{tea}"), tea);
-        await app.Storage.ClearStateAsync("items", GrainId.Create(type, "cleared"), await app.WriteAsync(GrainId.Create(type, "cleared"), 7));
+        await app.Storage.ClearStateAsync(
+            "items", GrainId.Create(type, "cleared"), await app.WriteAsync(GrainId.Create(type, "cleared"), 7));
 
         (await app.RunAsync([.. run, "--input", $"grains:{type}", $"grains:{type}?state=items", "--output", output])).Succeeds();
 
@@ -48,7 +50,8 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
         Ran unknown = await app.RunAsync([.. run, "--input", "grains:nothing", "--output", output + "2"]);
         Assert.Contains("no state of the grain type 'nothing' is stored; there are ", unknown.Error, StringComparison.Ordinal);
         Assert.False(Directory.Exists(output + "2"));
-        (await app.RunAsync([.. run, "--input", $"grains:{type}", output, "--output", output + "2"])).Fails(ExitCode.Usage, "no other inputs");
+        (await app.RunAsync([.. run, "--input", $"grains:{type}", output, "--output", output + "2"]))
+            .Fails(ExitCode.Usage, "no other inputs");
     }
 
     [Fact]
@@ -113,7 +116,8 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
 
         public async ValueTask InitializeAsync()
         {
-            HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { ContentRootPath = _folder.Path });
+            HostApplicationBuilder builder =
+                Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { ContentRootPath = _folder.Path });
             builder.Logging.ClearProviders();
             builder.Configuration["Orleans:Endpoints:AdvertisedIPAddress"] = "127.0.0.1";
             builder.Configuration["Orleans:Endpoints:SiloPort"] = _port.ToString(CultureInfo.InvariantCulture);
@@ -144,6 +148,7 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
         }
 
         internal Task<Ran> RunAsync(params string[] args) =>
-            Ran.OfAsync(_connector, [.. args, "--gateway", $"127.0.0.1:{_port + 1}", "--secret-file", PathOf("secret"), "--timeout", "120"]);
+            Ran.OfAsync(
+                _connector, [.. args, "--gateway", $"127.0.0.1:{_port + 1}", "--secret-file", PathOf("secret"), "--timeout", "120"]);
     }
 }

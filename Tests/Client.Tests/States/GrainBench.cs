@@ -99,7 +99,8 @@ internal sealed class GrainBench : IDisposable
         Store.Clerk.PutAsync((scope ?? Shop).Reminders().Of(entry.GrainId, entry.ReminderName), ReminderRow.Encode(entry));
 
     public Task<List<ReminderEntry>> RemindersAsync() =>
-        new ReminderCatalog(RangeReaders.Of(Store.Clerk)).ListAsync(default, null, default).Select(static one => one.Entry).ToListAsync().AsTask();
+        new ReminderCatalog(RangeReaders.Of(Store.Clerk)).ListAsync(default, null, default).Select(static one => one.Entry).ToListAsync()
+            .AsTask();
 
     public void Dispose() => _folder.Dispose();
 }

@@ -125,7 +125,8 @@ public sealed class GrainCommandTests : IDisposable
         (await _bench.RunAsync("grains", "get", "cart", "ann")).Fails(ExitCode.NotMet, "is cleared");
         (await _bench.RunAsync("grains", "put", "cart", "bob", "[4]")).Succeeds();
         (await _bench.RunAsync("grains", "delete", "cart", "ann", "--purge")).Succeeds();
-        Assert.StartsWith("bob\t", Assert.Single((await _bench.RunAsync("grains", "list", "cart", "--cleared")).Lines), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "bob\t", Assert.Single((await _bench.RunAsync("grains", "list", "cart", "--cleared")).Lines), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -223,7 +224,8 @@ public sealed class GrainCommandTests : IDisposable
         {
             Ran ran = await Ran.OfAsync(_bench.Cluster, command, isTerminal: true);
             Assert.Contains("2J", ran.Out + ran.Error, StringComparison.Ordinal);
-            Assert.All(["\u001b[2J", "\u009b", "\u202e", "\u007f"], bad => Assert.DoesNotContain(bad, ran.Out + ran.Error, StringComparison.Ordinal));
+            Assert.All(["\u001b[2J", "\u009b", "\u202e", "\u007f"], bad => Assert.DoesNotContain(
+                bad, ran.Out + ran.Error, StringComparison.Ordinal));
         }
     }
 
@@ -236,7 +238,8 @@ public sealed class GrainCommandTests : IDisposable
 
         Assert.Equal(3, (await _bench.RunAsync("reminders", "list", "--json")).Json.Length);
         Assert.Equal(2, (await _bench.RunAsync("reminders", "list", "cart")).Lines.Length);
-        Assert.Equal("shop (p)\torder/2A\tcare\t00:01:00.0000001\t2999-01-02T03:04:05Z\n", (await _bench.RunAsync("reminders", "list", "order", "42")).Out);
+        Ran one = await _bench.RunAsync("reminders", "list", "order", "42");
+        Assert.Equal("shop (p)\torder/2A\tcare\t00:01:00.0000001\t2999-01-02T03:04:05Z\n", one.Out);
         Assert.Contains("more reminders", (await _bench.RunAsync("reminders", "list", "--limit", "2")).Error, StringComparison.Ordinal);
         (await _bench.RunAsync("reminders", "list", "cart", "bob")).Fails(ExitCode.NotMet, "cart/bob has no reminders");
     }
@@ -272,11 +275,13 @@ public sealed class GrainCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{"$id":"0","$type":"Shop.Cart, Shop","L":{"$id":"1","$type":"System.List`1[[A, B]], C","$values":[1]},"M":{"$ref":"1"}}""",
+    [InlineData(
+        """{"$id":"0","$type":"Shop.Cart, Shop","L":{"$id":"1","$type":"System.List`1[[A, B]], C","$values":[1]},"M":{"$ref":"1"}}""",
         """{"$type":"Shop.Cart","L":[1],"M":[1]}""")]
     [InlineData("""{"$id":"0","Self":{"$ref":"0"},"N":{"$type":"System.Int32, S","$value":5}}""", """{"Self":{"$ref":"0"},"N":5}""")]
     [InlineData("""{"$id":"0","$type":"System.Dictionary","$id":"mine","$values":1}""", """{"$id":"mine","$values":1}""")]
-    [InlineData("""{"a":{"$id":"2","n":1},"b":{"$id":"2=again3","n":1},"c":{"$ref":"2=again3"}}""", """{"a":{"n":1},"b":{"n":1},"c":{"n":1}}""")]
+    [InlineData(
+        """{"a":{"$id":"2","n":1},"b":{"$id":"2=again3","n":1},"c":{"$ref":"2=again3"}}""", """{"a":{"n":1},"b":{"n":1},"c":{"n":1}}""")]
     [InlineData("{ \"a\" : [ ] }", "{\"a\":[]}")]
     public void PlainState_HasNoIdsAndWrappers(string stored, string plain) =>
         Assert.Equal(plain, Encoding.UTF8.GetString(PlainState.Of(Encoding.UTF8.GetBytes(stored))));
@@ -284,7 +289,8 @@ public sealed class GrainCommandTests : IDisposable
     [Fact]
     public void PlainState_StaysSmall_WhenReferencesDoubleAtEachLevel()
     {
-        IEnumerable<string> levels = Enumerable.Range(1, 60).Select(static i => $$$"""{"$id":"{{{i}}}","a":{"$ref":"{{{i - 1}}}"},"b":{"$ref":"{{{i - 1}}}"}}""");
+        IEnumerable<string> levels = Enumerable.Range(1, 60)
+            .Select(static i => $$$"""{"$id":"{{{i}}}","a":{"$ref":"{{{i - 1}}}"},"b":{"$ref":"{{{i - 1}}}"}}""");
         byte[] plain = PlainState.Of(Encoding.UTF8.GetBytes($"[{{\"$id\":\"0\"}},{string.Join(',', levels)}]"));
         Assert.InRange(plain.Length, 1, 2 << 20);
         Assert.True(StateText.IsJson(plain));

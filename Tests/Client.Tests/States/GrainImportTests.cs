@@ -23,8 +23,11 @@ public sealed class GrainImportTests : IDisposable
     {
         byte[] large = new byte[3_000_000];
         new Random(1).NextBytes(large);
-        string[] texts = ["{\"a\":1.10,\"b\":\"\\u00e4ü\u202e\"}", "{\n  \"a\": 1\n}", " 1", "null", "\"text\"", "", "no JSON", "\uFEFF{}", "\"\\ud800\""];
-        byte[]?[] contents = [.. texts.Select(Encoding.UTF8.GetBytes), [0xFF, 0], null, large, Encoding.UTF8.GetBytes($"\"{new string('x', 2_000_000)}\"")];
+        string[] texts =
+            ["{\"a\":1.10,\"b\":\"\\u00e4ü\u202e\"}", "{\n  \"a\": 1\n}", " 1", "null", "\"text\"", "",
+                "no JSON", "\uFEFF{}", "\"\\ud800\""];
+        byte[]?[] contents =
+            [.. texts.Select(Encoding.UTF8.GetBytes), [0xFF, 0], null, large, Encoding.UTF8.GetBytes($"\"{new string('x', 2_000_000)}\"")];
         GrainId[] grains = [Cart("a/{b} %#\n"), Cart(new string('k', 3000)), new(new GrainType([0xFE, (byte)'/']), new IdSpan([0xFF]))];
         StateScope[] scopes = [Shop, new("other/{x}", "p q")];
         for (int i = 0; i < contents.Length; i++) await _from.WriteBytesAsync(grains[i % 3], contents[i], NameOf(i), scopes[i % 2]);
@@ -34,7 +37,8 @@ public sealed class GrainImportTests : IDisposable
         Assert.Equal("ok, 13 states and 3 reminders exported\n", (await _from.RunAsync("grains", "export", file)).Succeeds().Out);
         Assert.Contains("16 written", (await _to.RunAsync("grains", "import", file)).Succeeds().Out, StringComparison.Ordinal);
 
-        for (int i = 0; i < contents.Length; i++) Assert.Equal(contents[i], await _to.ReadBytesAsync(grains[i % 3], NameOf(i), scopes[i % 2]));
+        for (int i = 0; i < contents.Length; i++)
+            Assert.Equal(contents[i], await _to.ReadBytesAsync(grains[i % 3], NameOf(i), scopes[i % 2]));
         Assert.Equal((await _from.RunAsync("grains", "types", "--json")).Out, (await _to.RunAsync("grains", "types", "--json")).Out);
         Assert.Equal(await RowsAsync(_from), await RowsAsync(_to));
         Assert.Contains("0 written, 16 already equal", (await _to.RunAsync("grains", "import", file)).Out, StringComparison.Ordinal);
@@ -116,7 +120,8 @@ public sealed class GrainImportTests : IDisposable
         string export = Export(2001, [.. Enumerable.Range(0, 1500).Select(static i => $"k{i}")], "1");
         _to.Cluster.Store.Before = static (_, key) =>
             key.Contains("/k700}", StringComparison.Ordinal) ? ClientHarness.Failure(OperationOutcome.DidNotHappen) : null;
-        (await _to.PipeAsync(export, "grains", "import", "-")).Fails(ExitCode.Error, "of 1500 states and reminders are done; repeat the command");
+        (await _to.PipeAsync(export, "grains", "import", "-"))
+            .Fails(ExitCode.Error, "of 1500 states and reminders are done; repeat the command");
         _to.Cluster.Store.Before = static (_, _) => null;
 
         Assert.EndsWith(", 0 skipped\n", (await _to.PipeAsync(export, "grains", "import", "-")).Succeeds().Out, StringComparison.Ordinal);
@@ -142,5 +147,9 @@ public sealed class GrainImportTests : IDisposable
         $$"""{"service":"shop","type":"cart","key":"{{key}}","name":"cart","state":{{state}}}""";
 
     private static string Export(int year, string[] keys, string state) => string.Join('\n', (string[])
-        [$$"""{"export":"begin","format":1,"time":"{{year}}-01-01T00:00:00Z"}""", .. keys.Select(key => Line(key, state)), """{"export":"end"}"""]);
+        [
+            $$"""{"export":"begin","format":1,"time":"{{year}}-01-01T00:00:00Z"}""",
+            .. keys.Select(key => Line(key, state)),
+            """{"export":"end"}""",
+        ]);
 }

@@ -20,6 +20,9 @@ internal static class Programs
     /// <summary>The project file of the silo.</summary>
     public static string SiloProject => Metadata("Project:Quorleans.Silo");
 
+    /// <summary>The project file of the sample application, beside its settings and its page.</summary>
+    public static string ShopProject => Metadata("Project:Quorleans.Samples.Shop");
+
     /// <summary>An application whose silos keep its data.</summary>
     public static string GuestApplication => Find("Quorleans.GuestApplication");
 
