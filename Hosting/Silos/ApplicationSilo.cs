@@ -7,7 +7,7 @@ namespace Quorleans.Hosting;
 
 /// <summary>
 /// Calls <see cref="NodeHost"/> in an application's silo. That silo has a name of its own, so the membership table says which node it
-/// hosts. It has no status page and outlives its node, so problems go to the log.
+/// hosts. It may have no status page, and outlives its node, so problems go to the log.
 /// </summary>
 internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IServiceProvider services, ILogger<NodeHost> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
