@@ -94,6 +94,8 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
             if (!plan.Seeds.Any(seed => seed.Peer == _port && LocalMachine.Is(seed))) return null;
         }
 
+        // Each process writes its address before it reads the others'. So one of any two knows the other's new one, and greets it.
+        _folders.SaveAddress(Describe(name, [.. kept.Select(AddressOf)]).ToMember());
         IEnumerable<MemberNode> saved = _folders.ListAddresses().Where(node => neighbours.Contains(node.Name));
         NodeAddresses all = new(
             own?.Members.Select(static node => node.Name).ToArray() ?? [name],
@@ -199,7 +201,9 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
         NodeAddress[] saved = [.. _folders.ListAddresses().Select(AddressOf)];
         NodeAddress[] here = [.. saved.Concat(cluster.Where(node => node.Host == plan.Host || node.Name == name))];
         IReadOnlyList<string> nodes = _folders.ListNodes();
-        bool isFirst = _used is not null ? nodes.Count == 0 || nodes[0] == _used : nodes.Count == 0 && _folders.IsFirstProcess;
+        bool isFirst = _used is null
+            ? nodes.Count == 0 && _folders.IsFirstProcess
+            : (nodes.Count == 0 || nodes[0] == _used) && !saved.Any(node => node.Name != _used && node.Peer == plan.Port);
         // A process without a name takes the port of a node whose folder is gone. The cluster then gives it that node's name.
         IEnumerable<NodeAddress> own = name is null
             ? saved.Where(node => !_folders.HasData(node.Name))

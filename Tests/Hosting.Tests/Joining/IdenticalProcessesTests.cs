@@ -32,12 +32,20 @@ public sealed class IdenticalProcessesTests
         all = await Task.WhenAll(alone.StartedAsync(), silos.Begin("a").StartedAsync(), silos.Begin("a").StartedAsync());
         Assert.Equal(disks, DisksOf(all));
 
+        // No node is at an address that the membership table has.
+        await Task.WhenAll(all.Select(static silo => silo.StopAsync()));
+        all = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => silos.Begin("a", MovePorts).StartedAsync()));
+        Assert.Equal(disks, DisksOf(all));
+        alone = all.Single(static silo => silo.Node.Self!.Name == "n1");
+
         // The folders beside the lost one show that a store exists.
         await alone.StopAsync();
         Directory.Delete(Path.Combine(silos.DataOf("a"), "n1"), recursive: true);
-        alone = await silos.Begin("a").StartedAsync();
+        alone = await silos.Begin("a", MovePorts).StartedAsync();
         Assert.Equal("n1", alone.Node.Self!.Name);
         Assert.Equal("xxx", await alone.Clerk.GetStringAsync("k", Stop));
+
+        static void MovePorts(QuorleansOptions options) => options.Port++;
 
         static (string, Guid)[] DisksOf(Silo[] all) =>
             [.. all.Select(static silo => (silo.Node.Self!.Name, silo.Node.Service!.NodeId)).Order()];
