@@ -19,6 +19,17 @@ public sealed class SampleTests
         Assert.Contains($"-t {image} ", Read("Samples/container/Containerfile"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void KubernetesShop_UsesTheImageAndThePathsOfTheShop()
+    {
+        string manifest = Read("Samples/kubernetes/shop.yaml"), program = Read("Samples/Shop/Program.cs");
+        Assert.Contains("image: shop:0.1.0\n", manifest, StringComparison.Ordinal);
+        Assert.Contains("-t shop:0.1.0 ", Read("Samples/Shop/Containerfile"), StringComparison.Ordinal);
+        string[] paths = [.. manifest.Split("httpGet: { path: ").Skip(1).Select(static probe => probe.Split(',')[0])];
+        Assert.Equal(2, paths.Length);
+        Assert.All(paths, path => Assert.Contains($"(\"{path}\",", program, StringComparison.Ordinal));
+    }
+
     // Prometheus scrapes once a minute by default, and a rate needs two samples. Grafana makes $__rate_interval four times the interval.
     [Fact]
     public void GrafanasRates_CoverSeveralScrapes()
