@@ -109,7 +109,7 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
     }
 
     // Aspire has named the instances before this event, and does so again if their list is missing.
-    private static void SetReplicas(IResource project, int count)
+    private static void SetReplicas(ProjectResource project, int count)
     {
         IResourceAnnotation[] earlier =
             [.. project.Annotations.Where(static one => one is ReplicaAnnotation || one.GetType().Name == "DcpInstancesAnnotation")];

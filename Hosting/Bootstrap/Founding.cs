@@ -120,7 +120,8 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
             if (to == self.Name) _invitation = cluster;
             else if (to.Length > 0 && _isAlone)
             {
-                _misplaced = new ClusterException(ClusterError.OtherCluster, $"This process has no data and would become node '{self.Name}' "
+                _misplaced = new ClusterException(ClusterError.OtherCluster,
+                    $"This process has no data and would become node '{self.Name}' "
                     + $"of a new store, but a running cluster knows its address as node '{to}'. To return to that cluster, set "
                     + $"{QuorleansOptions.Section}:{nameof(QuorleansOptions.Join)} to {from.Host}:{from.Peer}.");
             }

@@ -11,7 +11,7 @@ internal sealed record JoinPlan
     /// <summary>Peer ports of the cluster to join. Without any, the process may create a store.</summary>
     public required IReadOnlyList<ConfiguredNode> Seeds { get; init; }
 
-    /// <summary>Whether the seeds are <see cref="QuorleansOptions.Nodes"/>. The cluster's list may then have this machine already.</summary>
+    /// <summary>Whether the seeds are <see cref="QuorleansOptions.Nodes"/>. The cluster's list may then have this machine.</summary>
     public bool SeedsAreListed { get; init; }
 
     /// <summary>Whether <see cref="QuorleansOptions.Address"/> shows that the process is none of the listed hosts.</summary>

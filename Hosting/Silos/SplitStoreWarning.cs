@@ -86,6 +86,7 @@ internal sealed partial class SplitStoreWarning(IServiceProvider services, SiloP
     }
 
     [LoggerMessage(55, LogLevel.Critical, "The silos {Own} and {Other} are in one cluster, but each keeps its own data, so grains find their states only by chance. Stop one of them, and set "
-        + "Join or Nodes to the other, without another clustering provider; or keep the data in a separate cluster: options.Connect(\"host:port\").")]
+        + "Join or Nodes to the other, without another clustering provider; or keep the data in a separate cluster: "
+        + "options.Connect(\"host:port\").")]
     private static partial void LogSplit(ILogger logger, SiloAddress own, SiloAddress other);
 }
