@@ -13,6 +13,14 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The largest value that the cluster takes, in bytes.</summary>
     int MaxValueBytes => KeyValue.KeyValueLimits.Default.MaxValueBytes;
 
+    /// <summary>The nodes' addresses, from a silo; null with a configuration file, and for silos of earlier releases.</summary>
+    ClusterLayout? Layout => null;
+
+    /// <summary>Lets a node change the nodes or users.</summary>
+    /// <exception cref="ClientException">The node does not answer, or its program is too old.</exception>
+    Task<OperatorReply> OperateAsync(
+        string node, Func<IOperatorGrain, Task<OperatorReply>> call, TimeSpan timeout, CancellationToken cancellationToken);
+
     /// <summary>Changes the nodes on which groups have their replicas.</summary>
     IGroupAdministrator Members { get; }
 
@@ -45,6 +53,10 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>Transfers a group's leadership to a node.</summary>
     /// <returns>Null if the node leads now; otherwise the error message.</returns>
     Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken);
+
+    /// <summary>Asks the cluster whether this user has the role operate. A cluster without users says yes.</summary>
+    /// <exception cref="UnauthorizedAccessException">The user has another role.</exception>
+    Task RequireOperatorAsync(CancellationToken cancellationToken);
 
     /// <summary>Captures a consistent snapshot of all keys and values.</summary>
     /// <param name="timeout">The time to wait for groups without a leader and for moving shards.</param>

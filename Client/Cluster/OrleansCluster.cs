@@ -25,8 +25,11 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     /// <inheritdoc/>
     public int MaxValueBytes => _options.Limits.MaxValueBytes;
 
+    /// <inheritdoc/>
+    public ClusterLayout? Layout => (host.Services.GetService<ClusterDirectory>() as LearnedDirectory)?.Layout;
+
     // The Clerk's list also has the nodes that were added later.
-    private IReadOnlyList<string> InitialNodes => host.Services.GetService<ClusterDirectory>() is LearnedDirectory { Layout: { } layout }
+    private IReadOnlyList<string> InitialNodes => Layout is { } layout
         ? [.. layout.Nodes.Where(static node => node.IsInitial).Select(static node => node.Name)]
         : _options.Nodes;
 
@@ -100,23 +103,8 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     }
 
     /// <inheritdoc/>
-    public async Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken)
-    {
-        IEnumerable<string> configured = host.Services.GetService<ClusterConfiguration>()?.Nodes.Select(static node => node.Name) ?? [];
-        NodeOverview[] expected = [.. configured.Select(static node => new NodeOverview(node, "", null, null, null))];
-        ClusterSurvey survey = new(
-            node => CallAsync(node, route => route.GetGrain<INodeGrain>(node).GetDetails()),
-            (group, node) => CallAsync(node, route => Replica(route, group, node).GetState()), TimeProvider.System);
-        ClusterReports reports = await survey.CollectAsync(self: null, expected, _options.Nodes, AskControllerAsync());
-        // The survey takes a cancelled call for a node that does not answer.
-        cancellationToken.ThrowIfCancellationRequested();
-        return reports;
-
-        Task<T> CallAsync<T>(string node, Func<IGrainFactory, Task<T>> call) =>
-            _calls.CallAsync(node, call, HedgedCalls.QuestionSilence, StatusTimeout, cancellationToken);
-
-        async Task<ControllerReport> AskControllerAsync() => await FindMapAsync(cancellationToken) is { } map ? new(map, true) : default;
-    }
+    public Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken) =>
+        ClientSurvey.CollectAsync(host.Services, cancellationToken);
 
     // The silos of an application keep their membership table in a group, too. An embedded cluster has no such group.
     private async Task<IReadOnlyList<ReplicaReport>> FindTableAsync(ShardMap? map, CancellationToken cancellationToken)
@@ -159,6 +147,59 @@ internal sealed class OrleansCluster(IHost host) : ICluster
         catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
         {
             return $"{leader.Node} does not answer; status shows the current leader";
+        }
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// Reading a capture needs the role in every release that has users. No capture has the ticket 0, so nothing is read.
+    /// </remarks>
+    public async Task RequireOperatorAsync(CancellationToken cancellationToken)
+    {
+        IEnumerable<string> listed = (await FindMapAsync(cancellationToken))?.Nodes.Select(static node => node.Name) ?? [];
+        await foreach (Task<string?> answer in Task.WhenEach(_options.Nodes.Union(listed, StringComparer.Ordinal).Select(RefusalOfAsync)))
+        {
+            if (await answer is not { } refusal) continue;
+            if (refusal.Length == 0) return;
+            throw new UnauthorizedAccessException(refusal);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        throw new ClientException("no node answers, so nothing was changed; see: status");
+
+        // Empty if the node allows the call, and null if it does not answer.
+        async Task<string?> RefusalOfAsync(string node)
+        {
+            try
+            {
+                return await _calls.CallAsync(node, ReadAsync, HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                return (e as UnauthorizedAccessException)?.Message;
+            }
+
+            async Task<string> ReadAsync(IGrainFactory route)
+            {
+                await Replica(route, _options.Group, node).ReadCapture(0, 0, []);
+                return "";
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<OperatorReply> OperateAsync(
+        string node, Func<IOperatorGrain, Task<OperatorReply>> call, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // Only a failed route is followed by the next one, because a second removal would report an error.
+            return await _calls.CallAsync(node, route => call(route.GetGrain<IOperatorGrain>(node)), timeout, timeout, cancellationToken);
+        }
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException or OperationCanceledException))
+        {
+            throw new ClientException($"node {node} does not answer ({FailedCall.Of(node, null, e).Error}), so the outcome is unknown. "
+                + "For nodes of an earlier release, this command needs --config or --http", e);
         }
     }
 

@@ -1,7 +1,10 @@
 using System.CommandLine;
 using Quorleans.Clerk;
 using Quorleans.Client.Backup;
+using Quorleans.Hosting;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Indexes;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
 
@@ -15,21 +18,27 @@ internal sealed class RestoreCommand : ClusterCommand
         Description = "Write into a store that already has keys, grain states or reminders. Keys that are not in the backup remain.",
     };
 
+    private readonly RestoreGrainOptions _grain = new();
+
     public RestoreCommand(ClientContext context)
-        : base(context, "restore", "Write a backup into a new cluster, of any number of nodes.",
+        : base(context, "restore", "Write a backup into a new cluster, of any number of nodes, or bring one grain back.",
             "The command checks the whole file before it writes the first key; it cannot do that with standard input. After an interruption, repeat the command with --overwrite to continue. Keys get new versions. Expiring keys keep their remaining time.",
-            "restore monday.qbackup", "restore monday.qbackup --prefix monday/", "restore - < monday.qbackup")
+            "restore monday.qbackup", "restore monday.qbackup --prefix monday/", "restore - < monday.qbackup",
+            "restore monday.qbackup --grain cart/ann --overwrite")
     {
         Add(_file);
         Add(_prefix);
         Add(_overwrite);
         OptionRules.RefuseEmpty(_prefix);
+        _grain.AddTo(this, _prefix);
     }
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
         string path = parsed.GetRequiredValue(_file);
+        if (_grain.IsGiven(parsed))
+            return await _grain.RestoreAsync(Context, parsed, cluster, path, parsed.GetValue(_overwrite), cancellationToken);
         byte[] prefix = ShellArguments.ToBytes(parsed.GetValue(_prefix) ?? "");
         if (!BackupContent.Includes(prefix))
             throw ClientException.Usage($"keys with the prefix {TextEscaper.Quote(prefix)} hold the cluster's own records; choose another");
@@ -40,6 +49,7 @@ internal sealed class RestoreCommand : ClusterCommand
         string name = path == "-" ? "standard input" : path;
         BackupReader reader = new(file, name);
         StoreFiller store = new(clerk, "Repeat the command with --overwrite to continue") { Replaces = overwrite };
+        bool hasStates = false;
         await store.FillAsync(
             async () =>
             {
@@ -52,10 +62,17 @@ internal sealed class RestoreCommand : ClusterCommand
                     if (times.TryTake(key.Span, value.Span)) continue;
                     // Backups of earlier programs contain membership tables, which must not replace those of running silos.
                     if (prefix.Length == 0 && !BackupContent.Includes(key.Span)) continue;
+                    if (!hasStates && prefix.Length == 0 && key.Span.StartsWith(StateScope.StatesRoot))
+                    {
+                        await CatalogStore.BeginRestoreAsync(clerk, cancellationToken);
+                        hasStates = true;
+                    }
+
                     await store.AddAsync(prefix.Length == 0 ? key : (byte[])[.. prefix, .. key.Span], value, times.Take(key.Span), cancellationToken);
                     progress.Report(++keys, bytes += key.Length + value.Length, all);
                 }
             });
+        if (hasStates) await CatalogStore.EndRestoreAsync(clerk, cancellationToken);
         BackupCommand.WriteSummary(Output, reader.Summary!, Json(parsed), toError: false, "restored");
         return ExitCode.Ok;
     }

@@ -59,6 +59,11 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<SiloNodes>();
         // Orleans asks the providers in their order.
         services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider, OwnGrainTypes>());
+        services.AddSingleton(static provider => ApplicationPlan.MakeFolders(
+            provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetService<IHostEnvironment>()));
+        services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
+        services.AddSingleton<IPostConfigureOptions<QuorleansOptions>>(
+            provider => new TestClusterFolder(services, provider.GetRequiredService<IOptions<ClusterOptions>>()));
         services.AddSingleton<NodeHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
         AddNode(silo);
@@ -66,6 +71,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SplitStoreWarning>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeListReader>();
         return silo;
     }
 
@@ -79,6 +85,7 @@ public static class QuorleansHostingExtensions
         IServiceCollection services = client.Services;
         if (!AddStore(services, client.Configuration, configure, isSilo: false)) return client;
         services.AddSingleton<SiloNodes>();
+        services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, NodeListReader>();
         client.UseCluster(
             static provider => new ApplicationDirectory(FindTable(provider), provider), ClusterCredentials.FromEnvironment() is not null);
         services.TryAddSingleton<IClerk>(static provider => provider.GetService<ClerkConnection>()?.Clerk ?? provider.GetRequiredService<OrleansClerk>());
@@ -124,7 +131,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton(provider => ApplicationPlan.Make(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetRequiredService<IOptions<ClusterOptions>>().Value,
             isSilo ? provider.GetRequiredService<IOptions<EndpointOptions>>().Value : null, provider.GetService<IHostEnvironment>(),
-            OrleansTls.IsApplications(provider)));
+            OrleansTls.IsApplications(provider), provider.GetService<NodeFolders>()));
         AddPlannedServices(services);
         return true;
     }
@@ -159,7 +166,9 @@ public static class QuorleansHostingExtensions
         // Null when the application's own silos store the data.
         services.AddSingleton(static provider =>
             provider.GetRequiredService<SiloPlan>() is { Connection: { } connection, Configuration: var own }
-                ? new ClerkConnection(connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode))
+                ? new ClerkConnection(
+                    connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode),
+                    ConnectionClerkOptions.Combine(connection.Clerk, provider, isOnlyStore: true))
                 : null!);
     }
 

@@ -86,7 +86,12 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<GroupCaller>();
         silo.Services.AddSingleton<ShardingService>();
         silo.Services.AddSingleton<VersionService>();
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ReadinessMonitor>();
+        silo.Services.AddSingleton(static services =>
+            new Providers.Indexes.OwnClusterVersion(() => services.GetRequiredService<NodeHost>().Service?.ClusterVersion));
+        silo.Services.AddSingleton<ReadinessMonitor>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static services => services.GetRequiredService<ReadinessMonitor>());
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupService>();
         silo.Services.AddJobs();
         silo.AddNodePlacement();
     }

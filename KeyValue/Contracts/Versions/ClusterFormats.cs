@@ -41,6 +41,11 @@ public sealed record ClusterFormats
     /// <summary>From this version on, stores keep their items in runs on disk, and a batch may use a limited amount of stored values.</summary>
     internal const int Runs = 4;
 
+    /// <summary>
+    /// From this version on, silos create indexes of grain states. Earlier programs would write states without their entries.
+    /// </summary>
+    public const int Indexes = 4;
+
     /// <summary>The formats of this program.</summary>
     public static ClusterFormats Own { get; } = new();
 

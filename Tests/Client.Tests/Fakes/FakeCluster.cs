@@ -16,6 +16,10 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public IGroupAdministrator Members => Administrator;
 
+    public Task<OperatorReply> OperateAsync(
+        string node, Func<IOperatorGrain, Task<OperatorReply>> call, TimeSpan timeout, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("GatewayAloneTests has real nodes for these calls.");
+
     public FakeJobs JobsOfIt { get; } = new();
 
     public IJobs Jobs => JobsOfIt;
@@ -81,6 +85,11 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
         Task.FromResult(TransferProblem);
+
+    public bool IsOperator { get; set; } = true;
+
+    public Task RequireOperatorAsync(CancellationToken cancellationToken) =>
+        IsOperator ? Task.CompletedTask : throw new UnauthorizedAccessException("this needs the role operate.");
 
     public int Captures { get; private set; }
 

@@ -20,8 +20,14 @@ internal static class Programs
     /// <summary>The project file of the silo.</summary>
     public static string SiloProject => Metadata("Project:Quorleans.Silo");
 
+    /// <summary>The project file of the sample application, beside its settings and its page.</summary>
+    public static string ShopProject => Metadata("Project:Quorleans.Samples.Shop");
+
     /// <summary>An application whose silos keep its data.</summary>
     public static string GuestApplication => Find("Quorleans.GuestApplication");
+
+    /// <summary>The sample application.</summary>
+    public static string Shop => Find("Quorleans.Samples.Shop");
 
     private static string Find(string name)
     {
