@@ -55,7 +55,8 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         try
         {
             IDisk disk = options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk;
-            StorageEngine engine = Engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
+            StorageEngine engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
+            Engine = engine;
             Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, group => createMachine(group, engine), logger);
             engine.DeleteLeftovers();
         }

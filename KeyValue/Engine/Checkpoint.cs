@@ -114,7 +114,9 @@ internal sealed class Checkpoint : ICheckpoint
         if (shard.Keys == 0 || (part.Continues && part.Changes.Count == 0)) return null;
         RunFileWriter writer = output.Next(part.Continues ? Math.Min(part.Changes.Bytes, shard.Bytes) : shard.Bytes);
         writer.Begin(part.Continues ? _before!.Index : 0, _index);
-        Slice last = part.Continues ? WriteChanges(shard, part.Changes, writer, cancellationToken) : WriteAll(shard, writer, cancellationToken);
+        Slice last = part.Continues
+            ? WriteChanges(shard, part.Changes, writer, cancellationToken)
+            : WriteAll(shard, writer, cancellationToken);
         writer.End();
         return last.Span.ToArray();
     }

@@ -7,7 +7,7 @@ namespace Quorleans.KeyValue.Engine;
 
 /// <summary>
 /// Receives the runs of a leader's manifest that this replica lacks. If its own runs of a shard are as of an index from the leader's
-/// <see cref="RunSet.BaseIndex"/> on, it takes only the runs that end later, and puts them on top. Otherwise it takes all runs of the shard.
+/// <see cref="RunSet.BaseIndex"/> on, it takes only the runs that end later, and puts them on top. Otherwise it takes all of them.
 /// </summary>
 internal sealed class IncomingRuns : IIncomingFiles
 {

@@ -53,7 +53,8 @@ internal sealed class ShardMerge : IMerge
         if (start < 0 || !old.Runs.Skip(start).Take(_inputs.Length).SequenceEqual(_inputs)) return;
 
         Run output = _output!;
-        Run[] runs = [.. old.Runs[..start], .. output.Info.Length > 0 ? [output] : Array.Empty<Run>(), .. old.Runs[(start + _inputs.Length)..]];
+        Run[] merged = output.Info.Length > 0 ? [output] : [];
+        Run[] runs = [.. old.Runs[..start], .. merged, .. old.Runs[(start + _inputs.Length)..]];
         long baseIndex = _isWhole ? Math.Max(old.BaseIndex, output.Info.LastRevision) : old.BaseIndex;
         RunSet[] sets = [.. current.Sets];
         sets[_shard] = new RunSet(_files, runs, baseIndex, old.LiveBytes, old.HighestKey);

@@ -40,6 +40,7 @@ internal sealed partial class Shard
     /// <returns>The keys that the checkpoint must write, if the shard has stored items. Otherwise it must write all items.</returns>
     public ChangedKeys BeginCheckpoint()
     {
+        if (_writing is not null) AbortCheckpoint(); // the last one has failed while it began
         (_writing, _changes) = (_changes ?? new ChangedKeys { Bytes = TreeBytes }, new ChangedKeys());
         (_listedRevision, _listedUnorderedImports) = (Revision, _unorderedImports);
         return _writing;

@@ -1,7 +1,8 @@
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
-/// Reads one page of keys from all shards in byte order, by merging the shards' items with a binary heap of cursors. Instances can be reused.
+/// Reads one page of keys from all shards in byte order, by merging the shards' items with a binary heap of cursors.
+/// Instances can be reused.
 /// </summary>
 /// <param name="limits">The cluster's limits, which include the size of a page.</param>
 internal sealed class ShardScan(KeyValueLimits limits)

@@ -6,7 +6,11 @@ namespace Quorleans.Raft.Node;
 /// Receives a <see cref="CheckpointTransfer"/>. If the leader begins another one, the complete parts of the last one are kept, so that a
 /// long transfer survives interruptions and changes of the leader. For one thread at a time, which is not the loop's.
 /// </summary>
-internal sealed class CheckpointReceiver(SnapshotStore snapshots, GroupId group, IDiskState disk) : IDisposable
+/// <param name="snapshots">The node's snapshots.</param>
+/// <param name="group">The group.</param>
+/// <param name="disk">The files of its state machine.</param>
+/// <param name="delete">Deletes a snapshot.</param>
+internal sealed class CheckpointReceiver(SnapshotStore snapshots, GroupId group, IDiskState disk, Action<string> delete) : IDisposable
 {
     private (MemberId From, SnapshotMetadata? Snapshot, long TotalBytes) _source;
     private byte[] _header = [];
@@ -61,7 +65,7 @@ internal sealed class CheckpointReceiver(SnapshotStore snapshots, GroupId group,
         {
             // It names the leader's files.
             _manifest.Dispose();
-            snapshots.Delete(name);
+            delete(name);
         }
 
         if (CheckpointTransfer.HeaderBytes + ManifestBytes + _files.Length != _source.TotalBytes)

@@ -8,6 +8,8 @@ internal sealed partial class NodeLoop
     // Two, so that a long merge does not hold up the short ones.
     private const int MaximumMergesAtOnce = 2;
 
+    private const int MostEvictionsInLateTurn = 32;
+
     private bool _hasMoreToEvict;
     private bool _looksForMerges = true;
 
@@ -62,7 +64,7 @@ internal sealed partial class NodeLoop
     /// <summary>Asks for a checkpoint if changed items, which cannot be evicted, fill half of the cache.</summary>
     private void LimitChanges()
     {
-        if (Memory.ChangedBytes <= Memory.CacheLimit / 2) return;
+        if (Memory.ChangedBytes <= Memory.CacheLimit / 2 && !Memory.AwaitsCheckpoints) return;
         Replica? most = null;
         foreach (Replica replica in _replicas)
             if (replica.Failure is null && replica.DiskUse.ChangedBytes > (most?.DiskUse.ChangedBytes ?? 0)) most = replica;
@@ -75,26 +77,18 @@ internal sealed partial class NodeLoop
         _hasMoreToEvict = false;
 
         // Finding the last evictable items would take a pass over all others.
-        while (Memory.CacheExcess > 0 && Memory.EvictableBytes > Memory.CacheLimit / 32)
+        for (int calls = 1; Memory.CacheExcess > 0 && Memory.EvictableBytes > Memory.CacheLimit / 32; calls++)
         {
             Replica? largest = null;
             foreach (Replica replica in _replicas)
                 if (replica.EvictableBytes > (largest?.EvictableBytes ?? 0)) largest = replica;
-            if (largest is null || !TryEvict(largest)) return;
-            if (_hasMoreToEvict = IsTurnOver) return;
-        }
-    }
+            if (largest is null) return;
+            Attempt(largest, static (replica, bytes) => replica.Evict(bytes), Memory.CacheExcess + (Memory.CacheLimit / 256));
 
-    private bool TryEvict(Replica replica)
-    {
-        try
-        {
-            return replica.Evict(Memory.CacheExcess + (Memory.CacheLimit / 256));
-        }
-        catch (Exception e)
-        {
-            Fail(replica, e);
-            return false;
+            // Under full load every turn is over here. Evictions must keep up with the turns that fill the cache.
+            bool isBehind = Memory.CacheExcess > Memory.CacheLimit / 32 && calls < MostEvictionsInLateTurn;
+            _hasMoreToEvict = !isBehind && IsTurnOver;
+            if (_hasMoreToEvict) return;
         }
     }
 

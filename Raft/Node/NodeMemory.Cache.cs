@@ -26,13 +26,18 @@ public sealed partial class NodeMemory
     internal long ChangedBytes => _changed;
 
     /// <summary>Whether the cache is far above its limit, because checkpoints or evictions do not keep up.</summary>
-    internal bool IsCacheOverrun => CacheExcess > (_fixedCacheLimit is { } limit ? 4 * limit : BudgetBytes / 8);
+    internal bool IsCacheOverrun => CacheExcess > CacheSlack;
 
-    /// <summary>Whether the items that cannot be evicted are the reason for that.</summary>
+    /// <summary>Whether it has grown further, although leaders refuse writes.</summary>
+    internal bool IsCacheFarOverrun => CacheExcess > 2 * CacheSlack;
+
+    /// <summary>Whether the items that cannot be evicted have overrun the cache.</summary>
     internal bool AwaitsCheckpoints => IsCacheOverrun && _unwritten > CacheLimit;
 
     /// <summary>The room for items that nobody has asked for. A margin keeps them from causing evictions at once.</summary>
     internal long PreloadRoom => -CacheExcess - (CacheLimit / 16);
+
+    private long CacheSlack => _fixedCacheLimit is { } limit ? 4 * limit : BudgetBytes / 8;
 
     /// <summary>Replaces a replica's part of the sums. Only the node's loop calls it.</summary>
     internal void ChangeCache(in DiskUse before, in DiskUse now)

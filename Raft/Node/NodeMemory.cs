@@ -36,7 +36,8 @@ public sealed partial class NodeMemory
     public long DataBytes => Volatile.Read(ref _data);
 
     /// <summary>The memory of data, cached items, logs and pinned values in bytes.</summary>
-    public long UsedBytes => DataBytes + CacheBytes + Volatile.Read(ref _logs) + Volatile.Read(ref _pinned) + Volatile.Read(ref _cachePinned);
+    public long UsedBytes =>
+        DataBytes + CacheBytes + Volatile.Read(ref _logs) + Volatile.Read(ref _pinned) + Volatile.Read(ref _cachePinned);
 
     /// <summary>Whether the node refuses writes that add data.</summary>
     public bool IsFull => DataBytes >= DataLimitBytes;
@@ -105,5 +106,5 @@ public sealed partial class NodeMemory
 /// <param name="Log">The entries in memory.</param>
 /// <param name="Pinned">Old values that snapshots and captures keep.</param>
 /// <param name="Claimed">The growth of the commands that this leader has accepted and not yet applied.</param>
-/// <param name="CachePinned">The pinned values of a state machine with files, which take the room of its cache instead of the log's.</param>
+/// <param name="CachePinned">The pinned values of a state machine with files, which take room from the cache.</param>
 internal readonly record struct ReplicaMemory(long Data, long Log, long Pinned, long Claimed, long CachePinned);

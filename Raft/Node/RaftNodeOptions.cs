@@ -3,7 +3,7 @@ namespace Quorleans.Raft.Node;
 /// <summary>Options of a node.</summary>
 public sealed record RaftNodeOptions
 {
-    /// <summary>Changed items count with their overhead in memory. A small threshold for the log must not make them cause checkpoints.</summary>
+    /// <summary>The least memory of changed items that causes a checkpoint, however small the threshold for the log is.</summary>
     internal const long LeastChangedBytes = 1 << 20;
 
     /// <summary>The cluster's id; messages of another cluster are refused.</summary>

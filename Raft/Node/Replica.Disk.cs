@@ -18,6 +18,7 @@ internal sealed partial class Replica : IDiskHost
     private DiskUse _diskUse;
     private LogIndex _diskMeasuredAt;
     private bool _isDiskChanged = true;
+    private bool _cannotEvict; // until the state changes
     private ICheckpoint? _checkpoint;
     private int _merges;
     private bool _hasNoMergeDue;
@@ -30,15 +31,18 @@ internal sealed partial class Replica : IDiskHost
     /// <summary>The reason why the last merge has failed; null if it succeeded.</summary>
     internal Exception? MergeFailure { get; private set; }
 
-    /// <summary>The memory that evictions may free.</summary>
-    internal long EvictableBytes => Failure is null ? _diskUse.CacheBytes - _diskUse.UnwrittenBytes : 0;
+    /// <summary>The memory that evictions may free. A failed replica gives up its cache, too.</summary>
+    internal long EvictableBytes => _cannotEvict ? 0 : _diskUse.CacheBytes - _diskUse.UnwrittenBytes;
+
+    /// <summary>The files that the replica's snapshots name.</summary>
+    internal IEnumerable<ISnapshotFiles> SnapshotFiles => _snapshots.Select(static file => file.Files).OfType<ISnapshotFiles>();
 
     /// <summary>Whether it is time to look for a merge.</summary>
     internal bool MayMerge => Failure is null && _diskUse.MostRuns > 0 && _node.Ticks >= _nextMergeTick;
 
     private bool UsesFiles => _disk is { IsActive: true };
 
-    /// <summary>Whether there are enough changes, or enough obsolete files, for a checkpoint that the log's length does not ask for.</summary>
+    /// <summary>Whether the changes or the obsolete files call for a checkpoint, however short the log is.</summary>
     private bool NeedsCheckpoint
     {
         get
@@ -53,27 +57,27 @@ internal sealed partial class Replica : IDiskHost
 
             // A checkpoint without changes adds no run, so it cannot cause further merges and checkpoints.
             bool isCheap = _diskUse.ChangedKeys == 0 || _node.Log.State == Storage.LogState.Full;
-            return (isCheap && _merges == 0 && (_hasNoMergeDue || _diskUse.MostRuns == 0))
+            return (isCheap && _merges == 0 && (_hasNoMergeDue || MergeFailure is not null || _diskUse.MostRuns == 0))
                 || _diskUse.ObsoleteBytes > Math.Max(manifest, Math.Max(2 * limit, _diskUse.FileBytes / 8));
         }
     }
 
     /// <summary>Whether changed items have overrun the cache. Short entries can change long values, so even a follower must wait.</summary>
     private bool WaitsForCheckpoint =>
-        _node.SnapshotsUnderWay > 0 && _node.Memory.IsCacheOverrun && _diskUse.ChangedBytes > _node.Memory.CacheLimit / 8;
+        _node.SnapshotsUnderWay > 0 && _node.Memory.IsCacheFarOverrun && _diskUse.ChangedBytes > _node.Memory.CacheLimit / 8;
 
     void IDiskHost.DeleteAside(Action delete) => _node.DeleteAside(delete);
 
     void IDiskHost.OnDamaged(Exception reason) => _node.Post(new DiskDamaged(this, reason));
 
     /// <summary>Drops items from the cache.</summary>
-    /// <returns>False if another call would free nothing.</returns>
-    internal bool Evict(long bytes)
+    internal void Evict(long bytes)
     {
-        if (!_disk!.Evict(bytes)) return false;
+        // It stays set after an exception.
+        _cannotEvict = true;
+        if (!_disk!.Evict(bytes)) return;
         _isDiskChanged = true;
         MeasureDisk();
-        return true;
     }
 
     /// <summary>Begins the most urgent merge on another thread, if one is due.</summary>
@@ -106,12 +110,14 @@ internal sealed partial class Replica : IDiskHost
     private void MeasureDisk()
     {
         if (_disk is null || (!_isDiskChanged && _diskMeasuredAt == Core.Applied)) return;
-        (_isDiskChanged, _diskMeasuredAt) = (false, Core.Applied);
+        (_isDiskChanged, _diskMeasuredAt, _cannotEvict) = (false, Core.Applied, false);
         ReportDisk(_disk.Measure());
     }
 
-    private void ReportDisk(in DiskUse now)
+    private void ReportDisk(DiskUse now)
     {
+        // A failed replica writes no checkpoint, so its changes must not make the node ask for one.
+        if (Failure is not null) now = now with { ChangedBytes = 0 };
         _node.Memory.ChangeCache(_diskUse, now);
         _diskUse = now;
     }

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Quorleans.Raft.Storage;
 
 namespace Quorleans.Raft.Node;
@@ -175,11 +176,11 @@ internal sealed partial class Replica
 
         internal override void Run(Replica replica)
         {
-            // Too many open files end by themselves. Any other failure means that the replica cannot know the item.
+            // A lack of file handles passes. Any other failure means that the replica cannot know the item.
             if (_isReleased || _failure is not (null or FileUnavailableException))
             {
                 End();
-                if (_failure is not (null or FileUnavailableException)) System.Runtime.ExceptionServices.ExceptionDispatchInfo.Throw(_failure);
+                if (_failure is not (null or FileUnavailableException)) ExceptionDispatchInfo.Throw(_failure);
                 return;
             }
 

@@ -55,7 +55,7 @@ internal sealed partial class Replica
             writes: false);
     }
 
-    /// <summary>Finds the snapshot for a chunk. Manifests of one index differ, so a transfer stays with the one that it began with.</summary>
+    /// <summary>Finds the snapshot for a chunk. Manifests of one index differ, so a transfer keeps the one that it began with.</summary>
     private SnapshotFile? FindSource(RaftMessage template)
     {
         SnapshotFile? file = _snapshots.FindLast(known => known.Index == template.Snapshot!.Index);
@@ -131,8 +131,8 @@ internal sealed partial class Replica
     {
         try
         {
-            IDiskState disk = _disk ?? throw new InvalidDataException("The leader's snapshot names files, but this state machine has none.");
-            CheckpointReceiver receiver = _checkpointReceiver ??= new CheckpointReceiver(_node.Snapshots, Group, disk);
+            IDiskState disk = _disk ?? throw new InvalidDataException("The leader's snapshot names files, but this replica uses none.");
+            CheckpointReceiver receiver = _checkpointReceiver ??= new(_node.Snapshots, Group, disk, _node.DeleteSnapshot);
             if (!receiver.Continues(chunk))
             {
                 receiver.Begin(chunk, own);

@@ -144,7 +144,8 @@ internal sealed partial class Replica : ReplicaPort
     internal bool HasWork => Core.HasOutput || HasUnfinishedWork || _change is not null || Core.IsRemoved || (NeedsSnapshot && !_snapshotBusy);
 
     /// <summary>The node's tick at which <see cref="Tick"/> must be called at the latest.</summary>
-    internal long DueAt => Failure is not null ? long.MaxValue : _tickedTo + (HasWork || _waitsToApply || _proposals.Count > 0 || _snapshots.Count > 1 || NeedsSnapshot ? 1 : Core.IdleTicks);
+    internal long DueAt => Failure is not null ? long.MaxValue
+        : _tickedTo + (HasWork || _waitsToApply || _proposals.Count > 0 || _snapshots.Count > 1 || NeedsSnapshot ? 1 : Core.IdleTicks);
 
     /// <summary>Whether the node's time has advanced since the last <see cref="Tick"/>.</summary>
     internal bool IsBehind => _tickedTo < _node.Ticks && Failure is null;
@@ -330,6 +331,7 @@ internal sealed partial class Replica : ReplicaPort
         _requests.RefuseAll(reason);
         _change?.Abandon(reason);
         Report(_memory with { Claimed = 0 });
+        ReportDisk(_diskUse);
         _tokens.Clear();
     }
 

@@ -3,6 +3,7 @@ using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Controller;
+using Quorleans.KeyValue.Engine;
 using Quorleans.KeyValue.Members;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
@@ -36,6 +37,7 @@ internal static class FormatExamples
         ["snapshot-file"] = SnapshotFile,
         ["snapshot-store"] = StoreSnapshot,
         ["snapshot-store-moving"] = MovingStoreSnapshot,
+        ["snapshot-store-manifest"] = StoreManifest,
         ["snapshot-controller"] = ControllerSnapshot,
         ["snapshot-members"] = MembersSnapshot,
         ["writes"] = static () => Writes(Operation(OperationKind.Increment, "hits", number: 5)),
@@ -139,6 +141,32 @@ internal static class FormatExamples
         using MemoryStream stream = new();
         view.WriteTo(stream, CancellationToken.None);
         return stream.ToArray();
+    }
+
+    private static byte[] StoreManifest()
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-");
+        try
+        {
+            using StorageEngine engine = new(new LocalDisk(folder.FullName), StorageEngine.OptionsFor(1 << 20), seed: 1);
+            KeyValueStateMachine store = new(ShardFunction.FirstByteModulo(2), KeyValueLimits.Default) { ClusterVersion = 4 };
+            engine.Attach(store);
+            WriteBatchBuilder batch = new(KeyValueLimits.Default);
+            batch.Begin(new ClientId(1));
+            batch.TryAdd(new WriteOperation
+            {
+                Kind = OperationKind.PutExpiring, Sequence = 1, Key = "a"u8.ToArray(), Value = "1"u8.ToArray(), Number = 3000,
+            });
+            Apply(store, 1, batch.ToArray());
+            using ICheckpoint checkpoint = ((IStateMachine)store).Disk!.BeginCheckpoint(new LogIndex(1));
+            using MemoryStream manifest = new();
+            checkpoint.WriteTo(manifest, CancellationToken.None);
+            return manifest.ToArray();
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     private static KeyValueStateMachine Store() =>

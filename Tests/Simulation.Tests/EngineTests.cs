@@ -135,7 +135,8 @@ public sealed class EngineTests
 
     private static StoreFiles FilesOf(SimulatedNode node) => (StoreFiles)node.Machine("g1")!.Disk!;
 
-    private static string[] RunFiles(SimulatedNode node) => [.. node.Disk.List().Where(static name => name.StartsWith("run-", StringComparison.Ordinal))];
+    private static string[] RunFiles(SimulatedNode node) =>
+        [.. node.Disk.List().Where(static name => name.StartsWith("run-", StringComparison.Ordinal))];
 
     private static long RunBytes(SimulatedNode node) => RunFiles(node).Sum(node.Disk.LengthOf);
 
@@ -179,7 +180,8 @@ public sealed class EngineTests
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
         {
             Machines = (_, _) => new KeyValueStateMachine(ShardFunction.HashTag(4), KeyValueLimits.Default) { ClusterVersion = version },
-            SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000, Engine = new EngineSizes(CacheBytes, FileBytes: 30_000),
+            SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000,
+            Engine = new EngineSizes(CacheBytes, FileBytes: 30_000),
         });
         _cluster.Start();
         string[] names = [.. _cluster.Nodes.Select(static node => node.Name)];
@@ -191,9 +193,11 @@ public sealed class EngineTests
     {
         foreach (int[] keys in Enumerable.Range(first, count).Chunk(10))
         {
-            Run([.. keys.Select(i => new ClerkOperation(
-                OperationKind.Put, Encoding.ASCII.GetBytes($"k{i}"), Encoding.ASCII.GetBytes(_values[$"k{i}"] = $"{++_writes}".PadRight(ValueBytes))))]);
+            foreach (int i in keys) _values[$"k{i}"] = $"{++_writes}".PadRight(ValueBytes);
+            Run([.. keys.Select(i => new ClerkOperation(OperationKind.Put, Bytes($"k{i}"), Bytes(_values[$"k{i}"])))]);
         }
+
+        static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);
     }
 
     private string Get(string key)

@@ -38,7 +38,7 @@ public sealed record ClusterFormats
     /// <summary>From this version on, the token of a watch names its history. Earlier programs cannot read such a token.</summary>
     public const int WatchHistory = 3;
 
-    /// <summary>From this version on, stores keep their items in runs on disk, and a batch may use a limited amount of stored values.</summary>
+    /// <summary>From this version on, stores keep their items in runs on disk, and a batch uses at most 16 MiB of values.</summary>
     internal const int Runs = 4;
 
     /// <summary>

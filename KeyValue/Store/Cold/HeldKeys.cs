@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorleans.KeyValue.Store;
 
-/// <summary>The keys that must not be evicted, because a fetch is in progress or not used yet. A collision only holds another key.</summary>
+/// <summary>The keys that must not be evicted, because a fetch needs them. A collision only holds another key.</summary>
 internal sealed class HeldKeys
 {
     private readonly Dictionary<ulong, int> _holds = [];

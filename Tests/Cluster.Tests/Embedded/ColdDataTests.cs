@@ -21,7 +21,11 @@ public sealed class ColdDataTests
     public async Task DataOfFourTimesTheBudget_IsWrittenReadMovedAndRecovered()
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
-        await using RunningCluster running = await RunningCluster.StartAsync(options => options with { MemoryBudgetBytes = 3 * NodeBudget });
+        await using RunningCluster running = await RunningCluster.StartAsync(static options => options with
+        {
+            MemoryBudgetBytes = 3 * NodeBudget,
+            ConfigureNode = static node => node with { Handoff = node.Handoff with { ChunkPauseMs = 0, ChunkRestTimes = 0 } },
+        });
         OrleansClerk clerk = await running.ConnectAsync();
         await WriteAsync(clerk, Enumerable.Range(0, Keys), 'a');
 
@@ -33,7 +37,8 @@ public sealed class ColdDataTests
             Assert.True(await clerk.DeleteAsync(Key(i), cancel));
             await clerk.AppendAsync(Key(i + 1), "+", cancel);
             await clerk.TransactAsync(Txn.Of(Do.Append(Key(i + 2), "t"), Do.Append(Key(i + 102), "t")), cancel);
-            (_values[i], _values[i + 1], _values[i + 2], _values[i + 102]) = (null, _values[i + 1] + "+", _values[i + 2] + "t", _values[i + 102] + "t");
+            _values[i] = null;
+            foreach ((int key, string suffix) in ((int, string)[])[(i + 1, "+"), (i + 2, "t"), (i + 102, "t")]) _values[key] += suffix;
         }
 
         await running.Cluster.StartNodeAsync("n3", cancel);
@@ -68,8 +73,8 @@ public sealed class ColdDataTests
         Assert.Equal(expected, await clerk.ScanAllAsync(new ScanRequest()).Select(static item => Text(item.Value)).ToListAsync());
         await using (StoreCapture capture = await clerk.CaptureAsync())
         {
-            List<string> back = await capture.ScanAsync(new CaptureScan { IsReverse = true }).Select(static item => Text(item.Value)).ToListAsync();
-            Assert.Equal(expected.AsEnumerable().Reverse(), back);
+            List<ScanItem> back = await capture.ScanAsync(new CaptureScan { IsReverse = true }).ToListAsync();
+            Assert.Equal(expected.AsEnumerable().Reverse(), back.Select(static item => Text(item.Value)));
         }
 
         List<string> watched = await clerk.WatchPrefix("k/00", WatchStart.State).TakeWhile(static next => next.Kind == WatchEventKind.State)

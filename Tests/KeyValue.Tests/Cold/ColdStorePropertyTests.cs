@@ -28,7 +28,8 @@ public sealed class ColdStorePropertyTests
             }
         }
 
-        string[] cases = ["fetched key", "late fetch", "merge", "whole transfer", "partial transfer", "restart", "cold chunk", "cold import"];
+        string[] cases =
+            ["fetched key", "late fetch", "merge", "whole transfer", "partial transfer", "restart", "cold chunk", "cold import"];
         Assert.All(cases, name => Assert.True(reached.GetValueOrDefault(name) >= 20, $"{name}: {reached.GetValueOrDefault(name)} times"));
     }
 
@@ -40,7 +41,8 @@ public sealed class ColdStorePropertyTests
         while (followers.Any(follower => follower.Store.Index < steps.Count))
         {
             Follower follower = followers[random.Next(3)], leader = followers[random.Next(3)];
-            if (leader.Store.HasManifest && leader.Store.SnapshotIndex > follower.Store.Index && random.Next(3) == 0) follower.Receive(leader);
+            if (leader.Store.HasManifest && leader.Store.SnapshotIndex > follower.Store.Index && random.Next(3) == 0)
+                follower.Receive(leader);
             for (int i = random.Next(25); i > 0 && follower.Store.Index < steps.Count; i--) follower.Step();
         }
 
@@ -158,7 +160,8 @@ public sealed class ColdStorePropertyTests
 
             // The keys of any entry, so that they are often written, checkpointed and evicted before the fetch ends.
             ReadOnlyMemory<byte> payload = _steps[_random.Next(_steps.Count)].Entry.Payload;
-            if (_random.Next(3) == 0 && OnLoop(() => Store.Files.Prefetch(payload, FetchPurpose.Ahead)) is { } fetch) _pending.Add(Fetch(fetch));
+            if (_random.Next(3) == 0 && OnLoop(() => Store.Files.Prefetch(payload, FetchPurpose.Ahead)) is { } fetch)
+                _pending.Add(Fetch(fetch));
         }
 
         private void Continue(int index)

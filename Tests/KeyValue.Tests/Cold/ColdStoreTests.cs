@@ -123,7 +123,8 @@ public sealed class ColdStoreTests : IDisposable
         for (int i = 0; i < 40; i++) _memory.Apply1(1, Put(++_sequence, $"long-{i}", new string('x', 1_000_000)));
         Freeze();
         OperationResult[] results = _memory.Apply(1, [.. Enumerable.Range(0, 40).Select(i => Append(++_sequence, $"long-{i}", "y"))]);
-        Assert.Equal([.. Enumerable.Repeat(OperationStatus.Ok, 17), .. Enumerable.Repeat(OperationStatus.Busy, 23)], results.Select(r => r.Status));
+        Assert.All(results[..17], static result => Assert.Equal(OperationStatus.Ok, result.Status));
+        Assert.All(results[17..], static result => Assert.Equal(OperationStatus.Busy, result.Status));
         Assert.InRange(_cold.Files.Measure().CacheBytes, 17_000_000, 27_000_000);
 
         // One value counts once.
@@ -159,13 +160,15 @@ public sealed class ColdStoreTests : IDisposable
         TransactionId id = new(5000, Client(1), 1);
         byte[] body = TransactionCodec.Encode([], [Transactions.Step(OperationKind.Increment, "a", number: 2)], []);
         WriteOperation step = new() { Kind = OperationKind.CommitStep, Sequence = 0, Key = "a"u8.ToArray() };
-        _memory.Apply1(1, step with { Sequence = ++_sequence, Number = (long)CommitPhase.Prepare, Value = CommitStep.Encode(id, new ShardId(1), body) });
+        byte[] prepare = CommitStep.Encode(id, new ShardId(1), body);
+        _memory.Apply1(1, step with { Sequence = ++_sequence, Number = (long)CommitPhase.Prepare, Value = prepare });
         Freeze();
         ItemCapture capture = OnLoop(_cold.Machine.CaptureItems);
         _memory.Apply1(1, step with { Sequence = ++_sequence, Number = (long)CommitPhase.Commit, Value = CommitStep.Encode(id) });
 
         Assert.Equal(CaptureProgress.Complete, OnLoop(() => _cold.Machine.Complete(capture, capture.Prepared)));
-        Assert.Equal([1, (byte)'a', 2, 1, (byte)'7'], capture.Read([0, 1, 2, 3], KeyRange.All, isReverse: false, hasValues: true, 100, out _));
+        byte[] items = capture.Read([0, 1, 2, 3], KeyRange.All, isReverse: false, hasValues: true, 100, out _);
+        Assert.Equal([1, (byte)'a', 2, 1, (byte)'7'], items);
     }
 
     [Fact]
@@ -250,7 +253,8 @@ public sealed class ColdStoreTests : IDisposable
         _cold.Checkpoint();
         string file = _cold.RunFiles[0];
         _cold.Disk.Lose(name => name == file);
-        Assert.Contains(file, Assert.Throws<SnapshotCorruptException>(() => _cold.Restart(UnsyncedFate.Lost)).Message, StringComparison.Ordinal);
+        SnapshotCorruptException refusal = Assert.Throws<SnapshotCorruptException>(() => _cold.Restart(UnsyncedFate.Lost));
+        Assert.Contains(file, refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -278,7 +282,8 @@ public sealed class ColdStoreTests : IDisposable
         return builder.ToArray();
     }
 
-    private string? Get(string key) => Read(_cold.Query(GetOf(key)))[0] is { Status: OperationStatus.Ok } found ? UTF8.GetString(found.Value.Span) : null;
+    private string? Get(string key) =>
+        Read(_cold.Query(GetOf(key)))[0] is { Status: OperationStatus.Ok } found ? UTF8.GetString(found.Value.Span) : null;
 
     private void Fill(int first, int count)
     {

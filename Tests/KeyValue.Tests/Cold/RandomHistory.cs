@@ -10,7 +10,8 @@ namespace Quorleans.KeyValue.Tests;
 /// <param name="Digest">The digest afterwards.</param>
 /// <param name="Items">A capture of the items afterwards.</param>
 /// <param name="Reads">Some reads afterwards, with their answers.</param>
-internal sealed record HistoryStep(LogEntry Entry, byte[] Result, UInt128 Digest, ItemCapture Items, List<(byte[] Read, byte[] Answer)> Reads);
+internal sealed record HistoryStep(
+    LogEntry Entry, byte[] Result, UInt128 Digest, ItemCapture Items, List<(byte[] Read, byte[] Answer)> Reads);
 
 /// <summary>
 /// A random log of a group with writes of every kind, transactions over several shards, leases, time, and a shard that moves away and back
@@ -34,7 +35,8 @@ internal sealed class RandomHistory
     public RandomHistory(Random random, int length)
     {
         (_random, _keys) = (random, random.GetItems([4, 15, 60], 1)[0]);
-        _own.Applied = (entry, result) => Steps.Add(new HistoryStep(entry, result.ToArray(), _own.Machine.Digest, Capture(), RandomReads()));
+        _own.Applied = (entry, result) =>
+            Steps.Add(new HistoryStep(entry, result.ToArray(), _own.Machine.Digest, Capture(), RandomReads()));
         int raiseAt = random.Next(length / 4);
         while (Steps.Count < length)
         {
@@ -68,7 +70,8 @@ internal sealed class RandomHistory
     }
 
     private void Write(TestStore store) =>
-        store.ApplyRaw(_random.Next(3), [.. Enumerable.Range(0, 1 + _random.Next(6)).Select(_ => Operation() with { Floor = _sequence - 1 })]);
+        store.ApplyRaw(
+            _random.Next(3), [.. Enumerable.Range(0, 1 + _random.Next(6)).Select(_ => Operation() with { Floor = _sequence - 1 })]);
 
     private WriteOperation Operation()
     {
@@ -112,7 +115,7 @@ internal sealed class RandomHistory
             step = CommitStep.Encode(id);
         }
 
-        return new WriteOperation { Kind = OperationKind.CommitStep, Sequence = sequence, Key = UTF8.GetBytes(key), Number = (long)phase, Value = step };
+        return TestStore.Of(OperationKind.CommitStep, sequence, key, number: (long)phase) with { Value = step };
     }
 
     /// <summary>Takes the next step of a move of shard 0.</summary>
@@ -140,7 +143,8 @@ internal sealed class RandomHistory
             PullRequest request = HandoffPair.Request(destination, _move);
             PullAnswer answer = source.Pull(request);
             if (source == _own && answer.Kind == PullKind.Chunk) Steps[^1].Reads.Add((request.ToArray(), answer.Encode().ToArray()));
-            if (HandoffPair.ToCommand(answer, _move, out HandoffCommand command)) Assert.Equal(HandoffOutcome.Done, destination.Step(command));
+            if (HandoffPair.ToCommand(answer, _move, out HandoffCommand command))
+                Assert.Equal(HandoffOutcome.Done, destination.Step(command));
         }
     }
 

@@ -95,6 +95,7 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
         if (core.IsRemoved) RequireGone(node, core.Self);
         if (replica.Machine is WatchedMachine machine) CheckMachine(node, core, machine);
         MarkEntries(core, seen);
+        MarkFiles(replica);
         if (core.Role != seen.Role || core.Term != seen.Term || core.Leader != seen.Leader || core.Commit != seen.Commit)
         {
             MarkTransition(core, seen);

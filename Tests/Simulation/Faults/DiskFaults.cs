@@ -68,7 +68,8 @@ internal static class DiskFaults
         node.Crash(UnsyncedFate.Kept);
 
         // A start does not read the runs, so it cannot find their damage.
-        List<string> files = [.. node.Disk.List().Where(name => node.Disk.LengthOf(name) > 0 && !name.StartsWith("run-", StringComparison.Ordinal))];
+        List<string> files =
+            [.. node.Disk.List().Where(name => node.Disk.LengthOf(name) > 0 && !name.StartsWith("run-", StringComparison.Ordinal))];
         if (files.Count > 0)
         {
             string file = f.Random.Of(files);

@@ -48,7 +48,8 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
     public void RunColdRead(Action read) => RunFetch(read);
 
     /// <inheritdoc/>
-    public void RunMerge(Action merge) => node.After(node.DiskTimes.AsideUs + node.DiskTimes.MergeUs + node.NextReadUs(), () => Touch(merge));
+    public void RunMerge(Action merge) =>
+        node.After(node.DiskTimes.AsideUs + node.DiskTimes.MergeUs + node.NextReadUs(), () => Touch(merge));
 
     /// <inheritdoc/>
     public void Execute(LogWork work)

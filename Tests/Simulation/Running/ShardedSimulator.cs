@@ -66,7 +66,8 @@ internal sealed class ShardedSimulator
         for (int i = 0; i < nodes; i++)
             _cluster.Base.Nodes[i].Options = setup! with
             {
-                SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i], Engine = _swarm.Engines[i],
+                SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i],
+                Engine = _swarm.Engines[i],
             };
         foreach (SimulatedNode node in _cluster.Base.Nodes) node.DiskTimes.SyncUs = _swarm.SyncUs;
         SimulatedClerk[] clerks = new SimulatedClerk[_swarm.Clients];
@@ -155,6 +156,9 @@ internal sealed class ShardedSimulator
         string? open = null;
         while ((open = ShardedEnd.Missing(_cluster, _checker) ?? _watches?.Missing()) is not null) Wait(limitUs, open);
         if (_watches is not null) CheckLastChanges(_watches, limitUs);
+
+        // A capture whose client has died keeps its files.
+        while (_captures is null && Checker.FindStrayFile(_cluster.Base.Nodes) is { } stray) Wait(limitUs, stray);
         ThrowIfViolated();
     }
 

@@ -36,7 +36,8 @@ public sealed class Simulator
         for (int i = 0; i < _cluster.Nodes.Count; i++)
             _cluster.Nodes[i].Options = nodes with
             {
-                SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i], Engine = _swarm.Engines[i],
+                SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i],
+                Engine = _swarm.Engines[i],
             };
         foreach (SimulatedNode node in _cluster.Nodes) node.DiskTimes.SyncUs = _swarm.SyncUs;
         SimulatedClerk[] clerks = new SimulatedClerk[_swarm.Clients];
@@ -97,6 +98,7 @@ public sealed class Simulator
         while (HasExpiring(_checker)) Wait(lastPutUs + Workload.LongestLifeUs + LatestEndUs, "the last expiring keys are removed");
         limitUs += _world.NowUs - lastPutUs;
         while (!AllAgree()) Wait(limitUs, "all nodes come to the same state");
+        while (Checker.FindStrayFile(_cluster.Nodes) is { } stray) Wait(limitUs, stray);
         ThrowIfViolated();
     }
 
