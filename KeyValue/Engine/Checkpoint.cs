@@ -16,6 +16,7 @@ internal sealed class Checkpoint : ICheckpoint
     private readonly Part[] _parts;
     private readonly Catalog? _before;
     private readonly StatePin _pin;
+    private readonly BacklogFiles _backlogs;
     private StoreState? _clone;
     private Catalog? _written;
 
@@ -25,6 +26,7 @@ internal sealed class Checkpoint : ICheckpoint
         StoreState state = files.Store.State;
         (_files, _index, _clone, _pin) = (files, index, state.Clone(), files.Store.Pin());
         _before = (Catalog?)files.Current?.Retain();
+        _backlogs = new BacklogFiles(files);
         _parts = new Part[state.Shards.Length];
         for (int i = 0; i < _parts.Length; i++)
         {
@@ -39,6 +41,7 @@ internal sealed class Checkpoint : ICheckpoint
     public void WriteTo(Stream destination, CancellationToken cancellationToken)
     {
         StoreState state = _clone ?? throw new ObjectDisposedException(nameof(Checkpoint));
+        _backlogs.Write(cancellationToken);
         using (var output = new RunOutput(_files, _files.Engine.FileBytes))
         {
             var lastKeys = new byte[]?[_parts.Length];
@@ -92,6 +95,7 @@ internal sealed class Checkpoint : ICheckpoint
         }
 
         _files.Replace(new Catalog(_files, sets, _index) { MergedBytes = (current?.MergedBytes ?? 0) - (_before?.MergedBytes ?? 0) });
+        using (_backlogs) _backlogs.Complete();
         _files.Cache.OnEvictable();
         _files.Checkpoints++;
         _before?.Dispose();
@@ -103,6 +107,7 @@ internal sealed class Checkpoint : ICheckpoint
     {
         Dispose();
         foreach (Part part in _parts) part.Shard.AbortCheckpoint();
+        _backlogs.Dispose();
         _written?.Dispose();
         _before?.Dispose();
     }

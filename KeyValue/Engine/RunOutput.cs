@@ -35,6 +35,7 @@ internal sealed class RunOutput(StoreFiles files, long fileBytes) : IDisposable
     public void Dispose()
     {
         _writer?.Dispose();
+        _writer = null;
         foreach (Run run in _durable) run.Release();
         _durable.Clear();
         files.DeleteUnused();

@@ -66,7 +66,10 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         Catalog? files = Current;
         long obsolete = files is null ? 0 : files.MergedBytes + Math.Max(0, files.LiveBytes - live);
         return new DiskUse(
-            cached, unwritten, changed, keys, engine.Runs.Cache.Bytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial);
+            cached, unwritten, changed, keys, engine.Runs.Cache.Bytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
+        {
+            BufferFill = store.BacklogFill,
+        };
     }
 
     /// <inheritdoc/>

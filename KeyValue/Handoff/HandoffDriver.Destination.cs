@@ -75,7 +75,9 @@ public sealed partial class HandoffDriver
 
     private void Rest(long nowMs, MoveWork work)
     {
-        int times = work.Stage == ImportStage.Copying ? options.ChunkRestTimes : work.IsFullDelta ? options.DeltaRestTimes : 0;
+        // A large shard comes in larger chunks, which rest less. It would otherwise take hours.
+        int afterChunk = Math.Max(Math.Min(1, options.ChunkRestTimes), options.ChunkRestTimes / work.ChunkScale);
+        int times = work.Stage == ImportStage.Copying ? afterChunk : work.IsFullDelta ? options.DeltaRestTimes : 0;
         if (times == 0 || work.IsAsking) return;
         work.NextPullMs = Math.Max(work.NextPullMs, nowMs + Math.Min(times * (nowMs - work.AskedAtMs), options.MaxRestMs));
         work.RestsUntilMs = work.NextPullMs;
@@ -104,6 +106,7 @@ public sealed partial class HandoffDriver
                 Log(nowMs, HandoffKind.ImportChunk, work, answer, answer.Number, effects);
                 work.Next++;
                 work.Position = answer.Position;
+                work.ChunkScale = Math.Max(1, answer.Content.Length / Math.Max(1, options.Limits.ChunkBytes));
                 work.IsCopied = answer.IsLast;
                 work.NextPullMs = answer.IsLast ? nowMs : nowMs + options.ChunkPauseMs;
                 break;

@@ -55,7 +55,7 @@ public sealed partial class HandoffDriver
         bool isThere = shard.Asked > 0 && nowMs - work.PeerAskedAtMs <= options.FreshMs;
         bool isClose = shard.LagOperations <= options.Limits.FreezeLagOperations && shard.LagBytes <= options.Limits.FreezeLagBytes;
         if (options.FreezesBeforeCopy || (isThere && isClose)) Propose(nowMs, HandoffKind.Freeze, move, shard.Attempt, effects);
-        else if (shard.Asked > 0) WatchLag(nowMs, work, shard, effects);
+        else if (shard.Asked > 0 || shard.LagBytes > shard.Bytes + options.Limits.BufferBytes) WatchLag(nowMs, work, shard, effects);
     }
 
     /// <summary>Doubles the delay of writes while the lag does not shrink, halves it while it does.</summary>

@@ -26,7 +26,8 @@ public sealed record HandoffDriverOptions
 
     /// <summary>
     /// The pause after a chunk, as a multiple of the time from its request to its application, if that is longer than
-    /// <see cref="ChunkPauseMs"/>. With 4, a copy works for a fifth of the time at most, also on busy nodes, where a chunk takes longer. Default: 0.
+    /// <see cref="ChunkPauseMs"/>. With 4, a copy works for a fifth of the time at most, also on busy nodes, where a chunk takes longer.
+    /// The factor is divided by the growth of a large shard's chunks, down to 1. Default: 0.
     /// </summary>
     public int ChunkRestTimes { get; init; }
 

@@ -42,6 +42,9 @@ internal sealed class MoveWork(ShardMove move)
     /// <summary>Destination: whether the copy's last chunk was proposed.</summary>
     public bool IsCopied { get; set; }
 
+    /// <summary>Destination: the size of the last chunk, as a multiple of the usual one.</summary>
+    public int ChunkScale { get; set; } = 1;
+
     /// <summary>Destination: whether the last delta was a large one, so that more will follow.</summary>
     public bool IsFullDelta { get; set; }
 

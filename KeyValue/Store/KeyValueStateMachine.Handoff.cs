@@ -36,6 +36,19 @@ public sealed partial class KeyValueStateMachine
     /// <param name="shard">The shard.</param>
     public ShardStatus DescribeShard(ShardId shard) => _handoff.Describe(_state, shard.Value);
 
+    /// <summary>The used share of the fullest buffer of an export.</summary>
+    internal double BacklogFill => _handoff.MeasureViews().Fill;
+
+    /// <summary>Returns the operations on exported shards that a checkpoint should move to disk.</summary>
+    internal UnstoredOperations[] BeginStoringBacklogs() =>
+        [.. _handoff.Backlogs.Select(static backlog => backlog.BeginStoring()).OfType<UnstoredOperations>()];
+
+    private void RecordForExport(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> encoded, in WriteOperationView operation)
+    {
+        long valueBytes = UsesFiles ? (_needs ??= new KeyNeeds(_shardFunction)).CountValueBytes(_state.Shards[shard], operation) : 0;
+        _handoff.Record(shard, timeMs, client, encoded, _state.Version, valueBytes, UsesFiles);
+    }
+
     private bool IsAtRest(int shard, ShardStatus? before)
     {
         ShardSlot slot = _state.Slots[shard];

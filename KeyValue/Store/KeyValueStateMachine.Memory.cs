@@ -32,7 +32,7 @@ public sealed partial class KeyValueStateMachine
             // Clones share most of the old values, and the oldest clone has the most.
             long bytes = 0;
             foreach (StatePin pin in _pins) bytes = Math.Max(bytes, pin.BytesBeside(_state));
-            return bytes;
+            return UsesFiles ? bytes + _handoff.MeasureViews().PinnedBytes : bytes;
         }
     }
 

@@ -133,7 +133,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
                 continue;
             }
 
-            if (_state.Phases[shard] != ShardPhase.Serving) _handoff.Record(shard, now, batch.Client, batch.Encoded, _state.Version);
+            if (_state.Phases[shard] != ShardPhase.Serving) RecordForExport(shard, now, batch.Client, batch.Encoded, operation);
             CachedResult result = _state.Shards[shard].Apply(batch.Client, operation, now, _limits, _state.Version);
             bodies += result.BodyBytes;
             if (!wantResult) continue;

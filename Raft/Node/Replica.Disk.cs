@@ -47,6 +47,7 @@ internal sealed partial class Replica : IDiskHost
     {
         get
         {
+            if (_diskUse.BufferFill > 0.5) return true;
             if (_diskUse is { ChangedKeys: 0, ObsoleteBytes: 0 }) return false;
 
             // A large manifest is not written for little. A snapshot with all items is replaced at the first opportunity.
@@ -62,9 +63,10 @@ internal sealed partial class Replica : IDiskHost
         }
     }
 
-    /// <summary>Whether changed items have overrun the cache. Short entries can change long values, so even a follower must wait.</summary>
+    /// <summary>Whether changes have overrun the cache or a buffer. Short entries can change long values, so followers wait, too.</summary>
     private bool WaitsForCheckpoint =>
-        _node.SnapshotsUnderWay > 0 && _node.Memory.IsCacheFarOverrun && _diskUse.ChangedBytes > _node.Memory.CacheLimit / 8;
+        _node.SnapshotsUnderWay > 0
+        && (_diskUse.BufferFill > 1 || (_node.Memory.IsCacheFarOverrun && _diskUse.ChangedBytes > _node.Memory.CacheLimit / 8));
 
     void IDiskHost.DeleteAside(Action delete) => _node.DeleteAside(delete);
 

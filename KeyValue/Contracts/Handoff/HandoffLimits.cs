@@ -8,10 +8,13 @@ public sealed record HandoffLimits
     /// <summary>The defaults.</summary>
     public static HandoffLimits Default { get; } = new();
 
-    /// <summary>The maximum bytes of one chunk of the copy, plus one key and one transaction's results. Default: 64 KiB.</summary>
+    /// <summary>
+    /// The maximum bytes of one chunk of the copy, plus one key and one transaction's results. A shard of over 2,048 chunks gets larger
+    /// ones, up to 1 MiB. Default: 64 KiB.
+    /// </summary>
     public int ChunkBytes { get; init; } = 64 << 10;
 
-    /// <summary>The bytes after which a delta is complete. Default: 64 KiB.</summary>
+    /// <summary>The bytes after which a delta is complete. A lag of over 128 deltas gets larger ones, up to 1 MiB. Default: 64 KiB.</summary>
     public int DeltaBytes { get; init; } = 64 << 10;
 
     /// <summary>The maximum bytes of operations in an activation. Further operations are sent before it as deltas. Default: 256 KiB.</summary>
@@ -24,8 +27,8 @@ public sealed record HandoffLimits
     public int FreezeLagBytes { get; init; } = 256 << 10;
 
     /// <summary>
-    /// The maximum bytes of operations that a replica keeps for one export until the destination has them; 64 MiB. Beyond it, the replica drops its
-    /// view, and if it leads, the copy starts again.
+    /// The memory for operations that a replica keeps for one export until the destination has them; 64 MiB. From cluster version 4 on,
+    /// further ones go to disk, up to 16 times this size plus 4 times the shard's. Beyond that, the copy starts again.
     /// </summary>
     public long BufferBytes { get; init; } = 64 << 20;
 

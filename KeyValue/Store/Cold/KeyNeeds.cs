@@ -38,6 +38,15 @@ internal sealed class KeyNeeds(ShardFunction shards)
     /// <summary>The number of a batch's operations that stay within <see cref="MostValueBytes"/>; at least 1.</summary>
     public int CountAdmitted(StoreState state, ReadOnlySpan<byte> payload, bool isQuery) => Walk(state, payload, isQuery, Mode.Count);
 
+    /// <summary>The bytes of the stored values that an operation uses. Its keys must be in memory.</summary>
+    public long CountValueBytes(Shard shard, in WriteOperationView operation)
+    {
+        (_mode, _valueBytes) = (Mode.Count, 0);
+        if (_counted.Count > 0) _counted.Clear();
+        Add(shard, operation);
+        return _valueBytes;
+    }
+
     /// <summary>Whether something is not in memory. Also marks the keys that are there as recently used.</summary>
     public bool IsMissing(StoreState state, ReadOnlySpan<byte> payload, bool isQuery)
     {

@@ -2,6 +2,10 @@ namespace Quorleans.KeyValue.Store;
 
 internal sealed partial class ShardHandoff
 {
+    // Each step costs a round trip and a sync, whatever its size. So steps grow with the work, up to this size.
+    private const int LargestStepBytes = 1 << 20;
+    private const int ChunksOfALargeShard = 2048, DeltasOfALongLag = 128;
+
     /// <summary>
     /// Answers a destination's request for the next part of a shard. Drops operations that the destination has. Changes no replicated state.
     /// </summary>
@@ -11,10 +15,10 @@ internal sealed partial class ShardHandoff
         return source is null ? answer : ReadChunk(source, request, answer);
     }
 
-    /// <summary>Prepares the answer for another thread, if it is a chunk from the disk; otherwise returns null.</summary>
+    /// <summary>Prepares the answer for another thread, if it needs the disk; otherwise returns null.</summary>
     public Func<ReadOnlyMemory<byte>>? Detach(StoreState state, PullRequest request)
     {
-        // The other stages change the view, and read no items.
+        if (request.Stage == ImportStage.CatchingUp) return DetachOperations(state, request);
         if (request.Stage != ImportStage.Copying) return null;
         PullAnswer answer = Answer(state, request, out Shard? source);
         if (source is not { IsPartial: true }) return null;
@@ -26,9 +30,27 @@ internal sealed partial class ShardHandoff
         };
     }
 
+    private Func<ReadOnlyMemory<byte>>? DetachOperations(StoreState state, in PullRequest request)
+    {
+        // A request for a chunk has the same checks, and does not change the view.
+        PullAnswer answer = Answer(state, request with { Stage = ImportStage.Copying }, out Shard? source);
+        int shard = request.Move.Shard.Value;
+        if (source is null || ViewOf(state, state.Slots[shard], shard) is not { } view) return null;
+        OperationBacklog backlog = view.Operations;
+        if (request.Next < backlog.First || !backlog.HasLeftMemory(request.Next)) return null;
+        backlog.Forget(request.Next);
+        view.Asked++;
+        return backlog.Stored!.Detach(answer, request.Next, DeltaBytesOf(backlog));
+    }
+
+    private static int StepBytes(int least, long wanted) => (int)Math.Max(least, Math.Min(wanted, LargestStepBytes));
+
+    private int DeltaBytesOf(OperationBacklog backlog) => StepBytes(sizes.DeltaBytes, backlog.Bytes / DeltasOfALongLag);
+
     private PullAnswer ReadChunk(Shard image, in PullRequest request, in PullAnswer answer)
     {
-        ReadOnlyMemory<byte>? chunk = ShardChunk.Read(image, request.Position.Span, sizes.ChunkBytes, out byte[] next, out bool isLast);
+        int bytes = StepBytes(sizes.ChunkBytes, image.Bytes / ChunksOfALargeShard);
+        ReadOnlyMemory<byte>? chunk = ShardChunk.Read(image, request.Position.Span, bytes, out byte[] next, out bool isLast);
         return chunk is null
             ? Short(PullKind.WrongGroup, request.Move)
             : answer with { Kind = PullKind.Chunk, Number = request.Next, Position = next, IsLast = isLast, Content = chunk.Value };
@@ -86,34 +108,31 @@ internal sealed partial class ShardHandoff
             Next = import is null ? 0 : import.IsCopied ? import.Through : import.NextChunk,
             Position = import?.Position, Failures = slot.Failures, FreezeIndex = slot.FreezeIndex,
             Owner = slot.Owner, OwnerEpoch = slot.OwnerEpoch, Keys = data.Keys, Bytes = data.Bytes, Seal = data.Seal,
-            HasView = view is not null || IsOwnView(slot, phase), Asked = view?.Asked ?? 0, LagOperations = view?.Kept ?? 0,
-            LagBytes = view?.Bytes ?? 0, PeerFailed = slot.Attempt > 0 && _failed[shard] == slot.Attempt && IsSource(phase),
+            HasView = view is not null || IsOwnView(slot, phase), Asked = view?.Asked ?? 0,
+            LagOperations = view is null ? 0 : view.Operations.Count - view.Operations.First, LagBytes = view?.Operations.Bytes ?? 0,
+            PeerFailed = slot.Attempt > 0 && _failed[shard] == slot.Attempt && IsSource(phase),
         };
     }
 
     private PullAnswer AnswerOperations(ExportView? view, ShardSlot slot, ShardPhase phase, PullAnswer answer, long from, Shard shard)
     {
-        bool isStale = view is not null && (from < view.First || from > view.Count);
-        PullAnswer nothing = answer with { Kind = PullKind.Delta, From = from, To = from };
-        if (isStale) return nothing;
-        long to = from;
-        ReadOnlyMemory<byte> content = default;
+        answer = answer with { Kind = PullKind.Delta, From = from, To = from };
         bool isFrozen = phase == ShardPhase.Frozen;
         if (view is not null)
         {
-            view.Forget(from);
+            // The request is stale, or its operations are on disk and only Detach may read them.
+            OperationBacklog backlog = view.Operations;
+            if (backlog.HasLeftMemory(from) || from > backlog.Count) return answer;
+            backlog.Forget(from);
             view.Asked++;
-            bool isFinal = isFrozen && view.Bytes <= sizes.FinalBytes;
-            to = view.Read(from, isFinal ? int.MaxValue : sizes.DeltaBytes, out content);
-            isFrozen &= to == view.Count;
+            bool isFinal = isFrozen && backlog.Bytes <= sizes.FinalBytes;
+            answer = backlog.Read(isFinal ? int.MaxValue : DeltaBytesOf(backlog)).Into(answer, from);
+            isFrozen &= answer.To == backlog.Count;
         }
 
-        if (!isFrozen) return answer with { Kind = PullKind.Delta, From = from, To = to, Content = content };
-        return answer with
-        {
-            Kind = PullKind.Frozen, From = from, To = to, Content = content,
-            FreezeIndex = slot.FreezeIndex, TimeMs = slot.FreezeTimeMs, Seal = shard.Seal,
-        };
+        return isFrozen
+            ? answer with { Kind = PullKind.Frozen, FreezeIndex = slot.FreezeIndex, TimeMs = slot.FreezeTimeMs, Seal = shard.Seal }
+            : answer;
     }
 
     private static bool IsSource(ShardPhase phase) => phase is ShardPhase.Exporting or ShardPhase.Frozen;

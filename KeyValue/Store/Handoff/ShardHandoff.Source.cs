@@ -17,7 +17,7 @@ internal sealed partial class ShardHandoff
         slot.Failures = 0;
         // A frozen shard does not change, so it serves as its own view. Every replica can export it, even after a restart.
         DropView(shard);
-        if (phase != ShardPhase.Frozen) _views[shard] = new ExportView(state.Shards[shard].Clone(), attempt, sizes.BufferBytes);
+        if (phase != ShardPhase.Frozen) _views[shard] = new ExportView(state.Shards[shard], attempt, sizes.BufferBytes);
         if (first) state.Phases[shard] = ShardPhase.Exporting;
         return HandoffOutcome.Done;
     }

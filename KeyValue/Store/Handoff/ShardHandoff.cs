@@ -22,6 +22,18 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
     /// <summary>The group to which the state belongs.</summary>
     public GroupRef Self { get; } = self;
 
+    /// <summary>The operations that destinations have not received yet.</summary>
+    public IEnumerable<OperationBacklog> Backlogs => _views.OfType<ExportView>().Select(static view => view.Operations);
+
+    /// <summary>The memory that only the views keep in use, and the highest <see cref="OperationBacklog.Fill"/>.</summary>
+    public (long PinnedBytes, double Fill) MeasureViews()
+    {
+        (long pinned, double fill) = (0, 0);
+        foreach (ExportView? view in _views)
+            if (view is not null) (pinned, fill) = (pinned + view.PinnedBytes, Math.Max(fill, view.Operations.Fill));
+        return (pinned, fill);
+    }
+
     /// <summary>Clears everything that is not replicated. Called when the state was replaced.</summary>
     public void Reset()
     {
@@ -98,16 +110,19 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
     }
 
     /// <summary>Records an operation on an exported shard for the destination.</summary>
-    public void Record(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> operation, int version)
+    public void Record(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> operation, int version, long valueBytes, bool usesFiles)
     {
+        if (_views[shard] is not { } view) return;
+
         // Groups raise their versions at different times. The destination must execute a step of a commit by the source's rules.
         bool needsRules = version >= ClusterFormats.Holds && operation[0] == (byte)OperationKind.CommitStep;
         int rules = needsRules ? ClusterFormats.Holds : 0;
-        if (_views[shard] is { } view && !view.Record(timeMs, client, rules, operation)) DropView(shard);
+        view.Record(timeMs, client, rules, operation, valueBytes);
+        if (view.Operations.IsOverrun(usesFiles)) DropView(shard);
     }
 
     /// <summary>Records for the destination that time has passed on an exported shard.</summary>
-    public void Record(int shard, long timeMs, in TimePassed passed, int limit)
+    public void Record(int shard, long timeMs, in TimePassed passed, int limit, bool usesFiles)
     {
         if (_views[shard] is null) return;
         var operation = new PayloadWriter(64);
@@ -120,7 +135,7 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
         var value = new PayloadWriter(24);
         passed.Write(value);
         OperationCodec.Write(operation, OperationTable.Of(OperationKind.PassTime), limit, value.Written);
-        Record(shard, timeMs, TimeKeeper, operation.Written, ClusterFormats.Expiry);
+        Record(shard, timeMs, TimeKeeper, operation.Written, ClusterFormats.Expiry, valueBytes: 0, usesFiles);
     }
 
     /// <summary>Answers that this group does not serve the shard, with the owner.</summary>

@@ -89,4 +89,8 @@ internal enum FetchPurpose
 /// <param name="IsPartial">Whether some items are only in files.</param>
 internal readonly record struct DiskUse(
     long CacheBytes, long UnwrittenBytes, long ChangedBytes, long ChangedKeys, long IndexBytes, long FileBytes, long ObsoleteBytes,
-    int MostRuns, bool IsPartial);
+    int MostRuns, bool IsPartial)
+{
+    /// <summary>The used share of the fullest buffer that a checkpoint empties, apart from the cache. It may exceed 1.</summary>
+    public double BufferFill { get; init; }
+}
