@@ -3,8 +3,9 @@ using Quorleans.Clerk;
 namespace Quorleans.Providers;
 
 /// <summary>
-/// The store could not read or write a grain's state or a reminder. <see cref="Error"/> is the cause, and <see cref="Outcome"/> tells
-/// whether a write may have taken effect. Orleans passes the exception to the grain, and to callers on other silos and clients.
+/// The store could not read or write a grain's state, a reminder or the events of a stream. <see cref="Error"/> is the cause, and
+/// <see cref="Outcome"/> tells whether a write may have taken effect. Orleans passes the exception to the grain, and to callers on other
+/// silos and clients.
 /// </summary>
 /// <remarks>Conflicting writes throw <see cref="Orleans.Storage.InconsistentStateException"/>, not this exception.</remarks>
 [GenerateSerializer]
@@ -38,7 +39,7 @@ public sealed class QuorleansStorageException : OrleansException
         (_error, _didNotHappen) = ((int)error, outcome == OperationOutcome.DidNotHappen);
 
     /// <summary>
-    /// The cause: the store's own error, <see cref="ClerkError.ValueTooLarge"/> for a state above the limit, or
+    /// The cause: the store's own error, <see cref="ClerkError.ValueTooLarge"/> for a state or events above the limit, or
     /// <see cref="ClerkError.Invalid"/> for a state that would not be read back and for a record that cannot be read.
     /// </summary>
     public ClerkError Error => (ClerkError)_error;

@@ -9,6 +9,8 @@ using Quorleans.Providers.Configuration;
 [assembly: RegisterProvider("Quorleans", "GrainStorage", "Client", typeof(GrainStorageBuilder))]
 [assembly: RegisterProvider("Quorleans", "Reminders", "Silo", typeof(RemindersBuilder))]
 [assembly: RegisterProvider("Quorleans", "Reminders", "Client", typeof(RemindersBuilder))]
+[assembly: RegisterProvider("Quorleans", "Streaming", "Silo", typeof(StreamsBuilder))]
+[assembly: RegisterProvider("Quorleans", "Streaming", "Client", typeof(StreamsBuilder))]
 
 namespace Quorleans.Providers.Configuration;
 
@@ -50,6 +52,28 @@ internal sealed class RemindersBuilder : IProviderBuilder<ISiloBuilder>, IProvid
     public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection)
     {
         // Only silos keep reminders.
+    }
+}
+
+/// <summary>Adds streams for <c>"ProviderType": "Quorleans"</c> in a child of the section <c>Orleans:Streaming</c>.</summary>
+internal sealed class StreamsBuilder : IProviderBuilder<ISiloBuilder>, IProviderBuilder<IClientBuilder>
+{
+    /// <inheritdoc/>
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
+        builder.AddQuorleansStreams(name!, Bind(builder.Services, configurationSection));
+
+    /// <inheritdoc/>
+    public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection) =>
+        builder.AddQuorleansStreams(name!, Bind(builder.Services, configurationSection));
+
+    private static Action<QuorleansStreamOptions> Bind(IServiceCollection services, IConfigurationSection section)
+    {
+        services.AddSingleton(new ReadSection(section.Path));
+        return options =>
+        {
+            section.Bind(options);
+            options.ClerkKey = ClerkKey.Of(section) ?? options.ClerkKey;
+        };
     }
 }
 

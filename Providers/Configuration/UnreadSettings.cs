@@ -37,6 +37,8 @@ internal sealed partial class UnreadSettings(IServiceProvider services, ILogger<
         foreach (IConfigurationSection storage in configuration.GetSection("Orleans:GrainStorage").GetChildren())
             Check(storage, typeof(QuorleansGrainStorageOptions), ["ProviderType", "ServiceKey", "SerializerKey"], read);
         Check(configuration.GetSection("Orleans:Reminders"), typeof(QuorleansReminderOptions), ["ProviderType", "ServiceKey"], read);
+        foreach (IConfigurationSection streams in configuration.GetSection("Orleans:Streaming").GetChildren())
+            Check(streams, typeof(QuorleansStreamOptions), ["ProviderType", "ServiceKey"], read);
     }
 
     private void Check(IConfigurationSection section, Type options, string[] conventional, HashSet<string> read)

@@ -1,0 +1,106 @@
+using Orleans.Providers.Streams.Common;
+using Orleans.Serialization;
+using Orleans.Streams;
+using Quorleans.Providers.Streams.Queues;
+
+namespace Quorleans.Providers.Streams.Delivery;
+
+/// <summary>The events of a record on their way to one subscriber. Each subscriber deserializes its own copy.</summary>
+[GenerateSerializer]
+[Alias("quorleans.StreamDelivery")]
+internal sealed class StreamDelivery : IBatchContainer
+{
+    [NonSerialized]
+    private readonly Serializer _serializer;
+
+    [NonSerialized]
+    private readonly StreamRecord? _record;
+
+    [NonSerialized]
+    private readonly StreamCursor? _cursor;
+
+    [NonSerialized]
+    private bool _isUsed;
+
+    [Id(0)]
+    private StreamId _stream;
+
+    [Id(1)]
+    private long _sequence;
+
+    [Id(2)]
+    private int _firstIndex;
+
+    [Id(3)]
+    private int _lastIndex;
+
+    [Id(4)]
+    private ReadOnlyMemory<byte> _events;
+
+    /// <summary>Creates an instance for deserialization.</summary>
+    [GeneratedActivatorConstructor]
+    public StreamDelivery(Serializer serializer) => _serializer = serializer;
+
+    /// <summary>Creates the delivery of a record, from one of its events on.</summary>
+    public StreamDelivery(Serializer serializer, StreamCursor cursor, StreamRecord record, int firstIndex)
+    {
+        (_serializer, _cursor, _record, _events) = (serializer, cursor, record, record.Events);
+        (_stream, _sequence, _firstIndex, _lastIndex) = (record.Stream, record.Sequence, firstIndex, record.Count - 1);
+    }
+
+    /// <summary>Creates a delivery without events.</summary>
+    public StreamDelivery(Serializer serializer, StreamCursor cursor, long sequence, int index) =>
+        (_serializer, _cursor, _stream, _sequence, _lastIndex) = (serializer, cursor, cursor.Stream, sequence, index);
+
+    /// <inheritdoc/>
+    public StreamId StreamId => _stream;
+
+    /// <summary>The token of the last event. Orleans resumes after it, so the first event's token would repeat the others.</summary>
+    public StreamSequenceToken SequenceToken => new EventSequenceTokenV2(_sequence, _lastIndex);
+
+    /// <summary>The cursor that returned it; null on another silo or a client.</summary>
+    public StreamCursor? Cursor => _cursor;
+
+    /// <summary>Whether the agent has filtered it or tried to deliver it, and not only compared its token.</summary>
+    public bool IsUsed => _isUsed;
+
+    /// <summary>Drops the events if the record was sent again for another subscription. The token must still arrive.</summary>
+    public void Address(Guid subscription)
+    {
+        if (_record is { Target: var target } && target != Guid.Empty && target != subscription) _events = default;
+    }
+
+    /// <inheritdoc/>
+    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
+    {
+        _isUsed = true;
+        if (_events.IsEmpty) return [];
+        List<object?> all = _serializer.Deserialize<List<object?>>(_events)!;
+        List<Tuple<T, StreamSequenceToken>> events = new(all.Count);
+        for (int i = _firstIndex; i < all.Count; i++)
+        {
+            // As in Orleans' own providers, a subscriber gets only the events of its type.
+            if (all[i] is T || (all[i] is null && default(T) is null)) events.Add(new((T)all[i]!, new EventSequenceTokenV2(_sequence, i)));
+        }
+
+        return events;
+    }
+
+    /// <inheritdoc/>
+    public bool ImportRequestContext()
+    {
+        _isUsed = true;
+        if (_record is not { Context.IsEmpty: false }) return false;
+        try
+        {
+            RequestContextExtensions.Import(_serializer.Deserialize<Dictionary<string, object>>(_record.Context));
+            return true;
+        }
+        catch (Exception e)
+        {
+            // No call follows, so the call filter does not see this failure.
+            _cursor!.Fail(FailureKind.Subscriber, e);
+            throw;
+        }
+    }
+}

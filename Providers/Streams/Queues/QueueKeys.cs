@@ -1,0 +1,73 @@
+using System.Buffers;
+using System.Text;
+using Quorleans.Providers.Keys;
+
+namespace Quorleans.Providers.Streams.Queues;
+
+/// <summary>The store keys of a queue, <c>$streams/{SERVICE/PROVIDER/QUEUE}/…</c>. The tag puts them into one shard.</summary>
+internal sealed class QueueKeys
+{
+    private readonly byte[] _beginning;
+
+    /// <summary>Prepares the keys of a queue.</summary>
+    /// <param name="provider">The escaped <c>SERVICE/PROVIDER</c>.</param>
+    /// <param name="queue">The queue's number.</param>
+    public QueueKeys(string provider, int queue)
+    {
+        _beginning = Encoding.ASCII.GetBytes(FormattableString.Invariant($"$streams/{{{provider}/{queue}}}/"));
+        (Head, Tail, Events, Bytes) = (Of("head/"u8), Of("head/tail"u8), Of("head/events"u8), Of("head/bytes"u8));
+        (Delivered, Trimmed, Records, Failures) = (Of("delivered"u8), Of("trimmed"u8), Of("r/"u8), Of("failure/"u8));
+    }
+
+    /// <summary>The prefix of <see cref="Bytes"/>, <see cref="Events"/> and <see cref="Tail"/>, which sort in this order.</summary>
+    public byte[] Head { get; }
+
+    /// <summary>The sequence number of the last record.</summary>
+    public byte[] Tail { get; }
+
+    /// <summary>The count of all events that were appended.</summary>
+    public byte[] Events { get; }
+
+    /// <summary>The count of all bytes that were appended.</summary>
+    public byte[] Bytes { get; }
+
+    /// <summary>The position up to which every record is delivered or set aside.</summary>
+    public byte[] Delivered { get; }
+
+    /// <summary>The position up to which records may have been deleted.</summary>
+    public byte[] Trimmed { get; }
+
+    /// <summary>The prefix of the records.</summary>
+    public byte[] Records { get; }
+
+    /// <summary>The prefix of the descriptions of records that are set aside.</summary>
+    public byte[] Failures { get; }
+
+    /// <summary>Whether a key is the <see cref="Tail"/> of any queue.</summary>
+    public static bool IsTail(ReadOnlySpan<byte> key) => key.StartsWith("$streams/{"u8) && key.EndsWith("}/head/tail"u8);
+
+    /// <summary>The sequence number at the end of the key of a record or an index entry.</summary>
+    public static long SequenceOf(ReadOnlySpan<byte> key) => QueuePosition.FromHex(key[^QueuePosition.Digits..]);
+
+    /// <summary>The key of a record or an index entry, from its prefix.</summary>
+    public static byte[] At(byte[] prefix, long sequence) => [.. prefix, .. QueuePosition.ToHex(sequence)];
+
+    /// <summary>The prefix of a stream's index, which has an entry for each of its records with events.</summary>
+    public byte[] Index(StreamId stream)
+    {
+        ArrayBufferWriter<byte> name = new(64);
+        KeyText.Append(name, stream.FullKey.Span);
+        return [.. _beginning, .. "s/"u8, .. KeyText.Shorten(name.WrittenSpan), (byte)'/'];
+    }
+
+    /// <summary>The key of the description of a record that is set aside for a subscription.</summary>
+    public byte[] Failure(long sequence, Guid subscription) => [.. Failures, .. Pair(sequence, subscription)];
+
+    /// <summary>The key of the copy of a record that is set aside for a subscription.</summary>
+    public byte[] Aside(long sequence, Guid subscription) => [.. _beginning, .. "aside/"u8, .. Pair(sequence, subscription)];
+
+    private static byte[] Pair(long sequence, Guid subscription) =>
+        Encoding.ASCII.GetBytes(FormattableString.Invariant($"{sequence:X16}/{subscription:N}"));
+
+    private byte[] Of(ReadOnlySpan<byte> name) => [.. _beginning, .. name];
+}

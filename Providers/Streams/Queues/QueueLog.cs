@@ -1,0 +1,212 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Providers.Streams.Queues;
+
+/// <summary>The operations on one queue in the store. Each is correct while other processes use the queue, too.</summary>
+/// <param name="clerk">A Clerk for system keys.</param>
+/// <param name="provider">The provider's name in keys.</param>
+/// <param name="number">The queue's number.</param>
+/// <param name="time">The clock.</param>
+internal sealed partial class QueueLog(IClerk clerk, string provider, int number, TimeProvider time)
+{
+    /// <summary>The comparisons and operations of an append, apart from the two for each record.</summary>
+    public const int AppendOverhead = 12;
+
+    /// <summary>The records that are read at once.</summary>
+    public const int PageRecords = 1000;
+
+    private const int MostCollisions = 64, FetchRecords = 256, FetchBytes = 256 << 10, DeletesInTransaction = 32;
+    private readonly QueueKeys _keys = new(provider, number);
+    private readonly SequenceClock _clock = new(time);
+
+    /// <summary>The queue's number.</summary>
+    public int Number => number;
+
+    /// <summary>An upper bound of the bytes that a record needs in a transaction, apart from its value.</summary>
+    public int KeyBytesOf(StreamRecord record) => (2 * _keys.Records.Length) + Math.Min(3 * record.Stream.FullKey.Length, 1024) + 96;
+
+    /// <summary>Creates the queue unless it exists.</summary>
+    public Task CreateAsync(CancellationToken cancellationToken) => clerk.TransactAsync(Txn.Of(CreationSteps()), cancellationToken);
+
+    /// <summary>Appends records in one transaction. One call at a time.</summary>
+    /// <exception cref="ClerkException">They were not appended, or the outcome is unknown.</exception>
+    public Task AppendAsync(IReadOnlyList<StreamRecord> records, CancellationToken cancellationToken) =>
+        AppendAsync(records, null, cancellationToken);
+
+    /// <summary>Returns the queue's end whenever it changes, from the moment at which the queue exists.</summary>
+    public async IAsyncEnumerable<QueuePosition> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        IWatch watch = clerk.Watch(new WatchRequest { Prefix = _keys.Head, Start = WatchStart.State, RestartsWhenBehind = true });
+        (long events, long bytes) = (0, 0);
+        await foreach (WatchEvent change in watch.WithCancellation(cancellationToken).ConfigureAwait(false))
+        {
+            if (change.Kind is not (WatchEventKind.Put or WatchEventKind.State)) continue;
+            // The tail is the last of the three keys, in their order as in each append.
+            if (change.Key.Span.SequenceEqual(_keys.Events)) events = ParseCount(change.Value.Span);
+            else if (change.Key.Span.SequenceEqual(_keys.Bytes)) bytes = ParseCount(change.Value.Span);
+            else if (change.Key.Span.SequenceEqual(_keys.Tail)) yield return new(QueuePosition.FromHex(change.Value.Span), events, bytes);
+        }
+    }
+
+    /// <summary>Reads the queue's three positions at one moment.</summary>
+    public async Task<(QueuePosition Trimmed, QueuePosition Delivered, QueuePosition End)> ReadPositionsAsync(
+        CancellationToken cancellationToken)
+    {
+        Txn read = Txn.Of(Do.Get(_keys.Trimmed), Do.Get(_keys.Delivered), Do.Get(_keys.Tail), Do.Get(_keys.Events), Do.Get(_keys.Bytes));
+        IReadOnlyList<TxnStepResult> steps = (await clerk.TransactAsync(read, cancellationToken).ConfigureAwait(false)).Steps;
+        long tail = steps[2].Found ? QueuePosition.FromHex(steps[2].Value.Span) : 0;
+        return (QueuePosition.Decode(steps[0].Value.Span), QueuePosition.Decode(steps[1].Value.Span),
+            new QueuePosition(tail, ParseCount(steps[3].Value.Span), ParseCount(steps[4].Value.Span)));
+    }
+
+    /// <summary>Reads the next records, at most a page of a scan. The list is empty only if there are none.</summary>
+    /// <param name="after">The sequence number after which to begin.</param>
+    /// <param name="through">The last sequence number to read.</param>
+    /// <param name="limit">The most records.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<List<StreamRecord>> ReadAsync(long after, long through, int limit, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<ScanItem> items = await ScanAsync(_keys.Records, after, through, limit, cancellationToken).ConfigureAwait(false);
+        return [.. items.Select(static item => StreamRecord.Decode(QueueKeys.SequenceOf(item.Key.Span), item.Value.Span))];
+    }
+
+    /// <summary>Reads the next records of one stream by its index.</summary>
+    /// <param name="stream">The stream.</param>
+    /// <param name="after">The sequence number after which to begin.</param>
+    /// <param name="through">The last sequence number to read.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<StreamPage> ReadStreamAsync(StreamId stream, long after, long through, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<ScanItem> entries =
+            await ScanAsync(_keys.Index(stream), after, through, FetchRecords, cancellationToken).ConfigureAwait(false);
+        List<(long Sequence, Task<GetResult> Read)> reads = [];
+        long bytes = 0;
+        foreach (ScanItem entry in entries)
+        {
+            if ((bytes += ParseCount(entry.Value.Span)) > FetchBytes && reads.Count > 0) break;
+            long sequence = QueueKeys.SequenceOf(entry.Key.Span);
+            reads.Add((sequence, clerk.GetAsync(QueueKeys.At(_keys.Records, sequence), cancellationToken)));
+        }
+
+        GetResult[] values = await Task.WhenAll(reads.Select(static read => read.Read)).ConfigureAwait(false);
+        // The position moves before records are deleted. Read last, it covers every record that the reads have missed.
+        long trimmed = (await ReadTrimmedAsync(cancellationToken).ConfigureAwait(false)).Sequence;
+        List<StreamRecord> records = [];
+        for (int i = 0; i < values.Length; i++)
+        {
+            if (!values[i].Found) trimmed = Math.Max(trimmed, reads[i].Sequence);
+            else if (StreamRecord.Decode(reads[i].Sequence, values[i].Value.Span) is var one && one.Stream == stream) records.Add(one);
+        }
+
+        return new StreamPage(records, reads.Count > 0 ? reads[^1].Sequence : through, trimmed);
+    }
+
+    /// <summary>Stores the position up to which all records are delivered, unless another reader is further.</summary>
+    public Task SaveDeliveredAsync(QueuePosition delivered, CancellationToken cancellationToken)
+    {
+        Txn save = Txn.If(When.Value(_keys.Delivered, CompareOperator.Less, QueuePosition.ToHex(delivered.Sequence)))
+            .Then(Do.Put(_keys.Delivered, delivered.Encode()));
+        return clerk.TransactAsync(save, cancellationToken);
+    }
+
+    /// <summary>Reads the position up to which records may have been deleted.</summary>
+    public async Task<QueuePosition> ReadTrimmedAsync(CancellationToken cancellationToken) =>
+        QueuePosition.Decode((await clerk.GetAsync(_keys.Trimmed, cancellationToken).ConfigureAwait(false)).Value.Span);
+
+    /// <summary>Moves the position up to which records may be deleted.</summary>
+    /// <returns>False if another process has moved it.</returns>
+    public async Task<bool> MoveTrimmedAsync(QueuePosition from, QueuePosition to, CancellationToken cancellationToken)
+    {
+        Txn move = Txn.If(When.Value(_keys.Trimmed, CompareOperator.Equal, from.Encode())).Then(Do.Put(_keys.Trimmed, to.Encode()));
+        return (await clerk.TransactAsync(move, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    /// <summary>Deletes records, each in one step with its index entry.</summary>
+    public Task DeleteAsync(IEnumerable<StreamRecord> records, CancellationToken cancellationToken) => Task.WhenAll(records
+        .SelectMany(record => (TransactionStep[])
+        [
+            Do.Delete(QueueKeys.At(_keys.Index(record.Stream), record.Sequence)), Do.Delete(QueueKeys.At(_keys.Records, record.Sequence)),
+        ])
+        .Chunk(DeletesInTransaction).Select(steps => clerk.TransactAsync(Txn.Of(steps), cancellationToken)));
+
+    private static long ParseCount(ReadOnlySpan<byte> value) => value.IsEmpty ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
+
+    // The positions exist from the beginning, because a full node accepts only writes that add nothing.
+    private TransactionStep[] CreationSteps() =>
+    [
+        Do.PutIfAbsent(_keys.Delivered, default(QueuePosition).Encode()), Do.PutIfAbsent(_keys.Trimmed, default(QueuePosition).Encode()),
+        Do.PutIfAbsent(_keys.Tail, QueuePosition.ToHex(0)),
+    ];
+
+    // Returns false if the record that is sent again is not set aside.
+    private async Task<bool> AppendAsync(IReadOnlyList<StreamRecord> records, SetAsideRecord? resent, CancellationToken cancellationToken)
+    {
+        for (int collisions = 0; collisions < MostCollisions; collisions++)
+        {
+            Txn append = Append(records, _clock.Take(records.Count, collisions), resent);
+            TxnResult result = await clerk.TransactAsync(append, cancellationToken).ConfigureAwait(false);
+            if (result.Succeeded) return true;
+            if (resent is not null && !result.Steps[0].Found) return false;
+            _clock.Observe(QueuePosition.FromHex(result.Steps[^1].Value.Span));
+        }
+
+        throw new ClerkException(
+            ClerkError.Busy, OperationOutcome.DidNotHappen, $"Other producers were faster {MostCollisions} times. Use more queues.");
+    }
+
+    // The comparison keeps a late append from landing before records that a receiver has read.
+    private Txn Append(IReadOnlyList<StreamRecord> records, long first, SetAsideRecord? resent)
+    {
+        List<TransactionCompare> compares = [When.Value(_keys.Tail, CompareOperator.Less, QueuePosition.ToHex(first))];
+        List<TransactionStep> steps = new((2 * records.Count) + AppendOverhead), otherwise = [];
+        if (resent is not null)
+        {
+            byte[] failure = _keys.Failure(resent.Sequence, resent.Subscription);
+            compares.Add(When.Version(failure, CompareOperator.NotEqual, 0));
+            steps.AddRange(Do.Delete(failure), Do.Delete(_keys.Aside(resent.Sequence, resent.Subscription)));
+            otherwise.Add(Do.Get(failure));
+        }
+
+        QueuePosition added = default;
+        for (int i = 0; i < records.Count; i++)
+        {
+            StreamRecord record = records[i];
+            added = added.After(record);
+            steps.Add(Do.Put(QueueKeys.At(_keys.Records, first + i), record.Value));
+            if (record.Count == 0) continue;
+            byte[] length = Encoding.ASCII.GetBytes(record.Value.Length.ToString(CultureInfo.InvariantCulture));
+            steps.Add(Do.Put(QueueKeys.At(_keys.Index(record.Stream), first + i), length));
+        }
+
+        steps.AddRange(
+            Do.Increment(_keys.Bytes, added.Bytes), Do.Increment(_keys.Events, added.Events),
+            Do.Put(_keys.Tail, QueuePosition.ToHex(first + records.Count - 1)));
+        return Txn.If([.. compares]).Then([.. steps]).Else([.. otherwise, .. CreationSteps(), Do.Get(_keys.Tail)]);
+    }
+
+    private async Task<IReadOnlyList<ScanItem>> ScanAsync(
+        byte[] prefix, long after, long through, int limit, CancellationToken cancellationToken)
+    {
+        if (after >= through) return [];
+        ScanRequest request = new()
+        {
+            Prefix = prefix, From = QueueKeys.At(prefix, after + 1), To = QueueKeys.At(prefix, through + 1), Limit = limit,
+        };
+        while (true)
+        {
+            ScanPage page = await clerk.ScanAsync(request, cancellationToken).ConfigureAwait(false);
+            if (page.Items.Count > 0 || page.Continuation is null) return page.Items;
+            request = request with { Continuation = page.Continuation };
+        }
+    }
+}
+
+/// <summary>Records of one stream.</summary>
+/// <param name="Records">The records.</param>
+/// <param name="Through">The sequence number up to which the stream was read.</param>
+/// <param name="Trimmed">Records up to this sequence number may be missing.</param>
+internal sealed record StreamPage(IReadOnlyList<StreamRecord> Records, long Through, long Trimmed);

@@ -1,0 +1,88 @@
+using System.Buffers.Binary;
+using System.Text;
+using Quorleans.Clerk;
+
+namespace Quorleans.Providers.Streams.Queues;
+
+/// <summary>The events of one call of a producer, as they are stored: see docs/streams.md.</summary>
+internal sealed class StreamRecord
+{
+    private const byte Format = 1;
+    private const int TimeAt = 1, CountAt = 9, TargetAt = 13, NamespaceAt = 29, KeyAt = 33, ContextAt = 37, HeaderBytes = 41;
+
+    private StreamRecord(long sequence, byte[] value, StreamId stream) => (Sequence, Value, Stream) = (sequence, value, stream);
+
+    /// <summary>Its sequence number; 0 before it is stored.</summary>
+    public long Sequence { get; }
+
+    /// <summary>Its stored bytes.</summary>
+    public byte[] Value { get; }
+
+    /// <summary>Its stream.</summary>
+    public StreamId Stream { get; }
+
+    /// <summary>The time at which it was sent, by the producer's clock.</summary>
+    public DateTimeOffset SentAt => DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(Value.AsSpan(TimeAt)));
+
+    /// <summary>The number of its events; 0 if it only announces a subscriber.</summary>
+    public int Count => Read(Value, CountAt);
+
+    /// <summary>The only subscription that gets it; empty for all.</summary>
+    public Guid Target => new(Value.AsSpan(TargetAt, 16));
+
+    /// <summary>The producer's serialized request context; empty if there was none.</summary>
+    public ReadOnlyMemory<byte> Context => Value.AsMemory(ContextStart, Read(Value, ContextAt));
+
+    /// <summary>The serialized list of events.</summary>
+    public ReadOnlyMemory<byte> Events => Value.AsMemory(ContextStart + Read(Value, ContextAt));
+
+    /// <summary>The number of cursors in whose queues it waits. A cache counts its memory once.</summary>
+    public int Readers { get; set; }
+
+    private int ContextStart => HeaderBytes + Read(Value, NamespaceAt) + Read(Value, KeyAt);
+
+    /// <summary>Creates a record for all subscribers of a stream.</summary>
+    public static StreamRecord Create(StreamId stream, DateTimeOffset now, int count, ReadOnlySpan<byte> context, ReadOnlySpan<byte> events)
+    {
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        header.Clear();
+        header[0] = Format;
+        BinaryPrimitives.WriteInt64LittleEndian(header[TimeAt..], now.ToUnixTimeMilliseconds());
+        BinaryPrimitives.WriteInt32LittleEndian(header[CountAt..], count);
+        BinaryPrimitives.WriteInt32LittleEndian(header[NamespaceAt..], stream.Namespace.Length);
+        BinaryPrimitives.WriteInt32LittleEndian(header[KeyAt..], stream.Key.Length);
+        BinaryPrimitives.WriteInt32LittleEndian(header[ContextAt..], context.Length);
+        return new StreamRecord(0, [.. header, .. stream.FullKey.Span, .. context, .. events], stream);
+    }
+
+    /// <summary>Reads a stored record. It is copied, so that it does not keep a whole response in memory.</summary>
+    /// <exception cref="QuorleansStorageException">The bytes are not a record of a known format.</exception>
+    public static StreamRecord Decode(long sequence, ReadOnlySpan<byte> value)
+    {
+        if (value.Length < HeaderBytes || value[0] != Format
+            || (Read(value, CountAt) | Read(value, NamespaceAt) | Read(value, KeyAt) | Read(value, ContextAt)) < 0
+            || (long)HeaderBytes + Read(value, NamespaceAt) + Read(value, KeyAt) + Read(value, ContextAt) > value.Length)
+        {
+            throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen,
+                $"The record {sequence:X16} has an unknown format. Upgrade this program to the version of the record's producer.");
+        }
+
+        ReadOnlySpan<byte> space = value.Slice(HeaderBytes, Read(value, NamespaceAt));
+        ReadOnlySpan<byte> key = value.Slice(HeaderBytes + space.Length, Read(value, KeyAt));
+        // Orleans accepts an empty key only as a string.
+        StreamId stream = key.IsEmpty ? StreamId.Create(Encoding.UTF8.GetString(space), "") : StreamId.Create(space, key);
+        return new StreamRecord(sequence, value.ToArray(), stream);
+    }
+
+    /// <summary>A copy that is sent again.</summary>
+    /// <param name="target">The only subscription that gets it; empty for all.</param>
+    /// <param name="now">The time, from which its retention counts.</param>
+    public StreamRecord Resend(Guid target, DateTimeOffset now)
+    {
+        StreamRecord copy = Create(Stream, now, Count, Context.Span, Events.Span);
+        target.TryWriteBytes(copy.Value.AsSpan(TargetAt));
+        return copy;
+    }
+
+    private static int Read(ReadOnlySpan<byte> value, int at) => BinaryPrimitives.ReadInt32LittleEndian(value[at..]);
+}

@@ -1,0 +1,76 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Quorleans.Providers;
+using Quorleans.Providers.Configuration;
+using Quorleans.Providers.Streams;
+
+namespace Orleans.Hosting;
+
+/// <summary>Adds durable, rewindable streams whose events are kept in Quorleans.</summary>
+public static class QuorleansStreamExtensions
+{
+    // A receiver waits for events inside its call, so the timer only resumes reading after the registration of a new stream.
+    private static readonly TimeSpan PumpPeriod = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>
+    /// Adds a stream provider to a silo. An event is durable when <c>OnNextAsync</c> returns; if that fails, it throws
+    /// <see cref="QuorleansStorageException"/>. Each subscriber gets the events of a stream at least once, and in order.
+    /// </summary>
+    /// <param name="builder">The silo's builder.</param>
+    /// <param name="name">The provider's name, as in <c>GetStreamProvider(name)</c>. Its events are found by it and the ServiceId.</param>
+    /// <param name="configure">Sets options, or null for the defaults.</param>
+    /// <param name="configureOrleans">Sets Orleans' own options of a persistent stream provider, such as its queue balancer.</param>
+    /// <returns>The same builder.</returns>
+    public static ISiloBuilder AddQuorleansStreams(
+        this ISiloBuilder builder, string name, Action<QuorleansStreamOptions>? configure = null,
+        Action<ISiloPersistentStreamConfigurator>? configureOrleans = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        IServiceCollection services = builder.Services;
+        if (AddOptions(services, name, configure))
+        {
+            builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });
+            services.AddOptions<StreamPullingAgentOptions>(name).Configure<IOptionsMonitor<QuorleansStreamOptions>>((agent, own) =>
+                (agent.GetQueueMsgsTimerPeriod, agent.MaxEventDeliveryTime) = (PumpPeriod, own.Get(name).MaxDeliveryTime));
+        }
+
+        configureOrleans?.Invoke(new Configurator(name, services));
+        return builder;
+    }
+
+    /// <summary>Adds a stream provider to a client, which needs the silos' ServiceId and number of queues.</summary>
+    /// <param name="builder">The client's builder.</param>
+    /// <param name="name">The provider's name on the silos.</param>
+    /// <param name="configure">Sets options, or null for the defaults. A client uses only the number of queues and the Clerk's key.</param>
+    /// <param name="configureOrleans">Sets Orleans' own options of a persistent stream provider.</param>
+    /// <returns>The same builder.</returns>
+    public static IClientBuilder AddQuorleansStreams(
+        this IClientBuilder builder, string name, Action<QuorleansStreamOptions>? configure = null,
+        Action<IClusterClientPersistentStreamConfigurator>? configureOrleans = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (AddOptions(builder.Services, name, configure)) builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });
+        configureOrleans?.Invoke(new Configurator(name, builder.Services));
+        return builder;
+    }
+
+    // Returns false if the provider exists. Both appsettings.json and the code may add it, and Orleans would start it twice.
+    private static bool AddOptions(IServiceCollection services, string name, Action<QuorleansStreamOptions>? configure)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (configure is not null) services.Configure(name, configure);
+        if (services.Any(service => service.ServiceType == typeof(StreamValidator) && name.Equals(service.ServiceKey))) return false;
+        services.AddKeyedTransient(name, (provider, _) => new StreamValidator(provider, name));
+        services.AddTransient<IConfigurationValidator>(provider => provider.GetRequiredKeyedService<StreamValidator>(name));
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, StreamCallFilter>());
+        services.ConfigureNamedOptionForLogging<QuorleansStreamOptions>(name);
+        UnreadSettings.Add(services);
+        return true;
+    }
+
+    private sealed class Configurator(string name, IServiceCollection services)
+        : NamedServiceConfigurator(name, configure => configure(services)),
+            ISiloPersistentStreamConfigurator, IClusterClientPersistentStreamConfigurator;
+}

@@ -1,0 +1,137 @@
+using System.Text;
+using Microsoft.Extensions.Time.Testing;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Tests.Clusters;
+
+namespace Quorleans.Providers.Tests.Streams;
+
+/// <summary>A queue in the store, without Orleans' runtime.</summary>
+[Collection(nameof(SharedNode))]
+public sealed class QueueLogTests(OneNode node)
+{
+    private static readonly StreamId Stream = StreamId.Create("orders", "ann");
+    private readonly FakeTimeProvider _time = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly string _name = $"shop/{Guid.NewGuid():N}";
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task StoredFormat_IsAsDocumented()
+    {
+        await AppendAsync(Open(), 1, 2);
+        string prefix = $"$streams/{{{_name}/0}}/";
+        List<ScanItem> items =
+            await node.Clerk.ScanAllAsync(new() { Prefix = Encoding.ASCII.GetBytes(prefix) }, Cancel).ToListAsync(Cancel);
+        const string Zero = "0000000000000000";
+        string sequence = $"{1_798_761_600_000_001:X16}";
+        Assert.Equal(
+            [
+                $"delivered={Zero} {Zero} {Zero}", "head/bytes=52", "head/events=1", $"head/tail={sequence}",
+                $"r/{sequence}=01" + "00D48BCEA2010000" + "01000000" + Zero + Zero + "06000000" + "03000000" + "00000000"
+                    + "6F7264657273" + "616E6E" + "0000",
+                $"s/ordersann/{sequence}=52", $"trimmed={Zero} {Zero} {Zero}",
+            ],
+            items.Select(item => Encoding.ASCII.GetString(item.Key.Span[prefix.Length..]) + "="
+                + (item.Value.Span[0] == 1 ? Convert.ToHexString(item.Value.Span) : Encoding.ASCII.GetString(item.Value.Span))));
+    }
+
+    [Fact]
+    public async Task Writers_WithDifferentClocks_NeverAppendBeforeARecordThatWasRead()
+    {
+        const int Writers = 4, Each = 50;
+        QueueLog reader = Open();
+        Task writing = Task.WhenAll(Enumerable.Range(0, Writers).Select(async writer =>
+        {
+            StreamStore store = new(node.Clerk, _name, 1, new FakeTimeProvider(_time.GetUtcNow().AddMinutes(-writer)));
+            QueueWriter own = new(store, store.Queues[0], KeyValueLimits.Default);
+            for (int i = 0; i < Each; i++) await own.AppendAsync(StreamRecord.Create(Stream, default, 1, [], [(byte)writer, (byte)i]));
+        }));
+        List<StreamRecord> read = [];
+        for (bool isLast = false; !isLast;)
+        {
+            isLast = writing.IsCompleted;
+            read.AddRange(await reader.ReadAsync(read.Count > 0 ? read[^1].Sequence : 0, long.MaxValue - 1, 1000, Cancel));
+        }
+
+        await writing;
+        Assert.Equal(
+            Enumerable.Range(0, Writers * Each),
+            read.OrderBy(static one => one.Events.Span[0]).Select(static one => (one.Events.Span[0] * Each) + one.Events.Span[1]));
+        Assert.Equal(Writers * Each, (await reader.ReadPositionsAsync(Cancel)).End.Events);
+    }
+
+    [Fact]
+    public async Task DeliveredPosition_OfASlowerReader_DoesNotGoBack()
+    {
+        QueueLog queue = Open();
+        (QueuePosition early, QueuePosition late) = (await AppendAsync(queue, 1, 0), await AppendAsync(queue, 1, 0));
+        await queue.SaveDeliveredAsync(late, Cancel);
+        await Open().SaveDeliveredAsync(early, Cancel);
+        Assert.Equal(late, (await queue.ReadPositionsAsync(Cancel)).Delivered);
+    }
+
+    [Fact]
+    public async Task Trimmer_ByAge_DeletesOnlyDeliveredRecordsThatNoCursorNeeds()
+    {
+        QueueLog queue = Open();
+        QueuePosition old = await AppendAsync(queue, 3, 0);
+        _time.Advance(TimeSpan.FromMinutes(30));
+        QueuePosition delivered = await AppendAsync(queue, 2, 0);
+        await AppendAsync(queue, 4, 0);
+        QueueTrimmer trimmer = new(queue, TimeSpan.FromHours(1), long.MaxValue, _time);
+        Assert.Equal((TimeSpan.FromMinutes(31), 9), (await TrimAsync(trimmer, delivered, long.MaxValue), await CountAsync(queue)));
+        _time.Advance(TimeSpan.FromMinutes(31));
+        Assert.Equal((TimeSpan.FromMinutes(30), 6), (await TrimAsync(trimmer, delivered, long.MaxValue), await CountAsync(queue)));
+        Assert.Equal(old, await queue.ReadTrimmedAsync(Cancel));
+
+        _time.Advance(TimeSpan.FromDays(100));
+        await TrimAsync(trimmer, delivered, needed: delivered.Sequence);
+        Assert.Equal(5, await CountAsync(queue));
+        Assert.Equal((Timeout.InfiniteTimeSpan, 4), (await TrimAsync(trimmer, delivered, long.MaxValue), await CountAsync(queue)));
+    }
+
+    [Fact]
+    public async Task Trimmer_BySize_KeepsTheNewestRecords_AndDeletesWhatACrashHasLeft()
+    {
+        QueueLog queue = Open();
+        QueuePosition crashed = await AppendAsync(queue, 2, 950), delivered = await AppendAsync(queue, 8, 950);
+        await AppendAsync(queue, 5, 950);
+        Assert.True(await queue.MoveTrimmedAsync(default, crashed, Cancel));
+        await TrimAsync(new QueueTrimmer(queue, TimeSpan.MaxValue, 3000, _time), delivered, long.MaxValue);
+        Assert.Equal((3L, 3000L), delivered.Since(await queue.ReadTrimmedAsync(Cancel)));
+        Assert.Equal(8, await CountAsync(queue));
+    }
+
+    [Fact]
+    public async Task Reader_WithAnotherNumberOfQueues_IsRefused()
+    {
+        await new StreamStore(node.Clerk, _name, 8, _time).CreateAsync(Cancel);
+        await Assert.ThrowsAsync<QuorleansStorageException>(() => new StreamStore(node.Clerk, _name, 1, _time).CheckAsync(Cancel));
+    }
+
+    private static async Task<TimeSpan> TrimAsync(QueueTrimmer trimmer, QueuePosition delivered, long needed)
+    {
+        while (true)
+            if (await trimmer.TrimAsync(delivered, needed, Cancel) is var pause && pause != TimeSpan.Zero) return pause;
+    }
+
+    private QueueLog Open() => new(node.Clerk, _name, 0, _time);
+
+    // Also checks that the index has an entry for each record, and no other.
+    private async Task<int> CountAsync(QueueLog queue)
+    {
+        int records = (await queue.ReadAsync(0, long.MaxValue - 1, 1000, Cancel)).Count;
+        ScanRequest index = new() { Prefix = new QueueKeys(_name, 0).Index(Stream) };
+        Assert.Equal(records, (await node.Clerk.ScanAsync(index, Cancel)).Items.Count);
+        return records;
+    }
+
+    private async Task<QueuePosition> AppendAsync(QueueLog queue, int count, int bytes)
+    {
+        StreamRecord record = StreamRecord.Create(Stream, _time.GetUtcNow(), 1, [], new byte[bytes]);
+        await queue.AppendAsync([.. Enumerable.Repeat(record, count)], Cancel);
+        return (await queue.ReadPositionsAsync(Cancel)).End;
+    }
+}
