@@ -35,6 +35,7 @@ internal sealed class ClientApplication
             new NodesCommand(context), new NodeCommand(context), new UserCommand(context), new DoctorCommand(context), new DemoCommand(context), new WorkloadCommand(context), new CheckHistoryCommand(context),
             new BenchCommand(context), new SecretCommand(context), new MapReduceCommand(context),
             new GrainsCommand(context), new RemindersCommand(context),
+            new StreamsCommand(context),
         };
 
         foreach (OperationCommand command in OperationCommand.All(context)) _root.Add(command);

@@ -5,6 +5,7 @@ using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
+using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Client.Commands;
 
@@ -50,6 +51,7 @@ internal sealed class RestoreCommand : ClusterCommand
         BackupReader reader = new(file, name);
         StoreFiller store = new(clerk, "Repeat the command with --overwrite to continue") { Replaces = overwrite };
         bool hasStates = false;
+        List<(byte[] Key, byte[] Value)> tails = [];
         await store.FillAsync(
             async () =>
             {
@@ -68,11 +70,23 @@ internal sealed class RestoreCommand : ClusterCommand
                         hasStates = true;
                     }
 
+                    if (prefix.Length == 0 && QueueKeys.IsTail(key.Span))
+                    {
+                        tails.Add((key.ToArray(), value.ToArray()));
+                        continue;
+                    }
+
                     await store.AddAsync(prefix.Length == 0 ? key : (byte[])[.. prefix, .. key.Span], value, times.Take(key.Span), cancellationToken);
                     progress.Report(++keys, bytes += key.Length + value.Length, all);
                 }
             });
         if (hasStates) await CatalogStore.EndRestoreAsync(clerk, cancellationToken);
+        // Running silos deliver a stream's queue when it has its tail. Its events and their subscriptions must be complete by then.
+        await store.FillAsync(
+            async () =>
+            {
+                foreach ((byte[] key, byte[] value) in tails) await store.AddAsync(key, value, timeToLiveMs: null, cancellationToken);
+            });
         BackupCommand.WriteSummary(Output, reader.Summary!, Json(parsed), toError: false, "restored");
         return ExitCode.Ok;
     }
