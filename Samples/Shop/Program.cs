@@ -8,8 +8,8 @@ builder.UseOrleans(silo =>
     silo.UseQuorleans();
     silo.AddQuorleansIndex(OrderGrain.ByCustomer);
 
-    // The stream keeps its messages in memory, and its subscriptions in the store.
-    silo.AddMemoryStreams(Orders.Provider);
+    // The stream of orders is on the same disks, so it needs no broker.
+    silo.AddQuorleansStreams(Orders.Provider);
 });
 builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
 

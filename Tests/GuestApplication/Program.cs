@@ -17,6 +17,11 @@ app.MapGet("/greetings/{name}", static (string name, IGrainFactory grains) => gr
 app.MapGet("/nodes/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<IGardenNodeGrain>(name).Name());
 app.MapPost("/news/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<INewsGrain>(name).Subscribe());
 app.MapGet("/news/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<INewsGrain>(name).CountSubscriptions());
+// These need the stream provider that a test selects in the settings.
+app.MapPost("/events/{name}/{number:int}", static (string name, int number, IClusterClient client) =>
+    client.GetStreamProvider(EventGrain.Provider).GetStream<int>(StreamId.Create(EventGrain.Namespace, name)).OnNextAsync(number));
+app.MapPost("/events/{name}/subscribe", static (string name, IGrainFactory grains) => grains.GetGrain<IFollowerGrain>(name).Subscribe());
+app.MapPost("/events/pause", static () => EventGrain.IsPaused = true);
 app.MapPost("/blocks/{grains:int}/{milliseconds:int}", static (int grains, int milliseconds, IGrainFactory factory) =>
     Task.WhenAll(Enumerable.Range(0, grains).Select(i => factory.GetGrain<IGreeterGrain>($"{Environment.ProcessId}-{i}").Block(milliseconds))));
 app.MapGet("/terms/{group}/{node}", static async (string group, string node, IGrainFactory grains) => (await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").GetState()).Term);

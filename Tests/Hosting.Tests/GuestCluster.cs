@@ -19,6 +19,9 @@ internal sealed class GuestCluster : IAsyncDisposable
 
     public int Count => _copies.Length;
 
+    /// <summary>Further settings of the copies that <see cref="BeginAsync"/> starts.</summary>
+    public string[] Settings { get; init; } = [];
+
     /// <summary>A copy that runs.</summary>
     public GuestProcess this[int copy] => _copies[copy] ?? throw new InvalidOperationException($"Copy {copy} does not run.");
 
@@ -31,7 +34,8 @@ internal sealed class GuestCluster : IAsyncDisposable
 
     /// <summary>Starts a copy and does not wait.</summary>
     public async Task BeginAsync(int copy) =>
-        _copies[copy] = await GuestProcess.BeginAsync(_folder, PortOf(copy), [.. _nodes, string.Create(CultureInfo.InvariantCulture, $"Orleans:Quorleans:Node=n{copy + 1}")]);
+        _copies[copy] = await GuestProcess.BeginAsync(_folder, PortOf(copy),
+            [.. _nodes, .. Settings, string.Create(CultureInfo.InvariantCulture, $"Orleans:Quorleans:Node=n{copy + 1}")]);
 
     /// <summary>Starts a copy again that knows the address of the first node only.</summary>
     public async Task StartFromSeedAsync(int copy)
@@ -43,6 +47,9 @@ internal sealed class GuestCluster : IAsyncDisposable
     /// <summary>Starts a copy without a node. It knows the address of the last node only.</summary>
     public Task<GuestProcess> StartWithoutNodeAsync() =>
         GuestProcess.StartAsync(_folder, PortOf(Count), string.Create(CultureInfo.InvariantCulture, $"Orleans:Quorleans:Nodes:0=127.0.0.1:{PortOf(Count - 1) + 3}"), "Orleans:Quorleans:StoresData=false");
+
+    /// <summary>The port of a copy's gateway.</summary>
+    public int GatewayOf(int copy) => PortOf(copy) + 2;
 
     /// <summary><c>kill -9</c>.</summary>
     public async Task KillAsync(int copy)

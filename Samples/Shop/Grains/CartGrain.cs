@@ -22,10 +22,6 @@ public interface ICartGrain : IGrainWithStringKey
     /// <summary>Orders what is in the cart.</summary>
     [Alias("CheckOut")]
     Task<Cart> CheckOut();
-
-    /// <summary>The warehouse has an order.</summary>
-    [Alias("Confirm")]
-    Task Confirm(Guid order);
 }
 
 /// <summary>The stored state of a cart.</summary>
@@ -36,7 +32,7 @@ public sealed class CartState
     [Id(0)]
     public Dictionary<string, int> Items { get; set; } = [];
 
-    /// <summary>Orders that the warehouse has not confirmed yet.</summary>
+    /// <summary>Orders that the stream has not confirmed yet. A crash may come between the writes of cart and stream.</summary>
     [Id(1)]
     public List<Order> Unconfirmed { get; set; } = [];
 
@@ -98,21 +94,15 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
         Order order = new(Guid.NewGuid(), this.GetPrimaryKeyString(), new Dictionary<string, int>(state.State.Items), time.GetUtcNow());
         state.State.Items.Clear();
         state.State.Unconfirmed.Add(order);
-        Cart cart = await SaveAsync();
-        await PublishAsync(order);
-        return cart;
+        await SaveAsync();
+        await SendOrdersAsync();
+        return await Get();
     }
 
-    /// <inheritdoc/>
-    public async Task Confirm(Guid order)
-    {
-        if (state.State.Unconfirmed.RemoveAll(open => open.Id == order) > 0) await state.WriteStateAsync();
-    }
-
-    /// <summary>Empties the cart that the customer left, and sends unconfirmed orders again: a stream in memory loses them when its process dies.</summary>
+    /// <summary>Empties the cart that the customer left, and sends the orders of a checkout that was interrupted.</summary>
     public async Task ReceiveReminder(string reminderName, TickStatus status)
     {
-        foreach (Order order in state.State.Unconfirmed.ToArray()) await PublishAsync(order);
+        await SendOrdersAsync();
         if (state.State.Items.Count > 0 && time.GetUtcNow() - state.State.ChangedAt >= TimeSpan.FromMinutes(configuration.GetValue("Shop:CartMinutes", 30)))
         {
             state.State.Items.Clear();
@@ -120,6 +110,15 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
         }
 
         if (state.State.Items.Count == 0 && state.State.Unconfirmed.Count == 0 && await this.GetReminder(CareReminder) is { } reminder) await this.UnregisterReminder(reminder);
+    }
+
+    // When the stream has taken an order, the order is durable and the cart can forget it.
+    private async Task SendOrdersAsync()
+    {
+        if (state.State.Unconfirmed.Count == 0) return;
+        foreach (Order order in state.State.Unconfirmed) await PublishAsync(order);
+        state.State.Unconfirmed.Clear();
+        await state.WriteStateAsync();
     }
 
     private async Task<Cart> SaveAsync()

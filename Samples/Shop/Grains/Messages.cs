@@ -2,7 +2,7 @@ namespace Quorleans.Samples.Shop.Grains;
 
 /// <summary>A customer's cart.</summary>
 /// <param name="Items">Products and how many of each.</param>
-/// <param name="Orders">How many orders the warehouse has not confirmed yet.</param>
+/// <param name="Orders">How many orders the stream has not confirmed yet.</param>
 [GenerateSerializer, Immutable, Alias("shop.Cart")]
 public sealed record Cart(Dictionary<string, int> Items, int Orders);
 

@@ -1,3 +1,4 @@
+using Orleans.Concurrency;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 
@@ -7,15 +8,19 @@ namespace Quorleans.Samples.Shop.Grains;
 [Alias("shop.IWarehouseGrain")]
 public interface IWarehouseGrain : IGrainWithStringKey
 {
-    /// <summary>The latest orders, the newest first.</summary>
-    [Alias("Latest")]
+    /// <summary>The latest packed orders, the newest first. It answers while an order is being packed.</summary>
+    [Alias("Latest"), AlwaysInterleave]
     Task<Order[]> Latest();
 }
 
-/// <summary>The warehouse. It listens to the stream of orders, keeps each order once, and then confirms it to the cart that it came from.</summary>
+/// <summary>The warehouse. It listens to the stream of orders, and packs one after the other. The others wait in the stream.</summary>
 /// <param name="orders">The latest orders, in the default storage.</param>
+/// <param name="configuration">Has the setting <c>Shop:PackingSeconds</c>.</param>
+/// <param name="time">The clock.</param>
 [ImplicitStreamSubscription(Orders.Stream)]
-public sealed class WarehouseGrain([PersistentState("orders")] IPersistentState<List<Order>> orders) : Grain, IWarehouseGrain, IStreamSubscriptionObserver
+public sealed class WarehouseGrain(
+    [PersistentState("orders")] IPersistentState<List<Order>> orders, IConfiguration configuration, TimeProvider time)
+    : Grain, IWarehouseGrain, IStreamSubscriptionObserver
 {
     private const int Kept = 100;
 
@@ -25,15 +30,17 @@ public sealed class WarehouseGrain([PersistentState("orders")] IPersistentState<
     /// <inheritdoc/>
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<Order>().ResumeAsync(ReceiveAsync);
 
+    // The stream delivers an order again until this method has returned, so an order can arrive twice.
     private async Task ReceiveAsync(Order order, StreamSequenceToken? token)
     {
         if (!orders.State.Exists(known => known.Id == order.Id))
         {
+            await Task.Delay(TimeSpan.FromSeconds(configuration.GetValue("Shop:PackingSeconds", 2.0)), time);
             orders.State.Add(order);
             if (orders.State.Count > Kept) orders.State.RemoveAt(0);
-            await orders.WriteStateAsync();
         }
 
-        await GrainFactory.GetGrain<ICartGrain>(order.Customer).Confirm(order.Id);
+        // Also for a known order, whose first write may have failed.
+        await orders.WriteStateAsync();
     }
 }
