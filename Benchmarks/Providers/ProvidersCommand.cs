@@ -18,7 +18,7 @@ internal sealed class ProvidersCommand : Command
     private readonly Option<double> _seconds = new("--seconds") { Description = "How long each storage is written, and then read, in a round. At most 8.", DefaultValueFactory = static _ => 2, HelpName = "S" };
     private readonly Option<string?> _only = new("--only")
     {
-        Description = "Only one part: indexes; or one storage, quorleans or redis, whose figures have no marks.", HelpName = "NAME",
+        Description = "Only one part: indexes or streams; or one storage, quorleans or redis, whose figures have no marks.", HelpName = "NAME",
     };
 
     private readonly Option<int> _states = new("--states")
@@ -30,10 +30,10 @@ internal sealed class ProvidersCommand : Command
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
 
     public ProvidersCommand()
-        : base("providers", "Measure grain states in Quorleans beside Microsoft.Orleans.Persistence.Redis, and their indexes: "
-            + "about three minutes. Status 1 when a mark is missed.")
+        : base("providers", "Measure grain states in Quorleans beside Microsoft.Orleans.Persistence.Redis, their indexes, "
+            + "and streams: about four minutes. Status 1 when a mark is missed.")
     {
-        _only.AcceptOnlyFromAmong("quorleans", "redis", "indexes");
+        _only.AcceptOnlyFromAmong("quorleans", "redis", "indexes", "streams");
         foreach (Option option in (Option[])[_rounds, _seconds, _states, _only, _folder]) Add(option);
         _states.Validators.Add(static result =>
         {
@@ -53,7 +53,7 @@ internal sealed class ProvidersCommand : Command
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        Report.Begin("three silos, their nodes and Redis share them");
+        Report.Begin("three silos, their nodes and the peers share them");
         string? only = parsed.GetValue(_only);
         if (only is null or "redis" && StoreKind.Of(StoreKind.Redis).Missing() is { } missing)
         {
@@ -64,6 +64,10 @@ internal sealed class ProvidersCommand : Command
         DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
         try
         {
+            (int rounds, TimeSpan time) = (parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)));
+            IReadOnlyList<Mark> streams =
+                only is null or "streams" ? await StreamsPart.RunAsync(folder, rounds, time, cancellationToken) : [];
+            if (only == "streams") return Report.End(streams);
             await using IPeerServers? redis = only is "quorleans" or "indexes"
                 ? null
                 : await RedisServer.StartAsync(folder.CreateSubdirectory("redis").FullName, cancellationToken);
@@ -73,11 +77,10 @@ internal sealed class ProvidersCommand : Command
             });
             await cluster.StartAsync(cancellationToken);
             string[] storages = only is null ? [Storages.Quorleans, Storages.Redis] : ["bench-" + only];
-            (int rounds, TimeSpan time) = (parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)));
             List<Mark> marks = only == "indexes" ? [] : [.. await MeasureAsync(cluster, storages, rounds, time, cancellationToken)];
             IndexRun indexes = new(cluster.GetServices("n1")!, parsed.GetValue(_states));
             if (only is null or "indexes") marks.AddRange(await indexes.MeasureAsync(rounds, time, cancellationToken));
-            return Report.End(marks);
+            return Report.End([.. marks, .. streams]);
         }
         finally
         {
