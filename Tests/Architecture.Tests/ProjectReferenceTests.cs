@@ -15,6 +15,7 @@ public sealed class ProjectReferenceTests
         ["Raft.Storage"] = ["Raft.Core"],
         ["Raft.Node"] = ["Raft.Core", "Raft.Storage"],
         ["KeyValue.Contracts"] = [],
+        ["KeyValue.Autopilot"] = [],
         ["KeyValue.Controller"] = ["KeyValue.Contracts", "Raft.Core"],
         ["KeyValue.Handoff"] = ["KeyValue.Contracts"],
         ["KeyValue.Members"] = ["KeyValue.Contracts", "Raft.Core"],
@@ -27,6 +28,7 @@ public sealed class ProjectReferenceTests
         ["Hosting"] =
         [
             "Providers", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "KeyValue.Store", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks",
+            "KeyValue.Autopilot",
         ],
         ["Silo"] = ["Hosting", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "Raft.Core", "Raft.Storage", "Raft.Node"],
         ["Linearizability"] = [],
@@ -52,6 +54,7 @@ public sealed class ProjectReferenceTests
     [
         "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Contracts", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
         "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "MapReduce.Worker",
+        "KeyValue.Autopilot",
     ];
 
     public static TheoryData<string> Projects => new(Allowed.Keys);
@@ -81,6 +84,7 @@ public sealed class ProjectReferenceTests
     [InlineData("Shared")]
     [InlineData("Raft.Core")]
     [InlineData("KeyValue.Contracts")]
+    [InlineData("KeyValue.Autopilot")]
     [InlineData("KeyValue.Controller")]
     [InlineData("KeyValue.Members")]
     [InlineData("KeyValue.Store")]

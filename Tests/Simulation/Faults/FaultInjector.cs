@@ -29,6 +29,9 @@ internal sealed class FaultInjector
     /// <summary>With several groups: the living ones. A fault of a group affects one of them.</summary>
     internal Func<IReadOnlyList<Checker>>? Groups { get; init; }
 
+    /// <summary>Whether a node must not start yet, or ever again.</summary>
+    internal Func<SimulatedNode, bool>? StaysDown { get; init; }
+
     /// <summary>Called once, when the next shard is frozen; of the sharded world.</summary>
     internal Action<ShardMove>? NextFreeze { get; set; }
 
@@ -141,7 +144,7 @@ internal sealed class FaultInjector
 
     private void TryStart(SimulatedNode node)
     {
-        if (node.IsUp || Checker.Lost.Contains(node)) return;
+        if (node.IsUp || Checker.Lost.Contains(node) || StaysDown?.Invoke(node) == true) return;
         if (!_nodes.Start(node) && !Checker.Lost.Contains(node)) StartLater(node, 200_000);
     }
 

@@ -32,6 +32,7 @@ public sealed record SimulationOptions
     [
         "full", "network", "process", "disk", "leader", "client", "membership", "calm",
         ShardedSimulator.Profile, ShardedSimulator.WatchProfile, ShardedSimulator.TransactionProfile, ShardedSimulator.CaptureProfile,
+        AutopilotSimulator.Profile,
     ];
 
     /// <summary>The options as a command line.</summary>

@@ -51,6 +51,7 @@ public sealed class Simulator
     public static RunResult Run(SimulationOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (options.Profile == AutopilotSimulator.Profile) return new AutopilotSimulator(options).Run();
         return ShardedSimulator.Runs(options.Profile) ? new ShardedSimulator(options).Run() : new Simulator(options).Run();
     }
 

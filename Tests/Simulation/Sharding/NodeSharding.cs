@@ -125,6 +125,8 @@ internal sealed class NodeSharding
         List<string> nodes = [.. _cluster.ControllerNodes];
         foreach (ControllerNode known in Map?.Nodes ?? [])
             if (!nodes.Contains(known.Name)) nodes.Add(known.Name);
+        if (_cluster.Options.AsksAllNodes)
+            nodes.AddRange([.. _cluster.Base.Nodes.Where(static node => node.IsUp).Select(static node => node.Name).Except(nodes)]);
         return nodes;
     }
 
@@ -150,7 +152,7 @@ internal sealed class NodeSharding
         }
 
         _busy = false;
-        Wait(_again ? World.StepUs : _node.Elapsing(_reconciler.PauseMs * 1000L));
+        Wait(_again ? World.StepUs : _node.Elapsing(_reconciler.PauseMs * 1000L * _cluster.Options.PollsEvery));
     }
 
     private async Task RoundAsync()

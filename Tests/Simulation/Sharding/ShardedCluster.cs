@@ -42,6 +42,15 @@ public sealed record ShardedClusterOptions
 
     /// <summary>Receives the changes of each node's stores, for watches; null: nobody does.</summary>
     public Action<SimulatedNode, StoreChanges>? Changed { get; init; }
+
+    /// <summary>Called when a node has started; null: nobody is.</summary>
+    public Action<SimulatedNode>? Started { get; init; }
+
+    /// <summary>The factor by which nodes read the controller's map less often. Those reads are most of an idle cluster's events.</summary>
+    public int PollsEvery { get; init; } = 1;
+
+    /// <summary>Whether nodes also look for the controller on every running node, as silos do. It may have left all nodes that they know.</summary>
+    public bool AsksAllNodes { get; init; }
 }
 
 /// <summary>
@@ -112,6 +121,7 @@ public sealed class ShardedCluster
     {
         if (Options.HasFirstGroup) node.CreateGroup(FirstGroup, _firstMembers);
         _shardings[node] = new NodeSharding(this, node);
+        Options.Started?.Invoke(node);
     }
 
     private IStateMachine MakeMachine(SimulatedNode node, GroupId group)
