@@ -158,7 +158,7 @@ public sealed class ControllerStateMachine : IStateMachine, IVersionedMachine
 
     private ControllerResult Execute(ref ControllerState state, ControllerCommand command, LogIndex index)
     {
-        var edit = new MapEdit(state.Map, _options, index.Value);
+        var edit = new MapEdit(state.Map, _options, index.Value) { ClusterVersion = state.Version };
         ControllerResult result = edit.Execute(command);
         if (result.Status == ControllerStatus.Ok) state = state.With(edit, _options.Limits);
         return result;

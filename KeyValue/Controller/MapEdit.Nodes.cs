@@ -11,7 +11,8 @@ internal sealed partial class MapEdit
         {
             if (_nodes[at].NodeId == node.NodeId) return Done;
             // The group's replica is still on the other disk. Its membership must change first.
-            if (Bearing(node.Name) is { } group) return Refuse(ControllerStatus.NodeInUse, group.Gid);
+            GroupPlace? bearing = ClusterVersion >= ClusterFormats.Autopilot ? BearingOtherDisk(node) : Bearing(node.Name);
+            if (bearing is { } group) return Refuse(ControllerStatus.NodeInUse, group.Gid);
             _nodes[at] = node;
             return Changed();
         }
@@ -28,6 +29,16 @@ internal sealed partial class MapEdit
         _nodes.Remove(node);
         for (int i = _gone.Count - 1; i >= 0; i--) Forget(i, name);
         return Changed();
+    }
+
+    private GroupPlace? BearingOtherDisk(ControllerNode node)
+    {
+        foreach (GroupPlace group in _groups)
+        {
+            if (group.IsOn(node.Name) && !group.Nodes.Contains(node)) return group;
+        }
+
+        return null;
     }
 
     private ControllerNode? NodeOf(string name)

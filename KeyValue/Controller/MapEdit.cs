@@ -17,6 +17,9 @@ internal sealed partial class MapEdit(ShardMap map, ControllerOptions options, l
     private readonly List<GroupPlace> _gone = [.. map.Gone];
     private readonly List<ControllerNode> _nodes = [.. map.Nodes];
 
+    /// <summary>The group's cluster version.</summary>
+    public int ClusterVersion { get; init; } = ClusterFormats.First;
+
     /// <summary>Whether the map has changed.</summary>
     public bool IsChanged { get; private set; }
 

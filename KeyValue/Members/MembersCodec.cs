@@ -9,9 +9,10 @@ namespace Quorleans.KeyValue.Members;
 /// insert = 0x01 write     update = 0x02 write  u rowEtag     alive = 0x03  s silo  z age     retire = 0x04  s node     defunct = 0x05  z age     all = 0x06
 /// take   = 0x07  s node  z lease     end = 0x08  s node     add = 0x09 node     remove = 0x0a  s node     place = 0x0b node
 /// user   = 0x0c person     remove user = 0x0d  s name     secret = 0x0e  b secret
+/// pilot  = 0x0f  entry     entry = u version  b record
 /// write  = request(16)  u tableEtag  u tableVersion  s silo  s node  u status  z aliveAge  z signAge  b entry
 /// node   = s name  s address  u silo  u gateway  u http  u peer
-/// query  = 0x41 | 0x42  s silo | 0x43 | 0x44                                              person = s name  u role  b verifier
+/// query  = 0x41 | 0x42  s silo | 0x43 | 0x44 | 0x45                                       person = s name  u role  b verifier
 /// result = status(1)      answer = u version  u etag  u count row*      row = s silo  s node  u status  u etag  z written  z alive  z sign  b entry
 /// nodes  = u version  u count node*  u count (s name)*                                    users  = u version  b secret  u count person*
 /// </code>
@@ -20,6 +21,7 @@ public static class MembersCodec
 {
     private const byte Insert = 1, Update = 2, Alive = 3, Retire = 4, Defunct = 5, All = 6, Take = 7, End = 8, Add = 9, Remove = 10, Place = 11, User = 12, Unuser = 13, Secret = 14,
         ReadTable = 0x41, ReadOne = 0x42, ReadAdded = 0x43, ReadPeople = 0x44;
+    private const byte Autopilot = 15, ReadRecord = 0x45;
     private const int GuidBytes = 16, MaxPort = 65535;
 
     /// <summary>The query for the whole table.</summary>
@@ -46,6 +48,12 @@ public static class MembersCodec
 
     /// <summary>Whether a query is the one for the users.</summary>
     public static bool IsReadUsers(ReadOnlySpan<byte> payload) => payload is [ReadPeople];
+
+    /// <summary>The query for the autopilot's record.</summary>
+    internal static byte[] ReadAutopilot() => [ReadRecord];
+
+    /// <summary>Whether a query is the one for the autopilot's record.</summary>
+    internal static bool IsReadAutopilot(ReadOnlySpan<byte> payload) => payload is [ReadRecord];
 
     /// <summary>Writes a command.</summary>
     public static byte[] Encode(MembersCommand command)
@@ -109,6 +117,10 @@ public static class MembersCodec
                 writer.Byte(Secret);
                 writer.Bytes(keep.Secret.Span);
                 break;
+            case PutAutopilot put:
+                writer.Byte(Autopilot);
+                Write(writer, put.Entry);
+                break;
             default:
                 throw new ArgumentException("That is not a command of the membership table.", nameof(command));
         }
@@ -139,6 +151,7 @@ public static class MembersCodec
             User => new PutUser(ReadUser(ref reader, payload)),
             Unuser => new RemoveUser(Text(ref reader)),
             Secret => new KeepSecret(Verifier(ref reader, payload)),
+            Autopilot => new PutAutopilot(ReadAutopilot(ref reader, payload)),
             _ => null,
         };
         bool isNamed = command is not (WriteRow { Silo: "" } or WriteRow { Node: "" } or KeepAlive { Silo: "" } or RetireNode { Node: "" } or TakeTurn { Node: "" } or EndTurn { Node: "" }
@@ -221,6 +234,32 @@ public static class MembersCodec
         UsersAnswer users = ReadUsers(ref reader, payload);
         return reader.AtEnd ? users : throw new InvalidDataException("That is not a list of users.");
     }
+
+    /// <summary>Writes the autopilot's record.</summary>
+    internal static byte[] Encode(AutopilotEntry entry)
+    {
+        PayloadWriter writer = new();
+        Write(writer, entry);
+        return writer.ToArray();
+    }
+
+    /// <summary>Reads the autopilot's record.</summary>
+    /// <exception cref="InvalidDataException">It is malformed.</exception>
+    internal static AutopilotEntry ReadAutopilot(ReadOnlyMemory<byte> payload)
+    {
+        PayloadReader reader = new(payload.Span);
+        AutopilotEntry entry = ReadAutopilot(ref reader, payload);
+        return reader.AtEnd ? entry : throw new InvalidDataException("That is not the autopilot's record.");
+    }
+
+    internal static void Write(PayloadWriter writer, AutopilotEntry entry)
+    {
+        writer.Varint(entry.Version);
+        writer.Bytes(entry.Record.Span);
+    }
+
+    internal static AutopilotEntry ReadAutopilot(ref PayloadReader reader, ReadOnlyMemory<byte> source) =>
+        new(reader.Varint(), Bytes(ref reader, source));
 
     internal static void Write(PayloadWriter writer, UsersAnswer users)
     {

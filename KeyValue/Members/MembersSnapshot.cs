@@ -3,19 +3,20 @@ using Quorleans.Raft;
 namespace Quorleans.KeyValue.Members;
 
 /// <summary>
-/// Writes and reads snapshots of the membership table, version 4 (parts as in <see cref="MembersCodec"/>; the storage's files have checksums of their own):
+/// Writes and reads snapshots of the membership table, version 5 (parts as in <see cref="MembersCodec"/>; the storage's files have checksums of their own):
 /// <code>
-/// snapshot = "QMEM"  version(1 byte)  u clusterVersion  u logTime  s turn  z turnUntil  answer  u count (request(16)  status(1))*  nodes  users
+/// snapshot = "QMEM"  version(1 byte)  u clusterVersion  u logTime  s turn  z turnUntil  answer  u count (request(16)  status(1))*  nodes  users  entry
 /// </code>
+/// Version 4, without the autopilot's entry, is written until there is one.
 /// Version 3, without users, is written until there is a user. Versions 2, without the cluster version, and 1, without that and the nodes, are written as long as the cluster version
 /// is 1, so that a node with an older program can read them: version 1 until the first node is added or removed.
 /// </summary>
 /// <param name="state">The state. It must not change.</param>
 internal sealed class MembersSnapshot(MembersState state) : ISnapshotView
 {
-    public const byte Version = 4;
+    public const byte Version = 5;
 
-    private const byte WithoutNodes = 1, WithoutClusterVersion = 2, WithoutUsers = 3;
+    private const byte WithoutNodes = 1, WithoutClusterVersion = 2, WithoutUsers = 3, WithoutAutopilot = 4;
 
     // Limits the memory that a damaged file can allocate: slightly more than all rows of maximum length.
     private const int MaxBytes = 2 * MembersLimits.MaxRows * (MembersLimits.MaxEntryBytes + 1024);
@@ -32,7 +33,12 @@ internal sealed class MembersSnapshot(MembersState state) : ISnapshotView
     {
         PayloadWriter writer = new(4096);
         writer.Raw(Magic);
-        byte version = state.ClusterVersion != ClusterFormats.First ? state.UsersVersion == 0 ? WithoutUsers : Version : state.NodesVersion == 0 ? WithoutNodes : WithoutClusterVersion;
+        byte version = state switch
+        {
+            { ClusterVersion: ClusterFormats.First } => state.NodesVersion == 0 ? WithoutNodes : WithoutClusterVersion,
+            { Autopilot.Version: > 0 } => Version,
+            _ => state.UsersVersion == 0 ? WithoutUsers : WithoutAutopilot,
+        };
         writer.Byte(version);
         if (version > WithoutClusterVersion) writer.Varint((long)state.ClusterVersion);
         writer.Varint(state.TimeMs);
@@ -48,6 +54,7 @@ internal sealed class MembersSnapshot(MembersState state) : ISnapshotView
 
         if (version != WithoutNodes) MembersCodec.Write(writer, state.NodesAnswer);
         if (version > WithoutUsers) MembersCodec.Write(writer, state.UsersAnswer);
+        if (version > WithoutAutopilot) MembersCodec.Write(writer, state.Autopilot);
         cancellationToken.ThrowIfCancellationRequested();
         destination.Write(writer.Written);
     }
@@ -87,6 +94,8 @@ internal sealed class MembersSnapshot(MembersState state) : ISnapshotView
 
         if (version != WithoutNodes) state = Add(state, MembersCodec.ReadNodes(ref reader));
         if (version > WithoutUsers) state = Add(state, MembersCodec.ReadUsers(ref reader, all.AsMemory(Magic.Length + 1)));
+        if (version > WithoutAutopilot)
+            state = state with { Autopilot = MembersCodec.ReadAutopilot(ref reader, all.AsMemory(Magic.Length + 1)) };
         return reader.AtEnd ? state : throw Invalid("it is too short or too long");
     }
 

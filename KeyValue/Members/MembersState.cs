@@ -50,6 +50,9 @@ internal sealed record MembersState
     /// <summary>The users as one answer.</summary>
     public UsersAnswer UsersAnswer => UsersVersion == 0 ? UsersAnswer.None : new UsersAnswer(UsersVersion, Secret, [.. Users.Values]);
 
+    /// <summary>The autopilot's record.</summary>
+    public AutopilotEntry Autopilot { get; init; } = AutopilotEntry.None;
+
     /// <summary>The recent inserts and updates with their results, oldest first.</summary>
     public ImmutableList<(Guid Request, MembersStatus Status)> Remembered { get; init; } = [];
 

@@ -32,6 +32,9 @@ public sealed class MembersStateMachine : IStateMachine, IVersionedMachine
     /// <summary>The added and removed nodes that this replica has applied. Any thread may read them.</summary>
     public NodesAnswer Nodes => _state.NodesAnswer;
 
+    /// <summary>The autopilot's record that this replica has applied. Any thread may read it.</summary>
+    internal AutopilotEntry Autopilot => _state.Autopilot;
+
     /// <inheritdoc/>
     /// <exception cref="InvariantViolationException"><see cref="Validate"/> refuses the entry, or log time went back.</exception>
     public ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult)
@@ -54,6 +57,7 @@ public sealed class MembersStateMachine : IStateMachine, IVersionedMachine
     {
         if (MembersCodec.IsReadNodes(request.Span)) return MembersCodec.Encode(_state.NodesAnswer);
         if (MembersCodec.IsReadUsers(request.Span)) return MembersCodec.Encode(_state.UsersAnswer);
+        if (MembersCodec.IsReadAutopilot(request.Span)) return MembersCodec.Encode(_state.Autopilot);
         if (!MembersCodec.TryReadQuery(request.Span, out string? silo)) throw new ArgumentException("That is not a query of the membership table.", nameof(request));
         MembersRow? one = silo is null ? null : _state.Rows.GetValueOrDefault(silo);
         IReadOnlyList<MembersRow> rows = silo is null ? [.. _state.Rows.Values] : one is null ? [] : [one];
@@ -65,6 +69,7 @@ public sealed class MembersStateMachine : IStateMachine, IVersionedMachine
     {
         if (payload.Length > MembersLimits.MaxRequestBytes) return $"The request has {payload.Length} bytes; the limit is {MembersLimits.MaxRequestBytes}.";
         if (!isQuery && RaiseVersion.Is(payload.Span)) return RaiseVersion.Read(payload.Span, Formats, out _).Message;
+        if (isQuery && MembersCodec.IsReadAutopilot(payload.Span)) return null;
         bool isValid = isQuery ? MembersCodec.IsReadNodes(payload.Span) || MembersCodec.IsReadUsers(payload.Span) || MembersCodec.TryReadQuery(payload.Span, out _) : MembersCodec.TryReadCommand(payload) is not null;
         if (!isValid) return "The request to the membership table is malformed.";
         return isQuery ? null : ClusterFormats.Refusal(VersionNeededBy(payload.Span), ClusterVersion);
@@ -126,6 +131,10 @@ public sealed class MembersStateMachine : IStateMachine, IVersionedMachine
                 return MembersStatus.Done;
             case KeepSecret keep:
                 if (state.Secret.IsEmpty) state = state with { UsersVersion = state.UsersVersion + 1, Secret = keep.Secret };
+                return MembersStatus.Done;
+            case PutAutopilot put:
+                if (put.Entry.Version != state.Autopilot.Version) return MembersStatus.Conflict;
+                state = state with { Autopilot = new AutopilotEntry(put.Entry.Version + 1, put.Entry.Record.ToArray()) };
                 return MembersStatus.Done;
             case RemoveNode remove:
                 return Remove(ref state, remove.Node);

@@ -82,6 +82,24 @@ public sealed class MembersStateMachineTests
     }
 
     [Fact]
+    public void AutopilotsRecord_ChangesByCompareAndSet_IsInSnapshots_AndNeedsItsClusterVersion()
+    {
+        PutAutopilot first = new(new AutopilotEntry(0, "Paused * *\n"u8.ToArray()));
+        byte withoutRecord = Snapshot(_machine)[4];
+        Assert.Equal(MembersStatus.Done, Apply(first));
+        Assert.Equal(MembersStatus.Conflict, Apply(new PutAutopilot(new AutopilotEntry(0, default))));
+        byte[] snapshot = Snapshot(_machine);
+        Assert.Equal<byte>([3, 5], [withoutRecord, snapshot[4]]);
+        MembersStateMachine copy = new();
+        copy.Install(copy.Load(new MemoryStream(snapshot), CancellationToken.None));
+        AutopilotEntry read = MembersCodec.ReadAutopilot(copy.Query(MembersCodec.ReadAutopilot()));
+        Assert.Equal(1, read.Version);
+        Assert.Equal(first.Entry.Record.ToArray(), read.Record.ToArray());
+        string? refusal = new MembersStateMachine { ClusterVersion = 3 }.Validate(MembersCodec.Encode(first), isQuery: false);
+        Assert.Contains("needs cluster version 4", refusal, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Nodes_AreAddedAndRemoved_EachOnce_AndTheirNamesAreNeverUsedAgain()
     {
         MemberNode four = new("n4", "10.0.0.4", 1, 2, 3, 4), five = new("n5", "10.0.0.5", 1, 2, 3, 4);

@@ -90,6 +90,16 @@ public sealed class BadInputTests
     }
 
     [Fact]
+    public void RegisterNode_AcceptsANewDisk_OnceNoGroupIsOnTheOldOne()
+    {
+        ControllerNode replaced = new("n1", new Guid(99, 0, 0, new byte[8]));
+        GroupPlace group = _controller.Map.Groups[0];
+        _controller.Report(new MembersChangedCommand(group.Gid, group.Incarnation, 9, group.Nodes.SetItem(0, replaced)));
+        Assert.Equal(ControllerStatus.Ok, _controller.Report(new RegisterNodeCommand(replaced)).Status);
+        Assert.Contains(replaced, _controller.Map.Nodes);
+    }
+
+    [Fact]
     public void RemoveNode_IsRefused_WhileAGroupIsOnIt()
     {
         AssertRefused(ControllerStatus.NodeInUse, "1", new RemoveNodeCommand("n2"));

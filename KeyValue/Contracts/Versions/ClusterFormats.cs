@@ -43,6 +43,12 @@ public sealed record ClusterFormats
     /// </summary>
     public const int Indexes = 4;
 
+    /// <summary>
+    /// From this version on, the membership table keeps the autopilot's record, and the shard controller registers a node's new disk as
+    /// soon as no group is on the old one.
+    /// </summary>
+    public const int Autopilot = 4;
+
     /// <summary>The formats of this program.</summary>
     public static ClusterFormats Own { get; } = new();
 
@@ -60,8 +66,9 @@ public sealed record ClusterFormats
     /// <summary>The version that each format of the shard controller's commands needs (<see cref="ControllerCodec"/>).</summary>
     public ImmutableArray<int> ControllerCommands { get; init; } = [First];
 
-    /// <summary>The version that each kind of the membership table's commands needs, from Insert (1) to Secret (14).</summary>
-    public ImmutableArray<int> MembersCommands { get; init; } = [First, First, First, First, First, First, First, First, First, First, 2, 2, 2, 2];
+    /// <summary>The version that each kind of the membership table's commands needs, from Insert (1) to Autopilot (15).</summary>
+    public ImmutableArray<int> MembersCommands { get; init; } =
+        [First, First, First, First, First, First, First, First, First, First, 2, 2, 2, 2, Autopilot];
 
     /// <summary>The version that an entry of a replica group or of the shard controller needs.</summary>
     /// <param name="payload">The entry.</param>
