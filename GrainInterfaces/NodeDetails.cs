@@ -74,4 +74,19 @@ public sealed record NodeDetails
 
     /// <summary>The value of <see cref="DataBytes"/> from which it refuses writes that add data; 0 when unknown.</summary>
     [Id(19)] public long DataLimitBytes { get; init; }
+
+    /// <summary>Its failure domain, such as a rack or an availability zone; null if it names none.</summary>
+    [Id(40)] public string? Zone { get; init; }
+
+    /// <summary>The name of its machine; null from earlier programs.</summary>
+    [Id(41)] internal string? Machine { get; init; }
+
+    /// <summary>The id of its data directory; empty from earlier programs.</summary>
+    [Id(42)] internal Guid DiskId { get; init; }
+
+    /// <summary>A random id if its log was damaged at its start, and it could begin with an empty one; otherwise empty.</summary>
+    [Id(43)] internal Guid Damage { get; init; }
+
+    /// <summary>The autopilot's state as this node knows it; null if it has no autopilot.</summary>
+    [Id(44)] internal AutopilotStatus? Autopilot { get; init; }
 }

@@ -58,6 +58,10 @@ internal interface ICluster : IAsyncDisposable
     /// <exception cref="UnauthorizedAccessException">The user has another role.</exception>
     Task RequireOperatorAsync(CancellationToken cancellationToken);
 
+    /// <summary>Calls the autopilot on a node. The call may arrive twice.</summary>
+    /// <exception cref="ClientException">The node does not answer.</exception>
+    Task<T> AskAutopilotAsync<T>(string node, Func<IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken);
+
     /// <summary>Captures a consistent snapshot of all keys and values.</summary>
     /// <param name="timeout">The time to wait for groups without a leader and for moving shards.</param>
     /// <param name="cancellationToken">Gives up.</param>

@@ -204,6 +204,20 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     }
 
     /// <inheritdoc/>
+    public async Task<T> AskAutopilotAsync<T>(string node, Func<IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _calls.CallAsync(
+                node, route => call(route.GetGrain<IAutopilotGrain>(node)), HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+        }
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
+        {
+            throw new ClientException($"the autopilot on {node} does not answer ({FailedCall.Of(node, null, e).Error}); repeat the command", e);
+        }
+    }
+
+    /// <inheritdoc/>
     public async Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         try

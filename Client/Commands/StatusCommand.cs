@@ -6,8 +6,8 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>status</c>: every replica of every group, and the alarms.</summary>
 internal sealed class StatusCommand(ClientContext context) : ClusterCommand(context, "status",
     "Show the groups and their replicas: role, term, commit and applied index, state.",
-    "The shard controller's group is ctl. The alarms of doctor follow the table. A narrow terminal gets fewer columns. "
-    + "Exit status 1 when no replica answers.",
+    "The shard controller's group is ctl. The alarms of doctor and the autopilot's steps follow the table. "
+    + "A narrow terminal gets fewer columns. Exit status 1 when no replica answers.",
     "status", "status --json")
 {
     /// <inheritdoc/>

@@ -72,6 +72,7 @@ internal static class ReplicaOutput
         WriteDetails(output, replicas.Where(static one => one.Fault != ReplicaFault.LostVote).Select(static one => one.Report),
             overview.Alarms);
         foreach (ClusterAlarm alarm in overview.Alarms) output.WriteAlarm(alarm);
+        if (overview.Autopilot is { State: not AutopilotStatus.Off } autopilot) output.WriteAutopilot(autopilot, isBrief: true);
     }
 
     private static (ReplicaReport Report, ReplicaFault Fault)[] Replicas(ClusterReports reports, ClusterOverview overview) =>

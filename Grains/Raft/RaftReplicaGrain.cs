@@ -36,7 +36,12 @@ public sealed class RaftReplicaGrain(NodeService service, ShardingService shardi
     public Task<RaftFrame> Join(RaftFrame request) => HandleAsync(request);
 
     /// <inheritdoc/>
-    public Task<MembershipReply> ChangeMembership(MembershipRequest request) => service.ChangeMembershipAsync(Key.Group, request);
+    public async Task<MembershipReply> ChangeMembership(MembershipRequest request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        if (IManualChanges.OfCall(ServiceProvider) is { } manual) await manual.OnMembersAsync(Key.Group, request);
+        return await service.ChangeMembershipAsync(Key.Group, request);
+    }
 
     /// <inheritdoc/>
     [NoProfiling]
@@ -51,7 +56,11 @@ public sealed class RaftReplicaGrain(NodeService service, ShardingService shardi
     }
 
     /// <inheritdoc/>
-    public Task<string?> TransferLeadership(string node) => service.TransferLeadershipAsync(Key.Group, node);
+    public async Task<string?> TransferLeadership(string node)
+    {
+        if (IManualChanges.OfCall(ServiceProvider) is { } manual) await manual.OnLeaderAsync(Key.Group, node);
+        return await service.TransferLeadershipAsync(Key.Group, node);
+    }
 
     /// <inheritdoc/>
     public Task<ShardReport[]> GetShards() => service.DescribeShardsAsync(Key.Group);

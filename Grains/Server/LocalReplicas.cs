@@ -13,8 +13,12 @@ namespace Quorleans.Grains.Raft;
 /// <param name="logger">Receives errors, and the line that names the directory.</param>
 internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDescription cluster, ILogger logger) : IAsyncDisposable
 {
+    private readonly Lock _lock = new();
     private NodeMetrics? _metrics;
-    private string? _refusal;
+    private volatile string? _refusal;
+    private Func<Task>? _start;
+    private Task _clearing = Task.CompletedTask;
+    private Guid _damage;
 
     /// <summary>The node's name.</summary>
     public string Node => directory.Identity.Node;
@@ -34,6 +38,15 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     /// <summary>The reason why the node cannot serve, and the remedy; null if it serves.</summary>
     public string? Problem => _refusal ?? Raft?.StopReason;
 
+    /// <summary>A random id if the log is damaged or lost, so that <see cref="ClearAsync"/> would help; otherwise empty.</summary>
+    public Guid Damage
+    {
+        get
+        {
+            lock (_lock) return _damage;
+        }
+    }
+
     /// <summary>The condition of a group that has no replica here.</summary>
     /// <remarks>A stopped node is reported as failed. Otherwise <c>add-replica</c> would wait forever for it to create a replica.</remarks>
     public ReplicaCondition ConditionWithoutReplica =>
@@ -45,18 +58,22 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     /// <param name="createMachine">Creates the state machine of a replica.</param>
     public async Task StartAsync(NodeServiceOptions options, IRaftTransport transport, Func<GroupId, IStateMachine> createMachine)
     {
+        _start = () => StartAsync(options, transport, createMachine);
         // The directory's own flag does not tell: the bootstrap of a cluster creates the identity before the node opens.
         IsNew = !directory.Disk.List().Any(static name => LogSegmentNames.TryParse(name, out _));
         try
         {
             IDisk disk = options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk;
             Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, createMachine, logger);
+            _refusal = null;
         }
         catch (Exception e)
             when (e is LogCorruptException or SnapshotCorruptException or NodeDirectoryException { Error: NodeDirectoryError.Malformed })
         {
             Refuse($"Node {Node} is corrupt and serves nothing: {e.Message} ({Path}). "
-                + "Keep the files for analysis; give the node an empty directory and add it again as a new member.");
+                + "Keep the files for analysis; give the node an empty directory and add it again as a new member.",
+                // Without its ledger, the disk could become an old member again.
+                canClear: e is not NodeDirectoryException);
             return;
         }
 
@@ -66,6 +83,23 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         if (_refusal is not null) return;
         if (IsNew) LogCreated(logger, Node, Path);
         else LogOpened(logger, Node, Path);
+    }
+
+    /// <summary>Sets the files of a damaged log aside, and starts with an empty log. Every group must have removed this disk.</summary>
+    /// <param name="damage">The value of <see cref="Damage"/>. A late request must not meet a later damage.</param>
+    /// <returns>Null, or the reason for a failure.</returns>
+    public async Task<string?> ClearAsync(Guid damage)
+    {
+        Task clearing;
+        lock (_lock)
+        {
+            if (damage == Guid.Empty || damage != _damage) return $"Node {Node} does not have this damage.";
+            // A damage gets one attempt. After a failure the node waits for a person.
+            (_damage, clearing) = (Guid.Empty, _clearing = Task.Run(StartAnewAsync));
+        }
+
+        await clearing.ConfigureAwait(false);
+        return Problem;
     }
 
     /// <summary>
@@ -97,9 +131,33 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        Task clearing;
+        lock (_lock) (_damage, clearing) = (Guid.Empty, _clearing);
+        await clearing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await CloseAsync().ConfigureAwait(false);
+        directory.Dispose();
+    }
+
+    private async Task CloseAsync()
+    {
         _metrics?.Dispose();
         if (Raft is { } raft) await raft.DisposeAsync().ConfigureAwait(false);
-        directory.Dispose();
+    }
+
+    private async Task StartAnewAsync()
+    {
+        await CloseAsync().ConfigureAwait(false);
+        (Raft, _metrics) = (null, null);
+        try
+        {
+            DamagedFiles.SetAside(directory);
+            LogCleared(logger, Node, System.IO.Path.Combine(Path, DamagedFiles.Folder));
+            await _start!().ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or DiskException or NodeDirectoryException)
+        {
+            Refuse($"Node {Node} cannot begin with an empty log: {e.Message} Check its disk, and give it an empty directory.", canClear: false);
+        }
     }
 
     private IReadOnlyList<ClusterNode> InitialNodesOf(string group) => group == GroupNames.Members ? cluster.Members : cluster.Nodes;
@@ -114,7 +172,8 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         {
             if (past.Removed) return;
             Refuse($"Node {Node} has lost its log: {Path} says that member {past.Member} of {group} ran here, but no log of it is left. "
-                + "Give the node an empty directory and replace the member. An older copy of this one lacks acknowledged writes.");
+                + "Give the node an empty directory and replace the member. An older copy of this one lacks acknowledged writes.",
+                canClear: true);
             return;
         }
 
@@ -137,8 +196,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         await creation.ConfigureAwait(false);
     }
 
-    private void Refuse(string problem)
+    private void Refuse(string problem, bool canClear)
     {
+        lock (_lock) _damage = canClear ? Guid.NewGuid() : Guid.Empty;
         _refusal = problem;
         LogRefusal(logger, problem);
     }
@@ -150,6 +210,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         "Node {Node} has another disk ({Path}) than at the creation of the cluster. "
         + "It hosts no replicas until it is added as a new member.")]
     private static partial void LogOtherDisk(ILogger logger, string node, string path);
+
+    [LoggerMessage(208, LogLevel.Warning, "Node {Node} begins with an empty log. Its damaged files are in {Path}; delete them after analysis.")]
+    private static partial void LogCleared(ILogger logger, string node, string path);
 
     [LoggerMessage(13, LogLevel.Information, "Node {Node} created a new store in {Path}")]
     private static partial void LogCreated(ILogger logger, string node, string path);

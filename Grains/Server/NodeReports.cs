@@ -51,6 +51,9 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             Problem = replicas.Problem,
             Replicas = states,
             Findings = findings,
+            Machine = Environment.MachineName,
+            DiskId = replicas.DiskId,
+            Damage = replicas.Damage,
         };
     }
 

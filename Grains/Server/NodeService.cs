@@ -150,6 +150,15 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the value for <see cref="NodeDetails.Backup"/>.</summary>
     internal Func<BackupStatus?> DescribeBackups { get; set; } = static () => null;
 
+    /// <summary>See <see cref="NodeDetails.Zone"/>.</summary>
+    internal string? Zone { get; set; }
+
+    /// <summary>Returns the value for <see cref="NodeDetails.Autopilot"/>.</summary>
+    internal Func<AutopilotStatus?> DescribeAutopilot { get; set; } = static () => null;
+
+    /// <summary>The autopilot's record in the local replica of the group <c>members</c>; null if there is none.</summary>
+    internal AutopilotEntry? AutopilotEntry => (_machines.Find(GroupNames.Members) as MembersStateMachine)?.Autopilot;
+
     /// <summary>Opens a node: locks and checks its directory, recovers its log, and starts its replicas.</summary>
     /// <param name="options">The node's options.</param>
     /// <param name="cluster">The description of its cluster.</param>
@@ -252,7 +261,8 @@ public sealed class NodeService : IAsyncDisposable
 
     /// <summary>Returns the node's status.</summary>
     public async Task<NodeDetails> DescribeNodeAsync() =>
-        await _nodeReports.DescribeAsync(DescribeSecurity(), Findings).ConfigureAwait(false) with { Backup = DescribeBackups() };
+        await _nodeReports.DescribeAsync(DescribeSecurity(), Findings).ConfigureAwait(false)
+            with { Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot() };
 
     /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>
     public void Kill() => Raft?.Kill($"Node {Node} was stopped abruptly.");
@@ -267,6 +277,14 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Handles the batches of a user, who alone may request the late replies. Even a single batch may get a ticket.</summary>
     internal async Task<SubmitReplies> SubmitBatchesAsync(SubmitRequests request, string? user) =>
         LateReplies.Pack(await Submissions.SubmitAsync(request, waitsForSingleBatch: false).ConfigureAwait(false), user);
+
+    /// <inheritdoc cref="LocalReplicas.ClearAsync"/>
+    internal async Task<string?> ClearAsync(Guid damage)
+    {
+        string? problem = await _replicas.ClearAsync(damage).ConfigureAwait(false);
+        if (problem is null) _watches.Raft = Raft;
+        return problem;
+    }
 
     /// <inheritdoc cref="StateMachines.VersionOf"/>
     internal int VersionOf(string group) => _machines.VersionOf(group);

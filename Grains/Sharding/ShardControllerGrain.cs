@@ -1,5 +1,6 @@
 using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Raft;
 using Quorleans.KeyValue;
 using Quorleans.Raft.Node;
 
@@ -22,6 +23,8 @@ public sealed class ShardControllerGrain(ControllerLink link) : Grain, IShardCon
             // The request may be repeated, because each command has a session or ids that make it idempotent.
             SubmitReply reply = await link.SendAsync(request.IsQuery, request.Payload, CancellationToken.None);
             bool again = reply.Status is OutcomeStatus.NotLeader or OutcomeStatus.Unavailable or OutcomeStatus.Unknown or OutcomeStatus.Busy;
+            if (!request.IsQuery && reply.Status == OutcomeStatus.Ok && IManualChanges.OfCall(ServiceProvider) is { } manual)
+                await manual.OnShardsAsync(request.Payload, reply.Result);
             if (!again || limit.IsCancellationRequested) return reply;
             await Task.Delay(Pause);
         }

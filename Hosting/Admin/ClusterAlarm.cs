@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
@@ -38,13 +39,17 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         return [.. alarms.OrderByDescending(static alarm => alarm.IsSerious)];
     }
 
+    /// <summary>Whether a node has less than 1 GiB free, and less than a tenth of its disk.</summary>
+    internal static bool LacksDiskSpace(NodeDetails node) =>
+        node is { DiskFreeBytes: >= 0 and var free, DiskBytes: > 0 and var size } && free < LeastFreeBytes && free < size * LeastFreeShare;
+
     private static void Look(NodeOverview node, ClusterOverview overview, List<ClusterAlarm> alarms)
     {
         if (node.State != nameof(NodeState.Running))
             alarms.Add(new ClusterAlarm("node-down", false, $"Node {node.Name} is not up ({node.State}{(node.Detail is null ? "" : $": {node.Detail.TrimEnd('.')}")}).", "Start it, or replace the machine."));
         if (node.Details is not { } details) return;
         if (details.Problem is { } problem) alarms.Add(new ClusterAlarm("node-failed", true, $"Node {node.Name} serves nothing: {problem}", "Look at its disk, then start it again or replace it."));
-        if (details is { DiskFreeBytes: >= 0 and var free, DiskBytes: > 0 and var size } && free < LeastFreeBytes && free < size * LeastFreeShare)
+        if (LacksDiskSpace(details) && details.DiskFreeBytes is var free)
             alarms.Add(new ClusterAlarm("disk-space", free < LeastFreeBytes / 10, Say($"Node {node.Name} has {free >> 20} MiB left on the disk of {details.DataDirectory}."), "Delete keys or other files, or give the node a larger disk."));
         if (MemoryAlarm.Of(details) is { } memory) alarms.Add(memory);
         foreach (string finding in details.Findings)

@@ -35,6 +35,13 @@ public sealed record ClusterOverview
     /// <summary>The current alarms.</summary>
     public IReadOnlyList<ClusterAlarm> Alarms { get; init; } = [];
 
+    /// <summary>The autopilot's state, with its plan if its planner has answered; null if no node reports one.</summary>
+    [JsonInclude]
+    internal AutopilotStatus? Autopilot { get; init; }
+
+    /// <summary>Whether the autopilot repairs the cluster, so that an operator need not.</summary>
+    internal bool IsPiloted => Autopilot is { State: AutopilotStatus.On };
+
     /// <summary>The <see cref="ClusterAssessment.Version"/> of the program that made it; 0 for programs that have none.</summary>
     [JsonInclude]
     internal int AssessmentVersion { get; init; }

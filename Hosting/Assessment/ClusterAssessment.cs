@@ -21,17 +21,25 @@ internal static class ClusterAssessment
     {
         ShardMap? map = reports.Controller.Map;
         ILookup<string, ReplicaStatus> replicas = reports.Replicas.ToLookup(static replica => replica.Group, StringComparer.Ordinal);
+        AutopilotStatus? autopilot = reports.Nodes.Select(static node => node.Details?.Autopilot).OfType<AutopilotStatus>()
+            .OrderByDescending(static status => status.Planner is not null).FirstOrDefault();
+        GroupOverview[] groups = [.. GroupsOf(reports.Replicas, map).Select(group => Describe(group, [.. replicas[group]], map))];
         ClusterOverview overview = new()
         {
             AssessmentVersion = Version,
+            Autopilot = autopilot,
             Node = reports.Node,
             ClockMs = reports.ClockMs,
-            Nodes = [.. reports.Nodes.OrderBy(static node => node.Name, StringComparer.Ordinal)],
-            Groups = [.. GroupsOf(reports.Replicas, map).Select(group => Describe(group, [.. replicas[group]], map))],
+            Nodes = [.. reports.Nodes.Where(node => !HasDeparted(node)).OrderBy(static node => node.Name, StringComparer.Ordinal)],
+            Groups = groups,
             Shards = reports.Controller.Answers ? map?.Shards.Length ?? 0 : 0,
             Moves = reports.Controller.Answers && map is not null ? MoveOverview.Of(map) : [],
         };
         return overview with { Alarms = ClusterAlarm.Find(overview) };
+
+        bool HasDeparted(NodeOverview node) =>
+            node.State != nameof(NodeState.Running) && node.Name != reports.Node && autopilot?.Departed.Contains(node.Name) == true
+            && !groups.Any(group => group.Find(node.Name) is not null);
     }
 
     /// <summary>The groups that the map lists or that have a replica: <c>members</c>, <c>ctl</c>, then the others by number.</summary>

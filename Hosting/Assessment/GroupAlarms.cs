@@ -6,12 +6,16 @@ namespace Quorleans.Hosting;
 /// <summary>The alarms about groups: leaders, votes and replicas. <see cref="ClusterAlarm.Find"/> adds those about nodes.</summary>
 internal static class GroupAlarms
 {
+    /// <summary>The remedy for a problem that the autopilot ends.</summary>
+    public const string Piloted = "The autopilot repairs this; `autopilot plan` shows its steps.";
+
     /// <summary>Finds the problems of all groups.</summary>
     public static IEnumerable<ClusterAlarm> Find(ClusterOverview overview) =>
     [
         .. overview.Groups.Where(group => group.Leader is null && overview.Needs(group)).Select(NoLeader),
         .. LostVotes(overview),
-        .. overview.Groups.SelectMany(static group => group.Replicas.Select(replica => OfReplica(group, replica))).OfType<ClusterAlarm>(),
+        .. overview.Groups.SelectMany(group => group.Replicas.Select(replica => OfReplica(group, replica, overview.IsPiloted)))
+            .OfType<ClusterAlarm>(),
         .. NoSpareVotes(overview),
         .. SingleCopies(overview),
     ];
@@ -47,9 +51,10 @@ internal static class GroupAlarms
         from node in overview.Groups.SelectMany(static one => NamesOf(one.Replicas)).Distinct().Order(StringComparer.Ordinal)
         let lost = DescribeLostVotes(overview, node)
         where lost is not null
-        select new ClusterAlarm("no-vote", false, $"Node {lost}.", $"Run node replace {node}. Stop no other node before that.");
+        select new ClusterAlarm("no-vote", false, $"Node {lost}.",
+            $"{(overview.IsPiloted ? Piloted : $"Run node replace {node}.")} Stop no other node before that.");
 
-    private static ClusterAlarm? OfReplica(GroupOverview group, ReplicaOverview replica)
+    private static ClusterAlarm? OfReplica(GroupOverview group, ReplicaOverview replica, bool isPiloted)
     {
         string name = $"The replica of {group.Name} on node {replica.Node}";
         const string look = "Look at the node's disk and network.";
@@ -59,7 +64,8 @@ internal static class GroupAlarms
                 $"The disk of node {replica.Node} is full; group {group.Name} refuses large writes there.",
                 "Delete keys or other files, or give the node a larger disk."),
             ReplicaFault.Failed => new ClusterAlarm("replica-failed", true, $"{name} does not work: {replica.Detail ?? replica.State}",
-                $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"),
+                isPiloted ? $"Look at the node's log. {Piloted}"
+                    : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"),
             ReplicaFault.Behind when replica.LoadsSnapshot => new ClusterAlarm("lag", false, $"{name} loads a snapshot.", "Wait for it."),
             ReplicaFault.Behind => new ClusterAlarm("lag", false, Say($"{name} is {replica.Lag} entries behind."), look),
             ReplicaFault.CutOff => new ClusterAlarm("replica-idle", false, $"{name} does not follow its leader {group.Leader}.", look),
@@ -83,7 +89,7 @@ internal static class GroupAlarms
         from one in overview.Groups
         where overview.Nodes.Count > 1 && one.Leader is not null && overview.Needs(one) && one.Voters.Count() == 1
         select new ClusterAlarm("single-copy", false, $"Group {one.Name} has only one replica, on node {one.Voters.First().Node}.",
-            $"add-replica {one.Name} NODE");
+            overview.IsPiloted ? "Run three nodes or more. The autopilot gives them votes." : $"add-replica {one.Name} NODE");
 
     private static string[] NamesOf(IEnumerable<ReplicaOverview> replicas) => [.. replicas.Select(static replica => replica.Node)];
 

@@ -51,7 +51,8 @@ internal sealed record Readiness(IReadOnlyList<string> Good, IReadOnlyList<strin
     // A rolling restart stops the next node when this one is ready, so this one's votes must count by then.
     private static IEnumerable<string> MissingVotesOf(ClusterOverview overview, string node)
     {
-        if (GroupAlarms.DescribeLostVotes(overview, node) is { } lost) yield return $"{lost}; run node replace {node}";
+        if (GroupAlarms.DescribeLostVotes(overview, node) is { } lost)
+            yield return overview.IsPiloted ? $"{lost}; the autopilot gives its votes back" : $"{lost}; run node replace {node}";
         foreach (GroupOverview group in overview.Groups.Where(overview.Needs))
         {
             if (group.Find(node) is not { HasVote: true } voter) continue;

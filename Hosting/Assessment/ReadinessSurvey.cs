@@ -65,7 +65,8 @@ internal sealed class ReadinessSurvey
     private static IEnumerable<string> GroupsOf(NodeService? node) => node?.Raft?.Groups.Select(static group => group.Name) ?? [];
 
     private static NodeOverview Describe(NodeService node, NodeState state) =>
-        new(node.Node, state.ToString(), null, null, new NodeDetails { Node = node.Node, Problem = node.Problem });
+        new(node.Node, state.ToString(), null, null,
+            new NodeDetails { Node = node.Node, Problem = node.Problem, Autopilot = node.DescribeAutopilot() });
 
     private async Task<ClusterReports> CollectAsync()
     {

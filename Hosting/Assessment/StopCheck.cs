@@ -19,10 +19,11 @@ internal static class StopCheck
             return [new ClusterAlarm(Kind, true, text, "Stop no node until it answers.")];
         }
 
-        return [.. overview.Groups.Where(overview.Needs).Select(group => FindObstacle(group, node)).OfType<ClusterAlarm>()];
+        return [.. overview.Groups.Where(overview.Needs).Select(group => FindObstacle(group, node, overview.IsPiloted))
+            .OfType<ClusterAlarm>()];
     }
 
-    private static ClusterAlarm? FindObstacle(GroupOverview group, string node)
+    private static ClusterAlarm? FindObstacle(GroupOverview group, string node, bool isPiloted)
     {
         if (group.Find(node) is not { HasVote: true }) return null;
         // A joint configuration needs two majorities.
@@ -36,8 +37,9 @@ internal static class StopCheck
         if (left >= group.Majority) return null;
         string text = string.Create(
             CultureInfo.InvariantCulture, $"Without {node}, group {group.Name} has {left} of the {group.Majority} votes that it needs.");
+        string grow = isPiloted ? "Run three nodes and wait for the autopilot" : $"Give it three replicas with add-replica {group.Name} NODE";
         return new ClusterAlarm(Kind, true, text, others.Length < group.Majority
-            ? $"Give it three replicas with add-replica {group.Name} NODE, or accept that it does not serve meanwhile."
+            ? $"{grow}, or accept that it does not serve meanwhile."
             : $"It needs a working, current replica on {string.Join(" or ", unfit)} first.");
     }
 }

@@ -36,7 +36,8 @@ internal static class ApplicationPlan
         SiloPlan plan = new SiloPlan(configuration, null)
         {
             HasApplication = true, Connection = options.Connection, SpareThreads = options.SpareThreads,
-            MemoryBudgetBytes = options.MemoryBudgetBytes,
+            MemoryBudgetBytes = options.MemoryBudgetBytes, Zone = options.Zone,
+            Autopilot = options.Autopilot == new AutopilotOptions() ? configuration.Autopilot : options.Autopilot with { },
             Backup = endpoints is null ? null : options.Backup.Resolve(root),
             ConfigureNode = options.ConfigureNode, MapReduce = options.MapReduce is { } jobs ? new MapReduceShare(jobs) : null,
         }.Validate(QuorleansOptions.Section);

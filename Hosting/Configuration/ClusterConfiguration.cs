@@ -37,6 +37,9 @@ public sealed record ClusterConfiguration
     /// <summary>How a node sends Raft's messages. Nodes may differ. Default: <see cref="RaftTransport.GrainCalls"/>.</summary>
     public RaftTransport RaftTransport { get; init; }
 
+    /// <summary>The options of the autopilot.</summary>
+    internal AutopilotOptions Autopilot { get; init; } = new();
+
     /// <summary>The limits of a new cluster, and of its clients.</summary>
     internal KeyValueLimits Limits
     {
@@ -178,6 +181,9 @@ public sealed record ConfiguredNode
 
     /// <summary>Its memory budget in bytes; null: <see cref="ClusterConfiguration.MemoryBudgetBytes"/>.</summary>
     public long? MemoryBudgetBytes { get; init; }
+
+    /// <summary>Its failure domain; null if the configuration file names none.</summary>
+    internal string? Zone { get; init; }
 
     /// <summary>Whether the configuration file names the data directory, and not only the node.</summary>
     internal bool NamesData { get; init; }

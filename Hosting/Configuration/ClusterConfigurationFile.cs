@@ -20,6 +20,7 @@ namespace Quorleans.Hosting;
 ///   "tlsMode": "require",                // "allow" and "prefer" turn TLS on in a running cluster. Default: require
 ///   "users": true,                       // clients need a name and a password, too; with TLS only. Default: false
 ///   "raftTransport": "direct",           // Raft's messages use direct connections. Default: grainCalls
+///   "autopilot": { "enabled": true, "voters": 3, "secondsUntilDead": 300 },   // a node may also name its "zone"
 ///   "nodes": [
 ///     { "name": "n1", "address": "127.0.0.1", "silo": 11111, "gateway": 30001, "http": 8081, "peer": 8091 },   // and "data", if it differs
 ///     …
@@ -90,10 +91,16 @@ public static class ClusterConfigurationFile
         if (end < 0) end = message.IndexOf(" LineNumber: ", StringComparison.Ordinal);
         message = (end < 0 ? message : message[..end]).Trim();
         if (message.StartsWith("The JSON property '", StringComparison.Ordinal) && message.Split('\'') is [_, var unknown, ..])
-            return $"there is no property \"{unknown}\" there; {NearestName.Suggest(unknown, message.Contains(nameof(NodeText), StringComparison.Ordinal) ? NodeNames : message.Contains(nameof(TlsText), StringComparison.Ordinal) ? TlsNames : FileNames)}";
+            return $"there is no property \"{unknown}\" there; {NearestName.Suggest(unknown, NamesAt(message))}";
         if (message.Contains("could not be converted to", StringComparison.Ordinal)) return $"the value of {cause.Path} is of the wrong kind.";
         return message;
     }
+
+    private static string[] NamesAt(string message) =>
+        message.Contains(nameof(NodeText), StringComparison.Ordinal) ? NodeNames
+        : message.Contains(nameof(TlsText), StringComparison.Ordinal) ? TlsNames
+        : message.Contains(nameof(AutopilotText), StringComparison.Ordinal) ? NamesOf<AutopilotText>()
+        : FileNames;
 
     private static ClusterConfiguration Check(ConfigurationText text, string source, ClusterSecret? given)
     {
@@ -133,7 +140,18 @@ public static class ClusterConfigurationFile
             Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue,
             Tls = tls, HasUsers = text.Users ?? false, Source = source, MemoryBudgetBytes = CheckBudget(text.MemoryBudgetBytes, source),
             Secret = secret, TlsMode = mode, RaftTransport = ReadTransport(text.RaftTransport, source),
+            Autopilot = ReadAutopilot(text.Autopilot, source),
         };
+    }
+
+    private static AutopilotOptions ReadAutopilot(AutopilotText? text, string source)
+    {
+        AutopilotOptions options = new() { Enabled = text?.Enabled };
+        if (text?.Voters is { } voters) options.Voters = voters;
+        if (text?.SecondsUntilDead is { } seconds) options.TimeUntilDead = TimeSpan.FromSeconds(seconds);
+        return options.FindProblem() is null
+            ? options
+            : throw Wrong(source, "has a wrong \"autopilot\": \"voters\" must be 1, 3 or 5, and \"secondsUntilDead\" 10 to 2592000");
     }
 
     private static RaftTransport ReadTransport(string? text, string source) => text?.ToUpperInvariant() switch
@@ -191,6 +209,7 @@ public static class ClusterConfigurationFile
             Peer = Port(node.Peer, "peer"),
             Data = node.Data is null ? Path.Combine(data, name) : HomeFolder.Expand(node.Data, folder),
             MemoryBudgetBytes = CheckBudget(node.MemoryBudgetBytes, source),
+            Zone = node.Zone,
         };
 
         int Port(int? port, string what) => port switch
@@ -264,10 +283,13 @@ public static class ClusterConfigurationFile
     private sealed record ConfigurationText(
         string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes,
         TlsText? Tls, bool? Users, int? MaxValueBytes, long? MemoryBudgetBytes,
-        string? SecretFile, string? SecretVariable, string? TlsMode, string? RaftTransport);
+        string? SecretFile, string? SecretVariable, string? TlsMode, string? RaftTransport, AutopilotText? Autopilot);
+
+    private sealed record AutopilotText(bool? Enabled, int? Voters, int? SecondsUntilDead);
 
     private sealed record TlsText(string? Authority, string? Certificate, string? Key);
 
     private sealed record NodeText(
-        string? Name, string? Address, int? Silo, int? Gateway, int? Http, int? Peer, string? Data, long? MemoryBudgetBytes);
+        string? Name, string? Address, int? Silo, int? Gateway, int? Http, int? Peer, string? Data, long? MemoryBudgetBytes,
+        string? Zone);
 }

@@ -110,6 +110,15 @@ public sealed class QuorleansOptions
     /// <summary>Scheduled backups, which silos with a node take. They are on if <see cref="BackupOptions.Folder"/> is set.</summary>
     public BackupOptions Backup { get; } = new();
 
+    /// <summary>The autopilot, which repairs, grows and balances the cluster. Without a change, those of a <see cref="ClusterFile"/> apply.</summary>
+    public AutopilotOptions Autopilot { get; } = new();
+
+    /// <summary>
+    /// The failure domain of this node, such as a rack or an availability zone. The autopilot puts a group's voters into different zones
+    /// where it can. Default: that of the <see cref="ClusterFile"/>, or none.
+    /// </summary>
+    public string? Zone { get; set; }
+
     /// <summary>How this node takes part in MapReduce jobs. Default: null, it runs no tasks.</summary>
     public MapReduceOptions? MapReduce { get; set; }
 

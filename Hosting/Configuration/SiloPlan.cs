@@ -65,6 +65,12 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>The scheduled backups, with a full path; null if the node takes none.</summary>
     public BackupOptions? Backup { get; init; }
 
+    /// <summary>The options of the autopilot. Default: those of the configuration.</summary>
+    public AutopilotOptions Autopilot { get; init; } = Configuration.Autopilot;
+
+    /// <summary>The node's failure domain, if the process overrides that of the configuration.</summary>
+    public string? Zone { get; init; }
+
     /// <summary>Changes the node's options, such as Raft's timers.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 
@@ -114,6 +120,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     private IEnumerable<string> FindProblems()
     {
         ClusterConfiguration cluster = Configuration;
+        if (Autopilot.FindProblem() is { } autopilot) yield return autopilot;
         if (!Enum.IsDefined(cluster.RaftTransport)) yield return "RaftTransport must be GrainCalls or Direct";
         if (!Enum.IsDefined(cluster.TlsMode)) yield return "TlsMode must be Require, Prefer or Allow";
         if (cluster is { TlsMode: not TlsMode.Require, Secret: null, Tls: null }) yield return "TlsMode is set without Secret";

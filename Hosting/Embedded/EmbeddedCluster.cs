@@ -81,7 +81,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         {
             Cluster = "embedded", Nodes = nodes, Members = [.. EmbeddedMembers.Choose(names)], IsSilo = true, Credentials = null,
             Replicas = [.. names.Take(_description?.Nodes.Count ?? Options.Replicas ?? DefaultReplicas)],
-            MemoryBudgetBytes = Options.MemoryBudgetBytes, RaftTransport = Options.RaftTransport,
+            MemoryBudgetBytes = Options.MemoryBudgetBytes, RaftTransport = Options.RaftTransport, Autopilot = Options.Autopilot with { },
         };
         if (Options.Secret is { } secret) cluster = cluster.WithSecret(ClusterSecret.Parse(secret, "The option Secret"), TlsMode.Require);
         // The nodes open at the same time, but a program's callbacks need not be thread-safe.

@@ -41,6 +41,9 @@ public sealed record EmbeddedClusterOptions
     /// <summary>How the nodes send Raft's messages. Default: <see cref="RaftTransport.GrainCalls"/>.</summary>
     public RaftTransport RaftTransport { get; init; }
 
+    /// <summary>The options of the autopilot. Default: it is off, so that replicas and leaders stay where a test has put them.</summary>
+    public AutopilotOptions Autopilot { get; init; } = new();
+
     /// <summary>Options for MapReduce jobs. All nodes share the slots.</summary>
     public MapReduceOptions MapReduce { get; init; } = new();
 

@@ -42,6 +42,10 @@ public sealed class MembersClient(PeerClient peers, TimeProvider time)
     internal async Task<UsersAnswer> ReadUsersAsync(CancellationToken cancellationToken = default) =>
         MembersCodec.ReadUsers((await SendAsync(isQuery: true, MembersCodec.ReadUsers(), cancellationToken).ConfigureAwait(false)).Bytes);
 
+    /// <summary>Reads the autopilot's record. The read is linearizable.</summary>
+    internal async Task<AutopilotEntry> ReadAutopilotAsync(CancellationToken cancellationToken) => MembersCodec.ReadAutopilot(
+        (await SendAsync(isQuery: true, MembersCodec.ReadAutopilot(), cancellationToken).ConfigureAwait(false)).Bytes);
+
     /// <summary>Reads the whole table. The read is linearizable.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The table, and the group's log time.</returns>

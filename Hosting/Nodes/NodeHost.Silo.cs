@@ -12,7 +12,7 @@ namespace Quorleans.Hosting;
 //
 //   start   the node opens, unless the caller has done that; grain calls carry its messages
 //           the silo joins                                                                     Orleans
-//           shard migrations, the cluster version, the list of nodes and tasks of jobs run
+//           shard migrations, the cluster version, the list of nodes, the autopilot and tasks of jobs run
 //   stop    leaderships move to other nodes
 //           these services and clients' watches end
 //           the silo leaves                                                                    Orleans
@@ -24,7 +24,7 @@ internal sealed partial class NodeHost
 
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile SiloLocator? _silos;
-    private Task _following = Task.CompletedTask;
+    private Task _following = Task.CompletedTask, _piloting = Task.CompletedTask;
 
     /// <summary>Completes when the silo has begun to start, and can use the store.</summary>
     public Task Opened => _opened.Task;
@@ -106,7 +106,15 @@ internal sealed partial class NodeHost
         if (Plan.HasPeers && _follower is { } follower) _following = FollowAsync(follower);
         await silo.GetRequiredService<ShardingService>().StartAsync().ConfigureAwait(false);
         await silo.GetRequiredService<VersionService>().StartAsync().ConfigureAwait(false);
+        if (HasTable) StartAutopilot(silo.GetRequiredService<AutopilotService>());
         if (Plan.MapReduce is not null) await silo.GetRequiredService<TrackerService>().StartAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private void StartAutopilot(AutopilotService autopilot)
+    {
+        RequireService().DescribeAutopilot = autopilot.Describe;
+        // Runs outside of Orleans' schedulers, because it waits for the node's event loop.
+        _piloting = Task.Run(() => autopilot.RunAsync(_stopping.Token), CancellationToken.None);
     }
 
     private async Task StopServicesAsync(IServiceProvider silo, CancellationToken cancellationToken)
@@ -118,6 +126,7 @@ internal sealed partial class NodeHost
         await silo.GetRequiredService<VersionService>().StopAsync().ConfigureAwait(false);
         await silo.GetRequiredService<ShardingService>().StopAsync().ConfigureAwait(false);
         await _following.ConfigureAwait(false);
+        await _piloting.ConfigureAwait(false);
     }
 
     private async Task FollowAsync(NodeFollower follower)

@@ -76,6 +76,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>Whether the node is in no configured list, and has found its own name and address.</summary>
     public bool IsUnlisted { get; private set; }
 
+    /// <summary>Whether the cluster's own nodes keep the membership table, and <see cref="Members"/> reaches it.</summary>
+    public bool HasTable => Plan is { OpensNode: true, Connection: null };
+
     /// <summary>The subject of log messages.</summary>
     public string Name => Self is { } node ? $"Node {node.Name}" : Plan.HostsNode ? "This node" : "A silo without a node";
 
@@ -97,6 +100,16 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     /// <summary>Reads the users from the membership table.</summary>
     public Task LearnUsersAsync(CancellationToken cancellationToken) => _follower?.LearnUsersAsync(cancellationToken) ?? Task.CompletedTask;
+
+    /// <summary>Sets the files of a damaged log aside, and lets the node begin with an empty one.</summary>
+    /// <returns>Null, or the reason for a failure.</returns>
+    public async Task<string?> ClearAsync(Guid damage)
+    {
+        NodeService service = RequireService();
+        if (await service.ClearAsync(damage).ConfigureAwait(false) is { } problem) return problem;
+        Serve(service);
+        return null;
+    }
 
     /// <summary>Ends the node like a crash: it writes, sends and answers nothing more.</summary>
     public void Kill()
@@ -209,6 +222,12 @@ internal sealed partial class NodeHost : IAsyncDisposable
         NodeService service = await NodeService.OpenAsync(options, description, _transport, _logger).ConfigureAwait(false);
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);
         service.DescribeSecurity = () => (Peers.Certificates?.Expiry, Users is { Secret: not null, HasUsers: false });
+        service.Zone = Plan.Zone ?? self.Zone;
+        Serve(service);
+    }
+
+    private void Serve(NodeService service)
+    {
         (_service, _responder!.Raft) = (service, service.Raft);
         if (service.Raft is { } raft) _ = WatchDiskAsync(raft);
     }

@@ -108,6 +108,9 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
         (nameof(IRaftReplicaGrain), nameof(IRaftReplicaGrain.ChangeMembership) or nameof(IRaftReplicaGrain.TransferLeadership) or nameof(IRaftReplicaGrain.HoldWrites)
             or nameof(IRaftReplicaGrain.Capture) or nameof(IRaftReplicaGrain.ReadCapture) or nameof(IRaftReplicaGrain.ReadCaptureRange) or nameof(IRaftReplicaGrain.CommitCapture) or nameof(IRaftReplicaGrain.EndCapture)) => UserRole.Operate,
         (nameof(IRaftReplicaGrain) or nameof(INodeGrain), _) => Node,
+        (nameof(IAutopilotGrain), nameof(IAutopilotGrain.Plan)) => UserRole.Read,
+        (nameof(IAutopilotGrain), nameof(IAutopilotGrain.Switch)) => UserRole.Operate,
+        (nameof(IAutopilotGrain), _) => Node,
         (nameof(IShardControllerGrain), nameof(IShardControllerGrain.GetState)) => UserRole.Read,
         (nameof(IJobCoordinatorGrain), nameof(IJobCoordinatorGrain.Find) or nameof(IJobCoordinatorGrain.List) or nameof(IJobCoordinatorGrain.ReadLog) or nameof(IJobCoordinatorGrain.GetState)) => UserRole.Read,
         (nameof(IJobCoordinatorGrain), nameof(IJobCoordinatorGrain.Heartbeat)) => Node,

@@ -78,7 +78,8 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         nodes.Learn([new(silo, self.Name)]);
         if (services.GetRequiredService<IMembershipTable>() is not RaftMembershipTable)
             await PublishNodeAsync(cancellationToken).ConfigureAwait(false);
-        if (await SingleCopies.DescribeAsync(host.RequireService(), host.Peers.Configuration).ConfigureAwait(false) is { } copies)
+        if (!services.GetRequiredService<AutopilotService>().IsWanted
+            && await SingleCopies.DescribeAsync(host.RequireService(), host.Peers.Configuration).ConfigureAwait(false) is { } copies)
             LogProblem(logger, copies);
         if (!host.Plan.HasPeers) return;
         if (await AnnouncedAddress.FindProblemAsync(self, silo.Endpoint.Address, cancellationToken).ConfigureAwait(false) is { } address)

@@ -88,6 +88,8 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<VersionService>();
         silo.Services.AddSingleton(static services =>
             new Providers.Indexes.OwnClusterVersion(() => services.GetRequiredService<NodeHost>().Service?.ClusterVersion));
+        silo.Services.AddSingleton(static services => new RecordStore(services.GetRequiredService<NodeHost>().Members));
+        silo.Services.AddSingleton<AutopilotService>().AddSingleton<IManualChanges, ManualChanges>();
         silo.Services.AddSingleton<ReadinessMonitor>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static services => services.GetRequiredService<ReadinessMonitor>());

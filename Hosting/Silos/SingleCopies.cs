@@ -5,14 +5,14 @@ using Quorleans.Raft;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Finds groups whose only replica is on this node, although the cluster has other nodes. This happens when an application grows from one process to several, because new nodes have no
-/// replicas.
+/// Finds groups whose only replica is on this node, although the cluster has other nodes. This happens when an application that began
+/// without the autopilot grows from one process to several.
 /// </summary>
 internal static class SingleCopies
 {
     private const int OtherReplicas = 2;
 
-    /// <summary>Describes these groups, with the commands that add replicas.</summary>
+    /// <summary>Describes these groups, with the command that gives them more replicas.</summary>
     /// <param name="node">The node.</param>
     /// <param name="cluster">The cluster's nodes.</param>
     /// <returns>The problem, or null.</returns>
@@ -30,7 +30,7 @@ internal static class SingleCopies
 
         if (groups.Count == 0) return null;
         groups.Sort(StringComparer.Ordinal);
-        return $"Node {node.Node} has the only copy of {string.Join(", ", groups)}. The cluster cannot work without this node. Add copies with the console: "
-            + $"{string.Join("; ", groups.SelectMany(group => others.Select(other => $"quorleans add-replica {group} {other}")))}.";
+        return $"Node {node.Node} has the only copy of {string.Join(", ", groups)}. The cluster cannot work without this node. "
+            + "Switch the autopilot on, which adds copies: quorleans autopilot resume.";
     }
 }

@@ -60,13 +60,13 @@ public sealed class FirstStartTests : IDisposable
 
     /// <summary>The other nodes of a cluster that has grown from one process have no replicas yet.</summary>
     [Fact]
-    public async Task OnlyCopies_AreNamedWithTheCommandsThatAddOthers()
+    public async Task OnlyCopies_AreNamedWithTheCommandThatAddsOthers()
     {
         await using TableNode node = await _folder.OpenAsync("n1");
         Assert.Null(await SingleCopies.DescribeAsync(node.Service, _folder.Cluster("n1")));
         string problem = (await SingleCopies.DescribeAsync(node.Service, _folder.Cluster("n1", "n2", "n3")))!;
         Assert.Contains("only copy of ctl, g1, members", problem, StringComparison.Ordinal);
-        Assert.Contains("quorleans add-replica g1 n2; quorleans add-replica g1 n3", problem, StringComparison.Ordinal);
+        Assert.Contains("quorleans autopilot resume", problem, StringComparison.Ordinal);
         Assert.DoesNotContain("members", await SingleCopies.DescribeAsync(node.Service, _folder.Cluster("n1", "n2")), StringComparison.Ordinal);
     }
 }

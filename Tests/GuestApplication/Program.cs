@@ -25,5 +25,10 @@ app.MapPost("/events/pause", static () => EventGrain.IsPaused = true);
 app.MapPost("/blocks/{grains:int}/{milliseconds:int}", static (int grains, int milliseconds, IGrainFactory factory) =>
     Task.WhenAll(Enumerable.Range(0, grains).Select(i => factory.GetGrain<IGreeterGrain>($"{Environment.ProcessId}-{i}").Block(milliseconds))));
 app.MapGet("/terms/{group}/{node}", static async (string group, string node, IGrainFactory grains) => (await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").GetState()).Term);
+// A word for each replica of a node: the group, and from its leader "=" and the voters, with "?" for one that does not answer.
+app.MapGet("/groups/{node}", static async (string node, IGrainFactory grains) => string.Join(' ',
+    from replica in (await grains.GetGrain<INodeGrain>(node).GetDetails()).Replicas
+    let voters = replica.Members.Where(static one => !one.IsLearner).Select(static one => one.IsActive ? one.Node : "?").Order()
+    select replica is { IsLeader: true, IsChanging: false } ? $"{replica.Group}={string.Join(',', voters)}" : replica.Group));
 app.MapGet("/silos", static (IClusterMembershipService membership) => membership.CurrentSnapshot.Members.Values.Count(static silo => silo.Status == SiloStatus.Active));
 await app.RunAsync();

@@ -16,6 +16,7 @@ public sealed class AssessmentTests : IDisposable
     {
         const string lost = "n2 has an empty disk, and so no vote in members, ctl, g1";
         await using HostedCluster cluster = new(_data.Path);
+        cluster.DisableAutopilot();
         await cluster.StartAsync("n1", "n2", "n3");
         await SaysAsync(cluster, 0, "n1 may stop", "doctor", "--may-stop", "n1");
         await cluster.StopAsync("n2");

@@ -19,6 +19,7 @@ public sealed class MachineTests(ITestOutputHelper output) : IDisposable
     public async Task AMachine_IsAdded_TakesOver_IsFoundWhenAllStartAnew_IsDrainedAndRemoved_UnderWorkload_WithALinearizableHistory()
     {
         await using HostedCluster cluster = new(_data.Path, nodes: 4);
+        cluster.DisableAutopilot();
         Dictionary<string, string[]> described = AddedNodes.TakeOut(cluster.Config, "n4");
         await cluster.StartAsync("n1", "n2", "n3");
         await RunAsync(cluster, "put", "kept", "value");
@@ -74,6 +75,7 @@ public sealed class MachineTests(ITestOutputHelper output) : IDisposable
     public async Task ANodeWhoseDiskIsGone_HasNoVoteUntilItIsReplaced_AndOneThatIsLostIsRemovedByForce()
     {
         await using HostedCluster cluster = new(_data.Path);
+        cluster.DisableAutopilot();
         await cluster.StartAsync("n1", "n2", "n3");
         await RunAsync(cluster, "put", "kept", "value");
         await cluster.KillAsync("n1");

@@ -14,6 +14,7 @@ public sealed class RecoverTests(ITestOutputHelper output) : IDisposable
     public async Task TheSurvivor_GoesOnAlone_AndALostNodeThatComesBackIsRefused()
     {
         await using HostedCluster cluster = new(_data.Path);
+        cluster.DisableAutopilot();
         await cluster.StartAsync("n1", "n2", "n3");
         for (int i = 0; i < 3; i++) await SucceedsAsync(cluster, "put", FormattableString.Invariant($"k{i}"), "v");
         ClientRun running = await cluster.ClientAsync("recover", "--keep-survivors", "n1", "--node", "n1");

@@ -51,7 +51,8 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
     /// <inheritdoc/>
     public void Dispose() => _one.Dispose();
 
-    private async Task<ControllerResult> CommandAsync(ControllerCommand command, CancellationToken cancellationToken)
+    /// <summary>Executes any command exactly once.</summary>
+    internal async Task<ControllerResult> CommandAsync(ControllerCommand command, CancellationToken cancellationToken)
     {
         await _one.WaitAsync(cancellationToken).ConfigureAwait(false);
         try

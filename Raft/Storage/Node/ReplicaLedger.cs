@@ -69,6 +69,9 @@ public sealed class ReplicaLedger
         }
     }
 
+    /// <summary>The newest member of each group that this disk has been.</summary>
+    internal IEnumerable<LedgerEntry> Entries => _entries.Values;
+
     /// <summary>The newest member of a group that this disk has been, or null.</summary>
     public LedgerEntry? Find(string group) => _entries.GetValueOrDefault(group);
 

@@ -61,6 +61,8 @@ internal sealed class ChaosWorld : IAsyncDisposable
             for (int i = 0; i < places.Length; i++)
                 places[i] = places[i] with { Log = Path.Combine(folder, $"{places[i].Name}.log"), Data = i == places.Length - 1 ? disk?.Data : null };
             ClusterProcesses cluster = new(folder, places) { Timeout = TimeSpan.FromSeconds(90) };
+            // The schedule moves replicas and shards itself, and must know which nodes it may take down.
+            cluster.DisableAutopilot();
             if (options.HasTls) cluster.UseSecret();
             return new ChaosWorld(folder, log, network, disk, cluster);
         }

@@ -33,6 +33,11 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
     public Task<IReadOnlyList<ShardReport>?> GetShardsAsync(string group, string node, CancellationToken cancellationToken) =>
         Task.FromResult(ShardReports.GetValueOrDefault((group, node)));
 
+    public IAutopilotGrain? Autopilot { get; set; }
+
+    public Task<T> AskAutopilotAsync<T>(string node, Func<IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken) =>
+        call(Autopilot ?? throw new ClientException($"the autopilot on {node} does not answer"));
+
     public List<string> ReadFrom { get; } = [];
 
     public Task<GetResult> GetFromAsync(string node, byte[] key, CancellationToken cancellationToken)

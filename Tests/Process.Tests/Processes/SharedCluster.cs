@@ -11,7 +11,12 @@ public sealed class SharedCluster : IAsyncDisposable
     private readonly TestDirectory _data = TestDirectory.OnDisk();
     private readonly ClusterProcesses _cluster;
 
-    public SharedCluster() => _cluster = new ClusterProcesses(_data.Path, [.. NodePlace.OnLoopback(3).Select(static place => place with { Wrapper = HearsOfDisks })]);
+    public SharedCluster()
+    {
+        _cluster = new ClusterProcesses(_data.Path, [.. NodePlace.OnLoopback(3).Select(static one => one with { Wrapper = HearsOfDisks })]);
+        // The tests choose the leader that they kill.
+        _cluster.DisableAutopilot();
+    }
 
     /// <summary>The cluster, with every node up.</summary>
     internal async Task<ClusterProcesses> AllUpAsync()

@@ -52,6 +52,9 @@ internal abstract class ClusterPlaces
     public void AddSettings(string settings) =>
         File.WriteAllText(Config, File.ReadAllText(Config).Replace("\"nodes\"", $"{settings},\n  \"nodes\"", StringComparison.Ordinal));
 
+    /// <summary>Leaves replicas and leaders to the test's own commands, as in a cluster that began without the autopilot.</summary>
+    public void DisableAutopilot() => AddSettings("\"autopilot\": { \"enabled\": false }");
+
     /// <summary>Secures the cluster with a new secret.</summary>
     public void UseSecret()
     {

@@ -1,0 +1,60 @@
+using Orleans.Concurrency;
+
+namespace Quorleans.GrainInterfaces;
+
+/// <summary>The autopilot on one node, whose name is the key. The planner runs on the leader of the group <c>members</c>.</summary>
+[Alias("Quorleans.IAutopilotGrain")]
+internal interface IAutopilotGrain : IGrainWithStringKey
+{
+    /// <summary>Returns the newest plan. If the planner does not run here, it surveys the cluster once and takes no step.</summary>
+    [AlwaysInterleave, ResponseTimeout(CallTimeout.Text), Alias("Plan")]
+    Task<AutopilotStatus> Plan();
+
+    /// <summary>Pauses the autopilot, or switches it on.</summary>
+    /// <param name="isOn">Whether it shall take steps.</param>
+    /// <param name="forgetsManual">Whether it may change the manual placements that exist now.</param>
+    /// <returns>Null, or the reason for a refusal.</returns>
+    [AlwaysInterleave, ResponseTimeout(CallTimeout.Text), Alias("Switch")]
+    Task<string?> Switch(bool isOn, bool forgetsManual);
+
+    /// <summary>Sets the files of a damaged log aside, and begins with an empty one. Only the planner calls it.</summary>
+    /// <param name="damage">The node's <see cref="NodeDetails.Damage"/>.</param>
+    /// <returns>Null, or the reason for a failure.</returns>
+    [AlwaysInterleave, ResponseTimeout(CallTimeout.Text), Alias("Clear")]
+    Task<string?> Clear(Guid damage);
+}
+
+/// <summary>The state of the autopilot, as one node knows it. Each list has sentences for people.</summary>
+[GenerateSerializer, Immutable, Alias("Quorleans.AutopilotStatus")]
+internal sealed record AutopilotStatus
+{
+    /// <summary>The values of <see cref="State"/>.</summary>
+    public const string On = "on", Paused = "paused", Off = "off";
+
+    /// <summary>Whether it takes steps.</summary>
+    [Id(0)] public required string State { get; init; }
+
+    /// <summary>The reason why it takes none, and the remedy; otherwise null.</summary>
+    [Id(1)] public string? Detail { get; init; }
+
+    /// <summary>The node that has made the plan; null if this node has none, and the lists are then empty.</summary>
+    [Id(2)] public string? Planner { get; init; }
+
+    /// <summary>The next steps with their reasons.</summary>
+    [Id(3)] public string[] Steps { get; init; } = [];
+
+    /// <summary>The steps that are due later.</summary>
+    [Id(4)] public string[] Waits { get; init; } = [];
+
+    /// <summary>The shortcomings that no step can end.</summary>
+    [Id(5)] public string[] Warnings { get; init; } = [];
+
+    /// <summary>The last steps of this planner with their times, oldest first.</summary>
+    [Id(6)] public string[] Recent { get; init; } = [];
+
+    /// <summary>The manual placements that it does not undo.</summary>
+    [Id(7)] public string[] Manual { get; init; } = [];
+
+    /// <summary>The names of dead nodes that host nothing, and that no alarm waits for.</summary>
+    [Id(8)] public string[] Departed { get; init; } = [];
+}

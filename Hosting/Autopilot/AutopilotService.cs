@@ -1,0 +1,232 @@
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Quorleans.GrainInterfaces;
+using Quorleans.Grains;
+using Quorleans.Grains.Placement;
+using Quorleans.Grains.Raft;
+using Quorleans.KeyValue;
+using Quorleans.KeyValue.Autopilot;
+
+namespace Quorleans.Hosting;
+
+/// <summary>
+/// Runs the <see cref="Planner"/> while this node leads the group <c>members</c>: it confirms its majority, surveys the nodes, and takes the
+/// steps. Other nodes only follow the record. Two planners at once do no harm, because each step names the state that it changes.
+/// </summary>
+internal sealed partial class AutopilotService(
+    NodeHost host, RecordStore records, SiloLocator silos, IServiceProvider silo, [FromKeyedServices(StoreClock.Key)] TimeProvider time,
+    ILogger<AutopilotService> logger)
+{
+    private const int RecentSteps = 20;
+    private static readonly TimeSpan AfterStep = TimeSpan.FromMilliseconds(100), WhileWaiting = TimeSpan.FromMilliseconds(500),
+        Glance = TimeSpan.FromSeconds(1), RemoteRead = TimeSpan.FromSeconds(10), SwitchTimeout = TimeSpan.FromSeconds(8);
+    private readonly AutopilotOptions _options = host.Plan.Autopilot;
+    private readonly PlannerSettings _settings = new(host.Plan.Autopilot.Voters, (long)host.Plan.Autopilot.TimeUntilDead.TotalMilliseconds);
+    private readonly RepeatedProblem _failures = new(leastGap: TimeSpan.FromSeconds(10), time);
+    private volatile Plan? _plan;
+    private volatile string[] _recent = [];
+    private volatile bool _isPoked;
+    private long? _readAt;
+
+    /// <summary>Whether the autopilot is on by its option or by default, so that nobody needs to be told to switch it on.</summary>
+    public bool IsWanted => _options.Enabled ?? (IsOfNewCluster && !host.Plan.IsEmbedded);
+
+    private NodeService Node => host.RequireService();
+
+    private bool IsOfNewCluster => host.Description!.FormatVersion >= ClusterFormats.Autopilot;
+
+    private bool HasVersion => IsOfNewCluster || Node.ClusterVersion >= ClusterFormats.Autopilot || records.Known.Marks.Count > 0;
+
+    /// <summary>The state as this node knows it, with the newest plan if the planner runs here.</summary>
+    public AutopilotStatus Describe() => Describe(_plan);
+
+    /// <summary>Runs until the silo stops.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        if (_options.Enabled == false) return;
+        Planner planner = new(_settings);
+        while (!stopping.IsCancellationRequested)
+        {
+            TimeSpan pause = Glance;
+            string[] nodes = [.. silos.Nodes];
+            try
+            {
+                pause = await RoundAsync(planner, stopping).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                planner.Interrupt();
+                _plan = null;
+                // A missing majority has alarms of its own. During a stop, the node may already be closed.
+                if (e is not ClusterException && !stopping.IsCancellationRequested && _failures.IsDue(e.Message)) LogRoundFailed(logger, e);
+            }
+
+            await RestAsync(pause, nodes, stopping).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc cref="IAutopilotGrain.Plan"/>
+    public async Task<AutopilotStatus> PlanAsync()
+    {
+        if (_plan is { } plan) return Describe(plan);
+        ClusterView view = await SurveyAsync(records.Known, CancellationToken.None).ConfigureAwait(false);
+        // The steps after the adoption of earlier placements are the ones that an operator wants to see before `resume`.
+        if (new Planner(_settings).Next(view, 0).Steps is [ChangeRecord note] && note.Added.Contains(new Mark(MarkKind.Adopted)))
+            view = view with { Record = view.Record.With(note.Added) };
+        return Describe(new Planner(_settings).Next(view, 0)) with { Manual = ManualOf(view.Record) };
+    }
+
+    /// <inheritdoc cref="IAutopilotGrain.Switch"/>
+    public async Task<string?> SwitchAsync(bool isOn, bool forgetsManual)
+    {
+        if (isOn && _options.Enabled == false) return AutopilotTexts.Disabled;
+        Mark[] marks = [new Mark(isOn ? MarkKind.Resumed : MarkKind.Paused), .. forgetsManual ? [new Mark(MarkKind.Adopted)] : (Mark[])[]];
+        using CancellationTokenSource limit = new(SwitchTimeout);
+        try
+        {
+            await records.UpdateAsync(record => record.With(marks, record.Marks.Where(mark => forgetsManual && mark.IsManual)), limit.Token)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is ClusterException or OperationCanceledException)
+        {
+            return e is ClusterException { Error: ClusterError.WrongState }
+                ? AutopilotTexts.NeedsVersion
+                : $"The group {GroupNames.Members} does not answer. Bring a majority of its nodes up, and repeat the command.";
+        }
+
+        _isPoked = true;
+        if (isOn) LogResumed(logger, forgetsManual ? ", and may change earlier manual placements" : "");
+        else LogPaused(logger);
+        return null;
+    }
+
+    private AutopilotStatus Describe(Plan? plan)
+    {
+        AutopilotRecord record = records.Known;
+        AutopilotStatus status = AutopilotTexts.StateOf(_options.Enabled, IsWanted, HasVersion, record);
+        status = status with { Departed = [.. record.Departed] };
+        return plan is null ? status : status with
+        {
+            Planner = Node.Node, Steps = [.. plan.Steps.Select(static step => step.Text)], Waits = [.. plan.Waits],
+            Warnings = [.. plan.Warnings], Recent = _recent, Manual = ManualOf(record),
+        };
+    }
+
+    private static string[] ManualOf(AutopilotRecord record) => [.. record.Marks.Where(static mark => mark.IsManual).Select(AutopilotTexts.Describe)];
+
+    private async Task<TimeSpan> RoundAsync(Planner planner, CancellationToken stopping)
+    {
+        await FollowRecordAsync(stopping).ConfigureAwait(false);
+        bool hasOthers = host.Peers.Configuration.Nodes.Count > 1 || silos.Nodes.Count > 1;
+        if (!hasOthers || Describe(null).State == AutopilotStatus.Off || !await LeadsAsync().ConfigureAwait(false))
+        {
+            planner.Interrupt();
+            _plan = null;
+            return 2 * Glance;
+        }
+
+        long start = time.GetTimestamp();
+        (long Version, AutopilotRecord Record) seen = await records.ReadAsync(stopping).ConfigureAwait(false);
+        // The read has waited for a majority, and that time must not count against any node.
+        if (time.GetElapsedTime(start) > Glance) planner.Interrupt();
+        ClusterView view = await SurveyAsync(seen.Record, stopping).ConfigureAwait(false);
+        stopping.ThrowIfCancellationRequested();
+        Plan plan = planner.Next(view, (long)time.GetElapsedTime(0).TotalMilliseconds);
+        foreach (string warning in plan.Warnings.Except(_plan?.Warnings ?? [])) LogWarning(logger, warning);
+        _plan = plan;
+        TimeSpan idle = TimeSpan.FromMilliseconds(_settings.IdleMs);
+        // An operator may have paused the autopilot during the survey.
+        if (Describe(null).State != AutopilotStatus.On) return idle;
+        if (plan.Steps.Count == 0) return plan.Waits.Count == 0 ? idle : view.Groups.Any(HasLearner) ? WhileWaiting : Glance;
+        StepRunner runner = new(silo, host.Members, records);
+        string?[] errors = await Task.WhenAll(plan.Steps.Select(step => runner.RunAsync(step, seen, stopping))).ConfigureAwait(false);
+        foreach ((Step step, string? error) in plan.Steps.Zip(errors)) OnEnded(planner, step, error);
+        return errors.Contains(null) ? AfterStep : Glance;
+
+        static bool HasLearner(GroupView group) => group.Learners.Any();
+    }
+
+    private async Task<bool> LeadsAsync() =>
+        Node.VersionOf(GroupNames.Members) >= ClusterFormats.Autopilot && Node.Raft is { } raft
+        && await raft.GetStateAsync(GroupNames.Members).ConfigureAwait(false) is { IsLeader: true };
+
+    // Alarms and readiness on every node name the remedy that fits the autopilot's state.
+    private async Task FollowRecordAsync(CancellationToken stopping)
+    {
+        if (Node.Raft?.HasGroup(GroupNames.Members) == true && Node.AutopilotEntry is { } local) records.Learn(local);
+        else if (_readAt is not { } last || time.GetElapsedTime(last) >= RemoteRead)
+        {
+            _readAt = time.GetTimestamp();
+            await records.ReadAsync(stopping).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<ClusterView> SurveyAsync(AutopilotRecord record, CancellationToken stopping)
+    {
+        ClusterConfiguration cluster = host.Peers.Configuration;
+        NodeOverview[] expected = [.. cluster.Nodes.Select(static node => node.Name).Union(silos.Nodes)
+            .Select(static node => new NodeOverview(node, "", null, null, null))];
+        ClusterSurvey survey = new(
+            node => NodeCalls.AskNodeAsync(silo, node), (group, node) => NodeCalls.AskReplicaAsync(silo, group, node, stopping), time);
+        ClusterReports reports = await survey
+            .CollectAsync(Node.Node, expected, [], NodeCalls.AskControllerAsync(silo, Node, null, stopping)).ConfigureAwait(false);
+        string[] founders = [.. host.Description!.Nodes.Concat(host.Description.Members).Select(static node => node.Name)];
+        return AutopilotViews.Of(reports, cluster.Removed, founders) with
+        {
+            Record = record, FoundersBeforeRecord = IsOfNewCluster ? null : founders,
+        };
+    }
+
+    private void OnEnded(Planner planner, Step step, string? error)
+    {
+        planner.OnEnded(step, isDone: error is null);
+        if (error is not null)
+        {
+            if (_failures.IsDue(step.Action)) LogStepFailed(logger, step.Text, error);
+            return;
+        }
+
+        // The loss of a node or of its files deserves an operator's attention, although the autopilot has dealt with it.
+        bool isLoss = step is ClearNode or RetireName
+            || (step is ChangeRecord note && note.Added.Any(static mark => mark.Kind is MarkKind.Departed or MarkKind.Rebuild));
+        if (isLoss) LogLoss(logger, step.Text);
+        else LogStep(logger, step.Text);
+        string now = time.GetUtcNow().ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        _recent = [.. _recent.TakeLast(RecentSteps - 1), $"{now} {step.Text}"];
+    }
+
+    // The pause ends early when a silo comes or goes, which this silo knows without a message.
+    private async Task RestAsync(TimeSpan pause, string[] nodes, CancellationToken stopping)
+    {
+        do
+        {
+            TimeSpan part = pause < Glance ? pause : Glance;
+            await Task.Delay(part, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            pause -= part;
+        }
+        while (pause > TimeSpan.Zero && !_isPoked && !stopping.IsCancellationRequested && silos.Nodes.SequenceEqual(nodes));
+        _isPoked = false;
+    }
+
+    [LoggerMessage(200, LogLevel.Information, "Autopilot: {Step}")]
+    private static partial void LogStep(ILogger logger, string step);
+
+    [LoggerMessage(201, LogLevel.Warning, "Autopilot: {Step}")]
+    private static partial void LogLoss(ILogger logger, string step);
+
+    [LoggerMessage(202, LogLevel.Information, "Autopilot: a step has failed and will be planned again. {Step} The error: {Error}")]
+    private static partial void LogStepFailed(ILogger logger, string step, string error);
+
+    [LoggerMessage(203, LogLevel.Warning, "Autopilot: {Warning}")]
+    private static partial void LogWarning(ILogger logger, string warning);
+
+    [LoggerMessage(204, LogLevel.Warning, "The autopilot could not make a plan; it will retry.")]
+    private static partial void LogRoundFailed(ILogger logger, Exception reason);
+
+    [LoggerMessage(205, LogLevel.Information, "The autopilot is paused by an operator.")]
+    private static partial void LogPaused(ILogger logger);
+
+    [LoggerMessage(206, LogLevel.Information, "The autopilot is switched on by an operator{Detail}.")]
+    private static partial void LogResumed(ILogger logger, string detail);
+}

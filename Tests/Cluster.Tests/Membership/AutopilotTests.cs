@@ -1,0 +1,140 @@
+using System.Text.Json;
+using Quorleans.Clerk;
+using Quorleans.Cluster.Tests.Embedded;
+using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
+using Quorleans.KeyValue;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Cluster.Tests.Membership;
+
+/// <summary>The autopilot in real silos. Its rules have their tests in Tests/Simulation.Tests.</summary>
+public sealed class AutopilotTests(ITestOutputHelper output)
+{
+    private const string Secret = "c2VjcmV0LW9mLXRoZS1hdXRvcGlsb3QtdGVzdHMtMDEyMzQ1Njc4OQ==";
+    private static readonly string[] FirstGroups = [GroupNames.Members, GroupNames.Controller, "g1"];
+    private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(10);
+
+    [Fact]
+    public async Task Cluster_Grows_AndRebuildsACorruptAndAnEmptyNode_AfterResume_WithTls()
+    {
+        await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>
+            options with { Replicas = 1, Secret = Secret, Autopilot = new AutopilotOptions { TimeUntilDead = Shortest } });
+        IClerk clerk = Service<IClerk>(cluster);
+        for (int i = 0; i < 50; i++) await clerk.PutAsync($"key{i}", new string('x', 1000));
+        AutopilotStatus off = await UntilAsync(cluster, "it shows its first step", static status => status.Steps.Length > 0);
+        Assert.Equal(AutopilotStatus.Off, off.State);
+        Assert.Equal(["n1"], (await cluster.ReplicaAsync("n1")).Members.Select(static member => member.Node));
+
+        await SwitchAsync(cluster, isOn: true);
+        await HasVotersAsync(cluster, "n1", "n2", "n3");
+
+        await cluster.SettledAsync(running: 3);
+        await cluster.Cluster.StopNodeAsync("n2");
+        string segment = Corrupt(Path.Combine(cluster.Data, "n2"));
+        await cluster.Cluster.StartNodeAsync("n2");
+        await HasVotersAsync(cluster, "n1", "n2", "n3");
+        Assert.True(File.Exists(Path.Combine(cluster.Data, "n2", "damaged", segment)));
+
+        await cluster.Cluster.StopNodeAsync("n3");
+        Directory.Delete(Path.Combine(cluster.Data, "n3"), recursive: true);
+        await cluster.Cluster.StartNodeAsync("n3");
+        await HasVotersAsync(cluster, "n1", "n2", "n3");
+        Guid disk = (await cluster.ReplicaAsync("n3")).NodeId;
+        await Eventually.Holds("the controller has the new disk", async () =>
+            (await Service<IShardController>(cluster).GetMapAsync()).Nodes.Contains(new ControllerNode("n3", disk)));
+
+        // Only the rebuilt replicas are left, and the record has outlasted all of this.
+        await cluster.Cluster.RestartAsync();
+        await cluster.Cluster.StopNodeAsync("n1");
+        await Eventually.Holds("n2 and n3 serve", async () => await Service<IClerk>(cluster, "n2").GetStringAsync("key7") is { Length: 1000 });
+        await UntilAsync(cluster, "it is still on", static status => status.State == AutopilotStatus.On);
+    }
+
+    [Fact]
+    public async Task AddedNode_CarriesData_ADeadOneIsReplacedAndRaisesNoAlarm_AndManualCommandsAreRecorded()
+    {
+        await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>
+            options with { Nodes = 4, Autopilot = new AutopilotOptions { Enabled = true, TimeUntilDead = Shortest } });
+        IClerk clerk = Service<IClerk>(cluster);
+        IShardController controller = Service<IShardController>(cluster);
+        for (int i = 0; i < 100; i++) await clerk.PutAsync($"key{i}", $"{i}");
+        await Eventually.Holds("n4 owns three quarters of the shards", async () => await controller.GetMapAsync() is var map
+            && map.Shards.Count(shard => !shard.IsMoving && map.Find(shard.Owner)!.Value.IsOn("n4")) == 48);
+        AutopilotStatus spread = await UntilAsync(cluster, "it rests", static status => status is { Steps: [], Waits: [] });
+        Assert.Empty(spread.Manual);
+
+        await cluster.Cluster.StopNodeAsync("n3", abrupt: true);
+        await HasVotersAsync(cluster, "n1", "n2", "n4");
+        ClusterObserver observer = new(
+            () => cluster.Cluster.GetServices("n1"),
+            () => [.. cluster.Cluster.Nodes.Select(static node => new NodeOverview(node.Node, node.State.ToString(), null, null, null))],
+            static () => "n1", null, TimeProvider.System);
+        ClusterOverview overview = null!;
+        await Eventually.Holds("nobody waits for n3", async () => (overview = await observer.LookAsync()).Nodes.Count == 3
+            && overview.Autopilot?.Planner is not null && (await controller.GetMapAsync()).Nodes.Length == 3);
+        Assert.DoesNotContain(overview.Alarms, static alarm => alarm.Kind is "node-down" or "no-spare-vote");
+        Assert.Equal(["n3"], StatusPage.Read(JsonSerializer.SerializeToUtf8Bytes(overview, JsonSerializerOptions.Web)).Autopilot!.Departed);
+        for (int i = 0; i < 100; i++) Assert.Equal($"{i}", await clerk.GetStringAsync($"key{i}"));
+
+        await SwitchAsync(cluster, isOn: false);
+        await new GroupAdministrator(Service<IGrainFactory>(cluster), ["n1", "n2", "n4"]).RemoveReplicaAsync("g1", "n4");
+        await controller.MoveAsync(new ShardId(0), 1);
+        await UntilAsync(cluster, "it keeps the manual changes", static status => status is
+        {
+            State: AutopilotStatus.Paused, Steps: [], Manual: ["g1 stays away from n4.", "No group is created, and no shard moves."],
+        });
+        await SwitchAsync(cluster, isOn: true, forgetsManual: true);
+        await HasVotersAsync(cluster, "n1", "n2", "n4");
+    }
+
+    // Flips one bit of a value that was acknowledged long before the last one.
+    private static string Corrupt(string directory)
+    {
+        string segment = Directory.GetFiles(directory, "wal-*.log").Order(StringComparer.Ordinal).First();
+        byte[] bytes = File.ReadAllBytes(segment);
+        bytes[bytes.AsSpan().IndexOf("xxxxxxxx"u8)] ^= 0x40;
+        File.WriteAllBytes(segment, bytes);
+        return Path.GetFileName(segment);
+    }
+
+    private static T Service<T>(RunningCluster cluster, string node = "n1") => (T)cluster.Cluster.GetServices(node)!.GetService(typeof(T))!;
+
+    private static async Task<IAutopilotGrain> PlannerAsync(RunningCluster cluster)
+    {
+        string node = ReplicaStatus.FindLeader(await cluster.Cluster.GetReplicasAsync(GroupNames.Members))?.Node
+            ?? throw new InvalidOperationException("members has no leader.");
+        return Service<IGrainFactory>(cluster, node).GetGrain<IAutopilotGrain>(node);
+    }
+
+    private static Task<TimeSpan> SwitchAsync(RunningCluster cluster, bool isOn, bool forgetsManual = false) =>
+        Eventually.Holds("the autopilot is switched", async () => await (await PlannerAsync(cluster)).Switch(isOn, forgetsManual) is null);
+
+    private static async Task<AutopilotStatus> UntilAsync(RunningCluster cluster, string what, Func<AutopilotStatus, bool> condition)
+    {
+        AutopilotStatus status = null!;
+        await Eventually.Holds(what, async () => condition(status = await (await PlannerAsync(cluster)).Plan())
+            ? true
+            : throw new InvalidOperationException(JsonSerializer.Serialize(status)));
+        return status;
+    }
+
+    private async Task HasVotersAsync(RunningCluster cluster, params string[] nodes)
+    {
+        TimeSpan took = await Eventually.Holds($"all groups have working voters on {string.Join(", ", nodes)}", async () =>
+        {
+            ShardMap map = await Service<IShardController>(cluster).GetMapAsync();
+            foreach (string group in FirstGroups.Union(map.Groups.Select(static place => GroupNames.Of(place.Gid))))
+            {
+                IReadOnlyList<ReplicaStatus> replicas = await cluster.Cluster.GetReplicasAsync(group);
+                IEnumerable<string>? working = ReplicaStatus.FindLeader(replicas)?.Members.Select(member =>
+                    member.IsVoter && replicas.Any(one => one.IsRunning && one.MemberId == member.Id) ? member.Node : "none");
+                if (working?.Order(StringComparer.Ordinal).SequenceEqual(nodes) != true)
+                    throw new InvalidOperationException($"{group}: {JsonSerializer.Serialize(await (await PlannerAsync(cluster)).Plan())}");
+            }
+
+            return true;
+        });
+        output.WriteLine($"{string.Join(", ", nodes)} after {took.TotalSeconds:F1} s");
+    }
+}
