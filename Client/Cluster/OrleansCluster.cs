@@ -144,7 +144,8 @@ internal sealed class OrleansCluster(IHost host) : ICluster
             return await _calls.CallAsync(
                 leader.Node, route => Replica(route, group, leader.Node).TransferLeadership(node), HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
         }
-        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException)
+            && !cancellationToken.IsCancellationRequested)
         {
             return $"{leader.Node} does not answer; status shows the current leader";
         }
@@ -209,11 +210,14 @@ internal sealed class OrleansCluster(IHost host) : ICluster
         try
         {
             return await _calls.CallAsync(
-                node, route => call(route.GetGrain<IAutopilotGrain>(node)), HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+                node, route => call(route.GetGrain<IAutopilotGrain>(node)),
+                HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
         }
-        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException)
+            && !cancellationToken.IsCancellationRequested)
         {
-            throw new ClientException($"the autopilot on {node} does not answer ({FailedCall.Of(node, null, e).Error}); repeat the command", e);
+            throw new ClientException($"the autopilot on {node} does not answer ({FailedCall.Of(node, null, e).Error}); repeat the command",
+                e);
         }
     }
 

@@ -60,7 +60,8 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
 
         public Task RequireOperatorAsync(CancellationToken cancellationToken) => cluster.RequireOperatorAsync(cancellationToken);
 
-        public Task<T> AskAutopilotAsync<T>(string node, Func<GrainInterfaces.IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken) =>
+        public Task<T> AskAutopilotAsync<T>(string node, Func<GrainInterfaces.IAutopilotGrain, Task<T>> call,
+            CancellationToken cancellationToken) =>
             cluster.AskAutopilotAsync(node, call, cancellationToken);
 
         public Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken) => cluster.CaptureAsync(timeout, cancellationToken);

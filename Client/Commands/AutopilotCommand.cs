@@ -19,7 +19,8 @@ internal sealed class AutopilotCommand : Command
     /// <summary>Finds the node that runs the planner.</summary>
     private static async Task<string> FindPlannerAsync(ICluster cluster, CancellationToken cancellationToken)
     {
-        ReplicaStatus leader = await MembershipCommand.ExplainAsync(() => cluster.Members.GetMembersAsync(GroupNames.Members, cancellationToken));
+        ReplicaStatus leader =
+            await MembershipCommand.ExplainAsync(() => cluster.Members.GetMembersAsync(GroupNames.Members, cancellationToken));
         return leader.ClusterVersion >= ClusterFormats.Autopilot
             ? leader.Node
             : throw new ClientException($"this cluster has no autopilot yet. {AutopilotTexts.NeedsVersion}");
@@ -46,7 +47,8 @@ internal sealed class AutopilotCommand : Command
     {
         protected override string? OutcomeHint => "autopilot plan shows the state, and repeating the command does no harm";
 
-        protected async Task<int> SwitchAsync(ParseResult parsed, ICluster cluster, bool isOn, bool forgets, CancellationToken cancellationToken)
+        protected async Task<int> SwitchAsync(ParseResult parsed, ICluster cluster, bool isOn, bool forgets,
+            CancellationToken cancellationToken)
         {
             string node = await FindPlannerAsync(cluster, cancellationToken), state = isOn ? AutopilotStatus.On : AutopilotStatus.Paused;
             if (await cluster.AskAutopilotAsync(node, autopilot => autopilot.Switch(isOn, forgets), cancellationToken) is { } refusal)

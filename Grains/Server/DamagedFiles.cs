@@ -2,7 +2,9 @@ using Quorleans.Raft.Storage;
 
 namespace Quorleans.Grains.Raft;
 
-/// <summary>Moves the files of a damaged log out of the way. The directory keeps its id and its ledger, so no old member starts again.</summary>
+/// <summary>
+/// Moves the files of a damaged log out of the way. The directory keeps its id and its ledger, so no old member starts again.
+/// </summary>
 internal static class DamagedFiles
 {
     /// <summary>The folder in the data directory that keeps the files of the last damage for analysis.</summary>
@@ -26,5 +28,6 @@ internal static class DamagedFiles
         directory.Disk.SyncDirectory();
     }
 
-    private static bool IsReplicaData(string name) => LogSegmentNames.TryParse(name, out _) || name.EndsWith(".snap", StringComparison.Ordinal);
+    private static bool IsReplicaData(string name) =>
+        LogSegmentNames.TryParse(name, out _) || name.EndsWith(".snap", StringComparison.Ordinal);
 }

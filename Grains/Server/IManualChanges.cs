@@ -2,7 +2,9 @@ using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Grains.Raft;
 
-/// <summary>Learns of operators' commands, so that the autopilot does not undo them. No method fails, or waits longer than a moment.</summary>
+/// <summary>
+/// Learns of operators' commands, so that the autopilot does not undo them. No method fails, or waits longer than a moment.
+/// </summary>
 internal interface IManualChanges
 {
     /// <summary>The entry of the request context that marks a call as the autopilot's own.</summary>

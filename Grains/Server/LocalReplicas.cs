@@ -156,7 +156,8 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or DiskException or NodeDirectoryException)
         {
-            Refuse($"Node {Node} cannot begin with an empty log: {e.Message} Check its disk, and give it an empty directory.", canClear: false);
+            Refuse($"Node {Node} cannot begin with an empty log: {e.Message} Check its disk, and give it an empty directory.",
+                canClear: false);
         }
     }
 
@@ -211,7 +212,8 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         + "It hosts no replicas until it is added as a new member.")]
     private static partial void LogOtherDisk(ILogger logger, string node, string path);
 
-    [LoggerMessage(208, LogLevel.Warning, "Node {Node} begins with an empty log. Its damaged files are in {Path}; delete them after analysis.")]
+    [LoggerMessage(208, LogLevel.Warning,
+        "Node {Node} begins with an empty log. Its damaged files are in {Path}; delete them after analysis.")]
     private static partial void LogCleared(ILogger logger, string node, string path);
 
     [LoggerMessage(13, LogLevel.Information, "Node {Node} created a new store in {Path}")]

@@ -37,7 +37,9 @@ internal static class StopCheck
         if (left >= group.Majority) return null;
         string text = string.Create(
             CultureInfo.InvariantCulture, $"Without {node}, group {group.Name} has {left} of the {group.Majority} votes that it needs.");
-        string grow = isPiloted ? "Run three nodes and wait for the autopilot" : $"Give it three replicas with add-replica {group.Name} NODE";
+        string grow = isPiloted
+            ? "Run three nodes and wait for the autopilot"
+            : $"Give it three replicas with add-replica {group.Name} NODE";
         return new ClusterAlarm(Kind, true, text, others.Length < group.Majority
             ? $"{grow}, or accept that it does not serve meanwhile."
             : $"It needs a working, current replica on {string.Join(" or ", unfit)} first.");

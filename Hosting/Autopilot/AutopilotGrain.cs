@@ -3,7 +3,9 @@ using Quorleans.Grains.Placement;
 
 namespace Quorleans.Hosting;
 
-/// <summary>The address of a node's <see cref="AutopilotService"/>. It has no state, and its work runs outside of Orleans' schedulers.</summary>
+/// <summary>
+/// The address of a node's <see cref="AutopilotService"/>. It has no state, and its work runs outside of Orleans' schedulers.
+/// </summary>
 [NodePlacement, GrainType("quorleans.autopilot")]
 internal sealed class AutopilotGrain(AutopilotService autopilot, NodeHost host, SiloLocator silos, ILocalSiloDetails silo)
     : NodeBoundGrain(silos, silo), IAutopilotGrain

@@ -14,7 +14,9 @@ public sealed record AutopilotOptions
     /// </summary>
     public bool? Enabled { get; set; }
 
-    /// <summary>The number of voters to which each group grows: 1, 3 or 5. A lower number removes no voter that works. Default: 3.</summary>
+    /// <summary>
+    /// The number of voters to which each group grows: 1, 3 or 5. A lower number removes no voter that works. Default: 3.
+    /// </summary>
     public int Voters { get; set; } = 3;
 
     /// <summary>

@@ -11,8 +11,8 @@ using Quorleans.KeyValue.Autopilot;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Runs the <see cref="Planner"/> while this node leads the group <c>members</c>: it confirms its majority, surveys the nodes, and takes the
-/// steps. Other nodes only follow the record. Two planners at once do no harm, because each step names the state that it changes.
+/// Runs the <see cref="Planner"/> while this node leads the group <c>members</c>: it confirms its majority, surveys the nodes, and takes
+/// the steps. Other nodes only follow the record. Two planners at once do no harm, because each step names the state that it changes.
 /// </summary>
 internal sealed partial class AutopilotService(
     NodeHost host, RecordStore records, SiloLocator silos, IServiceProvider silo, [FromKeyedServices(StoreClock.Key)] TimeProvider time,
@@ -113,7 +113,8 @@ internal sealed partial class AutopilotService(
         };
     }
 
-    private static string[] ManualOf(AutopilotRecord record) => [.. record.Marks.Where(static mark => mark.IsManual).Select(AutopilotTexts.Describe)];
+    private static string[] ManualOf(AutopilotRecord record) =>
+        [.. record.Marks.Where(static mark => mark.IsManual).Select(AutopilotTexts.Describe)];
 
     private async Task<TimeSpan> RoundAsync(Planner planner, CancellationToken stopping)
     {

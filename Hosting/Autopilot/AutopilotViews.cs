@@ -43,7 +43,8 @@ internal static class AutopilotViews
     private static NodeView Describe(ClusterReports reports, string name, bool isRemoved)
     {
         // An earlier program does not name its disk.
-        if (isRemoved || DetailsOf(reports, name) is not { } node || node.DiskId == Guid.Empty) return new NodeView(name, NodeHealth.Silent);
+        if (isRemoved || DetailsOf(reports, name) is not { } node || node.DiskId == Guid.Empty)
+            return new NodeView(name, NodeHealth.Silent);
         NodeHealth health = node.Problem is null ? NodeHealth.Working : node.Damage == Guid.Empty ? NodeHealth.Failed : NodeHealth.Damaged;
         bool isFull = ClusterAlarm.LacksDiskSpace(node)
             || (node.DataLimitBytes > 0 && node.DataBytes >= node.DataLimitBytes * (1 - LeastFreeMemory))

@@ -39,7 +39,8 @@ internal sealed partial class ManualChanges(NodeHost host, RecordStore records, 
         JoinCommand join =>
         [
             new Mark(MarkKind.Shards),
-            .. join.Groups.SelectMany(static group => group.Nodes, static (group, node) => new Mark(MarkKind.Keep, GroupNames.Of(group.Gid), node)),
+            .. join.Groups.SelectMany(static group => group.Nodes,
+                static (group, node) => new Mark(MarkKind.Keep, GroupNames.Of(group.Gid), node)),
         ],
         LeaveCommand or MoveCommand => [new Mark(MarkKind.Shards)],
         _ => [],

@@ -37,7 +37,8 @@ internal sealed class RecordStore(MembersClient members)
     public async Task<bool> TryWriteAsync(long version, AutopilotRecord record, CancellationToken cancellationToken)
     {
         AutopilotEntry entry = new(version, record.Encode());
-        if (await members.ExecuteAsync(new PutAutopilot(entry), cancellationToken).ConfigureAwait(false) != MembersStatus.Done) return false;
+        if (await members.ExecuteAsync(new PutAutopilot(entry), cancellationToken).ConfigureAwait(false) != MembersStatus.Done)
+            return false;
         Learn(entry with { Version = version + 1 });
         return true;
     }
@@ -50,7 +51,8 @@ internal sealed class RecordStore(MembersClient members)
         {
             (long version, AutopilotRecord record) = await ReadAsync(cancellationToken).ConfigureAwait(false);
             AutopilotRecord next = change(record);
-            if (next.Marks.SequenceEqual(record.Marks) || await TryWriteAsync(version, next, cancellationToken).ConfigureAwait(false)) return;
+            if (next.Marks.SequenceEqual(record.Marks) || await TryWriteAsync(version, next, cancellationToken).ConfigureAwait(false))
+                return;
         }
     }
 }

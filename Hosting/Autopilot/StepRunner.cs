@@ -8,7 +8,9 @@ using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
 
-/// <summary>Takes the planner's steps, with the same calls as the console's commands. It repeats nothing, because the planner does.</summary>
+/// <summary>
+/// Takes the planner's steps, with the same calls as the console's commands. It repeats nothing, because the planner does.
+/// </summary>
 /// <param name="silo">The silo's services.</param>
 /// <param name="members">The client of the membership table.</param>
 /// <param name="records">The autopilot's record.</param>

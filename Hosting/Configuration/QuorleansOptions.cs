@@ -110,7 +110,9 @@ public sealed class QuorleansOptions
     /// <summary>Scheduled backups, which silos with a node take. They are on if <see cref="BackupOptions.Folder"/> is set.</summary>
     public BackupOptions Backup { get; } = new();
 
-    /// <summary>The autopilot, which repairs, grows and balances the cluster. Without a change, those of a <see cref="ClusterFile"/> apply.</summary>
+    /// <summary>
+    /// The autopilot, which repairs, grows and balances the cluster. Without a change, those of a <see cref="ClusterFile"/> apply.
+    /// </summary>
     public AutopilotOptions Autopilot { get; } = new();
 
     /// <summary>

@@ -64,7 +64,9 @@ internal sealed record NodeView(string Name, NodeHealth Health)
     /// <summary>Whether it has memory and disk space for another replica.</summary>
     public bool HasRoom { get; init; } = true;
 
-    /// <summary>Whether the cluster began on it. It is never removed, because its process may look for the cluster by its own name.</summary>
+    /// <summary>
+    /// Whether the cluster began on it. It is never removed, because its process may look for the cluster by its own name.
+    /// </summary>
     public bool IsFounder { get; init; }
 
     /// <summary>A random id of the damage that it found at its start. <see cref="ClearNode"/> must name it.</summary>

@@ -14,7 +14,9 @@ internal sealed record PlannerSettings(int Voters, long DeadMs)
     /// <summary>The time for which a learner must have followed its leader before it gets a vote.</summary>
     public long PromoteMs => Math.Min(10_000, DeadMs / 6);
 
-    /// <summary>The time for which a node that was silent gets nothing new, and for which nodes must be steady before leaders move.</summary>
+    /// <summary>
+    /// The time for which a node that was silent gets nothing new, and for which nodes must be steady before leaders move.
+    /// </summary>
     public long SuspectMs => Math.Min(30_000, DeadMs / 2);
 
     /// <summary>The time without a change of the nodes, and without a manual change, before replicas or shards move for balance.</summary>

@@ -23,7 +23,7 @@ internal sealed partial class Round
         else Wait($"In {Seconds(calmMs - _history.CalmMs)}: {next.Text}");
     }
 
-    // With as many groups as nodes, each node holds the same share of the data and leads one group. Several groups on the same nodes are
+    // With as many groups as nodes, each node holds a like share of the data and leads one group. Several groups on the same nodes are
     // slower than one, so a cluster without spare nodes keeps its single group.
     private CreateGroups? PlanGroups()
     {
@@ -101,8 +101,10 @@ internal sealed partial class Round
     {
         string[] onLast = [.. _view.Groups.Where(group => _placement.RiskOf(group.Voters.Select(static voter => voter.Node)).IsOnLastNodes)
             .Select(static group => group.Name)];
-        if (onLast.Length > 0) _warnings.Add($"The last two nodes hold the majority of {string.Join(", ", onLast)}. Do not stop both at once.");
-        if (_view.Nodes.Select(node => _history.LastSeen(node.Name).Zone).Where(static zone => zone.Length > 0).Distinct().Count() < 2) return;
+        if (onLast.Length > 0)
+            _warnings.Add($"The last two nodes hold the majority of {string.Join(", ", onLast)}. Do not stop both at once.");
+        if (_view.Nodes.Select(node => _history.LastSeen(node.Name).Zone).Where(static zone => zone.Length > 0).Distinct().Count() < 2)
+            return;
         _warnings.AddRange(
             from one in _view.Groups
             from zone in one.Voters.CountBy(voter => _history.LastSeen(voter.Node).Zone)
@@ -116,7 +118,8 @@ internal sealed partial class Round
 
     private int LoadOf(string node) => _view.Groups.Count(group => group.HoldsData && group.Voters.Any(voter => voter.Node == node));
 
-    private int LeadersOn(string node, bool onlyData) => _view.Groups.Count(group => group.Leader == node && (group.HoldsData || !onlyData));
+    private int LeadersOn(string node, bool onlyData) =>
+        _view.Groups.Count(group => group.Leader == node && (group.HoldsData || !onlyData));
 
     private sealed record Move(GroupView Group, MemberView From, string To, (int Risk, int Load, bool KeepsLeader) Gain, string Reason);
 }

@@ -10,7 +10,8 @@ internal sealed partial class Round
         string[] avoided = [.. _nodes.Keys.Where(node => IsAvoided(group, node) && !IsDead(node))];
         if (avoided.Length > 0 && voters.Length + avoided.Length >= _settings.Voters)
         {
-            _warnings.Add($"{group.Name} stays on {NodesOf(voters)}, because an operator has removed it from {string.Join(", ", avoided)}.");
+            _warnings.Add(
+                $"{group.Name} stays on {NodesOf(voters)}, because an operator has removed it from {string.Join(", ", avoided)}.");
             return false;
         }
 

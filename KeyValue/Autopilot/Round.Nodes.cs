@@ -28,7 +28,8 @@ internal sealed partial class Round
     {
         if (!Record.Has(MarkKind.Departed, node: node))
         {
-            Take(new ChangeRecord([new Mark(MarkKind.Departed, Node: node)], [], $"Stop waiting for {node}", "it is dead and hosts nothing"));
+            Take(new ChangeRecord([new Mark(MarkKind.Departed, Node: node)], [], $"Stop waiting for {node}",
+                "it is dead and hosts nothing"));
         }
         else if (_view.Shards!.Nodes.Any(known => known.Node == node))
         {

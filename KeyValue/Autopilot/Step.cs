@@ -40,7 +40,9 @@ internal sealed record CreateGroups(IReadOnlyList<(int Gid, IReadOnlyList<string
 internal sealed record ClearNode(NodeView Node)
     : Step($"Set the files of {Node.Name} aside", "its log is damaged, and every group has removed its replica");
 
-/// <summary>Removes a node from the shard controller, so that the cluster version does not wait for it. It registers when it returns.</summary>
+/// <summary>
+/// Removes a node from the shard controller, so that the cluster version does not wait for it. It registers when it returns.
+/// </summary>
 internal sealed record UnregisterNode(string Node) : Step($"Take {Node} off the shard controller's list", "it has departed");
 
 /// <summary>Removes a node from the cluster for good.</summary>

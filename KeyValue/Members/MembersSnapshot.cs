@@ -3,9 +3,11 @@ using Quorleans.Raft;
 namespace Quorleans.KeyValue.Members;
 
 /// <summary>
-/// Writes and reads snapshots of the membership table, version 5 (parts as in <see cref="MembersCodec"/>; the storage's files have checksums of their own):
+/// Writes and reads snapshots of the membership table, version 5 (parts as in <see cref="MembersCodec"/>;
+/// the storage's files have checksums of their own):
 /// <code>
-/// snapshot = "QMEM"  version(1 byte)  u clusterVersion  u logTime  s turn  z turnUntil  answer  u count (request(16)  status(1))*  nodes  users  entry
+/// snapshot = "QMEM"  version(1 byte)  u clusterVersion  u logTime  s turn  z turnUntil  answer
+///            u count (request(16)  status(1))*  nodes  users  entry
 /// </code>
 /// Version 4, without the autopilot's entry, is written until there is one.
 /// Version 3, without users, is written until there is a user. Versions 2, without the cluster version, and 1, without that and the nodes, are written as long as the cluster version

@@ -22,7 +22,8 @@ public sealed class AutopilotCommandTests : IDisposable
     {
         Assert.Equal(ExitCode.Ok, await _client.RunAsync("autopilot", "plan"));
         Assert.Equal(
-            "The autopilot is paused.\nwould    Add a learner of g1 on n2, because n2 has a new disk.\ndeparted n4, n5\nmanual   g1 stays on n3.\n",
+            "The autopilot is paused.\nwould    Add a learner of g1 on n2, because n2 has a new disk.\n"
+            + "departed n4, n5\nmanual   g1 stays on n3.\n",
             _client.Out.ReplaceLineEndings("\n"));
     }
 

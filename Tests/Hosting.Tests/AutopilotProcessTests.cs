@@ -66,7 +66,8 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
         int port = _firstPort + (host * PortsOfOne);
         string[] settings =
         [
-            $"Orleans:Quorleans:Secret={_secret}", $"Orleans:Quorleans:Port={port + 3}", "Orleans:Quorleans:Autopilot:TimeUntilDead=00:00:20",
+            $"Orleans:Quorleans:Secret={_secret}", $"Orleans:Quorleans:Port={port + 3}",
+            "Orleans:Quorleans:Autopilot:TimeUntilDead=00:00:20",
             "Logging:LogLevel:Quorleans.Hosting.AutopilotService=Information",
             .. host == 0 ? [] : (string[])[$"Orleans:Quorleans:Join=127.0.0.1:{_firstPort + 3}"],
         ];

@@ -65,7 +65,10 @@ public sealed record RebalanceCommand : ControllerCommand
     public override bool NeedsSession => true;
 }
 
-/// <summary>Registers a node, which may then host groups. Repeating it has no effect. Another disk may take over the name unless a group is on the old one.</summary>
+/// <summary>
+/// Registers a node, which may then host groups. Repeating it has no effect. Another disk may take over the name unless a group is on the
+/// old one.
+/// </summary>
 /// <param name="Node">The node.</param>
 public sealed record RegisterNodeCommand(ControllerNode Node) : ControllerCommand
 {

@@ -47,7 +47,8 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         // Only the rebuilt replicas are left, and the record has outlasted all of this.
         await cluster.Cluster.RestartAsync();
         await cluster.Cluster.StopNodeAsync("n1");
-        await Eventually.Holds("n2 and n3 serve", async () => await Service<IClerk>(cluster, "n2").GetStringAsync("key7") is { Length: 1000 });
+        await Eventually.Holds("n2 and n3 serve", async () =>
+            await Service<IClerk>(cluster, "n2").GetStringAsync("key7") is { Length: 1000 });
         await UntilAsync(cluster, "it is still on", static status => status.State == AutopilotStatus.On);
     }
 

@@ -21,7 +21,8 @@ public sealed class AutopilotInputTests
     [InlineData(true, true, true, "Paused * *", "paused")]
     [InlineData(true, true, false, "", "off")]
     [InlineData(false, false, true, "Resumed * *", "off")]
-    public void State_FollowsOptionVersionAndRecord(bool? enabled, bool isWanted, bool hasVersion, string record, string state) => Assert.Equal(
+    public void State_FollowsOptionVersionAndRecord(bool? enabled, bool isWanted, bool hasVersion, string record, string state) =>
+        Assert.Equal(
         state, AutopilotTexts.StateOf(enabled, isWanted, hasVersion, AutopilotRecord.Decode(Encoding.UTF8.GetBytes(record))).State);
 
     [Fact]
@@ -57,15 +58,19 @@ public sealed class AutopilotInputTests
         ClusterConfiguration cluster = Parse("""{ "enabled": false, "voters": 5, "secondsUntilDead": 60 }""");
         Assert.Equal(new AutopilotOptions { Enabled = false, Voters = 5, TimeUntilDead = TimeSpan.FromMinutes(1) }, cluster.Autopilot);
         Assert.Equal("a", cluster.Nodes[0].Zone);
-        Assert.Contains("1, 3 or 5", Assert.Throws<ClusterException>(static () => Parse("""{ "voters": 4 }""")).Message, StringComparison.Ordinal);
-        Assert.Contains("voters", Assert.Throws<ClusterException>(static () => Parse("""{ "voterz": 3 }""")).Message, StringComparison.Ordinal);
+        Assert.Contains("1, 3 or 5", Assert.Throws<ClusterException>(static () => Parse("""{ "voters": 4 }""")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains("voters", Assert.Throws<ClusterException>(static () => Parse("""{ "voterz": 3 }""")).Message,
+            StringComparison.Ordinal);
     }
 
     private static ClusterConfiguration Parse(string autopilot) => ClusterConfigurationFile.Parse(Encoding.UTF8.GetBytes($$"""
-        { "cluster": "c", "autopilot": {{autopilot}}, "nodes": [{ "name": "n1", "silo": 1, "gateway": 2, "http": 3, "peer": 4, "zone": "a" }] }
+        { "cluster": "c", "autopilot": {{autopilot}},
+          "nodes": [{ "name": "n1", "silo": 1, "gateway": 2, "http": 3, "peer": 4, "zone": "a" }] }
         """), "");
 
-    private static MemberStatus Member(int id, string node, string kind) => new() { Id = id, Node = node, NodeId = Guid.NewGuid(), Kind = kind };
+    private static MemberStatus Member(int id, string node, string kind) =>
+        new() { Id = id, Node = node, NodeId = Guid.NewGuid(), Kind = kind };
 
     private static NodeOverview Node(string name, string? problem) =>
         new(name, "Running", null, null, new NodeDetails { Node = name, DiskId = Guid.NewGuid(), Problem = problem });

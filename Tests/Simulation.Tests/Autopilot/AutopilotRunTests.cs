@@ -16,7 +16,8 @@ public sealed class AutopilotRunTests
     [Fact]
     public void Autopilot_KeepsMajoritiesAndWrites_ReachesFullRedundancy_AndRests()
     {
-        IEnumerable<ulong> seeds = SeedFile.Read(AutopilotSimulator.Profile).Concat(Enumerable.Range(1, Depth.Of(150)).Select(seed => (ulong)seed));
+        IEnumerable<ulong> seeds = SeedFile.Read(AutopilotSimulator.Profile)
+            .Concat(Enumerable.Range(1, Depth.Of(150)).Select(seed => (ulong)seed));
         Campaign campaign = new(seeds.Select(Options), Math.Max(1, Math.Min(4, Environment.ProcessorCount)), limit: null);
         campaign.Run(TestContext.Current.CancellationToken);
         if (campaign.Failed is { } failed)

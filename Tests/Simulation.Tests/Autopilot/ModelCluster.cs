@@ -66,7 +66,8 @@ internal sealed class ModelCluster
     /// <summary>Another node takes over, and knows only the replicated state.</summary>
     public void ReplacePlanner() => Planner = new Planner(_settings);
 
-    public string VotersOf(string group) => string.Join(' ', Groups[group].Voters.Select(static voter => voter.Node).Order(StringComparer.Ordinal));
+    public string VotersOf(string group) =>
+        string.Join(' ', Groups[group].Voters.Select(static voter => voter.Node).Order(StringComparer.Ordinal));
 
     public string LearnersOf(string group) => string.Join(' ', Groups[group].Learners.Select(static learner => learner.Node));
 
@@ -110,7 +111,8 @@ internal sealed class ModelCluster
         {
             Nodes = [.. _nodes.Values.Select(static node => node.Health == NodeHealth.Silent ? Silent(node) : node)],
             Groups = [.. Groups.Values.ToArray().Select(Look)],
-            Shards = new ShardsView(64, false, [.. _nodes.Values.Where(node => !_unregistered.Contains(node.Name)).Select(static node => (node.Name, node.Disk))]),
+            Shards = new ShardsView(64, false,
+                [.. _nodes.Values.Where(node => !_unregistered.Contains(node.Name)).Select(static node => (node.Name, node.Disk))]),
             Record = Record, HomeGroup = "ctl", FoundersBeforeRecord = FoundersBeforeRecord,
         };
     }
@@ -124,7 +126,8 @@ internal sealed class ModelCluster
         {
             Members = [.. group.Members.Select(member => member with
             {
-                IsActive = Works(member), IsCaughtUp = Works(member) && !Behind.Contains(member.Node), IsDamaged = Damaged.Contains(member.Id),
+                IsActive = Works(member), IsCaughtUp = Works(member) && !Behind.Contains(member.Node),
+                IsDamaged = Damaged.Contains(member.Id),
             })],
         };
     }
@@ -138,7 +141,8 @@ internal sealed class ModelCluster
                 GroupView group = Groups[change.Group.Name];
                 IEnumerable<MemberView> members = group.Members.Where(member => member.Id != change.Remove?.Id)
                     .Select(member => change.Promote.Any(promoted => promoted.Id == member.Id) ? member with { IsVoter = true } : member);
-                Groups[group.Name] = group with { Members = [.. members, .. change.Add is { } node ? [NewMember(node.Name, false)] : (MemberView[])[]] };
+                Groups[group.Name] =
+                    group with { Members = [.. members, .. change.Add is { } node ? [NewMember(node.Name, false)] : (MemberView[])[]] };
                 break;
             case MoveLeader move:
                 Groups[move.Group.Name] = Groups[move.Group.Name] with { Leader = move.Node };

@@ -6,7 +6,8 @@ using Quorleans.Raft;
 namespace Quorleans.Simulation;
 
 /// <summary>Judges the autopilot by the committed configurations and the truth about the machines, which no planner sees.</summary>
-internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker groups, Machines machines, PlannerSettings settings, Marks marks)
+internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker groups, Machines machines, PlannerSettings settings,
+    Marks marks)
 {
     private readonly Dictionary<Checker, Membership> _committed = [];
 
@@ -84,7 +85,8 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
             Member[] intact = [.. group.Members.Voters.Where(voter => !machines.IsGone(name, voter))];
             if (intact.Length < possible) return $"{name} has {possible} intact voters";
             if (living.Length >= 3 && intact.Length < group.Members.Voters.Length) return $"{name} has no lost voter";
-            if (group.Members.All().Count(member => !machines.IsGone(name, member)) < Math.Min(2, living.Length)) return $"{name} has a copy";
+            if (group.Members.All().Count(member => !machines.IsGone(name, member)) < Math.Min(2, living.Length))
+                return $"{name} has a copy";
             if (possible > 1 && group.Members.Learners.Length > 0) return $"{name} has no learner";
             if (possible > 1 && intact.Select(voter => zoneOf(machines.Find(voter.Node))).Distinct().Count() < Math.Min(zones, possible))
                 return $"{name} is in different zones";
@@ -96,9 +98,11 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
             if (machines.DamageOf(node) is not null) return $"{node.Name} is cleared";
             // Different zones may require the last node in every group, and the last two nodes must not share one.
             bool isExcused = zones > 1 && living.Length >= 5 && living[^2..].Contains(node);
-            if (living.Length > settings.Voters && !isExcused && !data.Any(group => group.Members.Voters.Any(voter => voter.Node == node.Name)))
+            if (living.Length > settings.Voters && !isExcused
+                && !data.Any(group => group.Members.Voters.Any(voter => voter.Node == node.Name)))
                 return $"{node.Name} carries data";
-            if (possible > 1 && data.Length >= 3 && data.All(group => group.Cluster.Leader == node)) return $"{node.Name} leads fewer groups";
+            if (possible > 1 && data.Length >= 3 && data.All(group => group.Cluster.Leader == node))
+                return $"{node.Name} leads fewer groups";
         }
 
         return living.Length >= 3 && machines.Dead.FirstOrDefault(node => cluster.Map!.Nodes.Any(one => one.Name == node.Name)) is { } dead
@@ -116,7 +120,8 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
 
         if (now.Voters.Length >= before.Voters.Length) return;
         Member[] removed = [.. before.Voters.Except(now.Voters)];
-        bool isRebuilt = removed is [var only] && (machines.IsDamaged(group, only) || machines.DamageOf(machines.Find(only.Node)) is not null);
+        bool isRebuilt = removed is [var only]
+            && (machines.IsDamaged(group, only) || machines.DamageOf(machines.Find(only.Node)) is not null);
         if (now.Voters.Length < (isRebuilt ? 2 : 3))
             Fail("a voter is added before one is removed", $"{group} goes from {NodesOf(before.Voters)} to {NodesOf(now.Voters)}");
     }

@@ -8,7 +8,8 @@ namespace Quorleans.Simulation;
 /// <param name="Machines">The truth about the machines.</param>
 /// <param name="Checker">Judges the steps.</param>
 /// <param name="Zones">The number of zones; 0 if the nodes name none.</param>
-internal sealed record AutopilotRun(ShardedCluster Cluster, PlannerSettings Settings, Machines Machines, AutopilotChecker Checker, int Zones)
+internal sealed record AutopilotRun(ShardedCluster Cluster, PlannerSettings Settings, Machines Machines, AutopilotChecker Checker,
+    int Zones)
 {
     /// <summary>The replicated record.</summary>
     internal AutopilotRecord Record { get; set; } = AutopilotRecord.Empty;

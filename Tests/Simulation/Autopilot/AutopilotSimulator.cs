@@ -42,10 +42,12 @@ internal sealed class AutopilotSimulator
                 Machines = machines, Raft = swarm.Raft, SnapshotChunkBytes = swarm.SnapshotChunkBytes, LogSegmentBytes = 64 << 10,
                 SnapshotThresholdBytes = swarm.SnapshotThresholdBytes[0], RetainedBytes = swarm.RetainedBytes[0],
             },
-            new ShardedClusterOptions { Shards = shards, Watch = _checker, Started = OnStarted, PollsEvery = 5, AsksAllNodes = true }, network);
+            new ShardedClusterOptions { Shards = shards, Watch = _checker, Started = OnStarted, PollsEvery = 5, AsksAllNodes = true },
+                network);
         _checker.Watch(cluster);
         Machines truth = new(cluster, _checker, settings, founders);
-        _run = new AutopilotRun(cluster, settings, truth, new AutopilotChecker(cluster, _checker, truth, settings, _marks), random.Of([0, 0, 2, 3]));
+        _run = new AutopilotRun(cluster, settings, truth, new AutopilotChecker(cluster, _checker, truth, settings, _marks),
+            random.Of([0, 0, 2, 3]));
 
         // Nodes always join. Each other fault of machines is in half of the runs, and together they are as frequent as all the rest.
         Fault[] own = [.. truth.Faults.Where((fault, i) => (random.OneIn(2) || i == 0) && !options.Without.Contains(fault.Name))];
@@ -56,7 +58,8 @@ internal sealed class AutopilotSimulator
             Controller = GroupNames.Controller, Shards = shards, Nodes = [.. cluster.Base.Nodes.Select(static node => node.Name)],
             OperationTimeout = swarm.Clerk.OperationTimeout, AttemptTimeout = swarm.Clerk.AttemptTimeout,
         };
-        SimulatedClerk[] clerks = [.. Enumerable.Range(1, swarm.Clients).Select(i => new SimulatedClerk(_world, cluster.Network, $"c{i}", clerk))];
+        SimulatedClerk[] clerks =
+            [.. Enumerable.Range(1, swarm.Clients).Select(i => new SimulatedClerk(_world, cluster.Network, $"c{i}", clerk))];
         _workload = new Workload(_world, _swarm, clerks, _marks);
         _faults = new FaultInjector(_swarm, cluster.Base, network, clerks, _workload, _checker.Find(cluster.Base.Group)!, _marks)
         {
@@ -89,7 +92,8 @@ internal sealed class AutopilotSimulator
         {
             Options = _options, Violation = _checker.Look(), Simulated = _world.Now, Events = _world.Events, Operations = _workload.Ended,
             Faults = _faults.Counts, Marks = _marks, States = _checker.All.SelectMany(static group => group.States).ToHashSet(),
-            Elections = _checker.All.Sum(static group => group.Leaders), Committed = _checker.All.Sum(static group => group.Committed.Value),
+            Elections = _checker.All.Sum(static group => group.Leaders),
+            Committed = _checker.All.Sum(static group => group.Committed.Value),
         };
     }
 
@@ -102,7 +106,8 @@ internal sealed class AutopilotSimulator
         {
             Clients = Math.Min(swarm.Clients, 2), CallersEach = 2, ThinkUs = 1_000_000L * options.OperationsEvery, Keys = 6,
             Transactions = 0, Values = 0, FaultIntervalUs = random.Of([400_000L, 800_000, 1_500_000]) * options.FaultsEvery,
-            Raft = new RaftOptions { TickMilliseconds = 50, ElectionTicks = 10, HeartbeatTicks = 3, RetransmitTicks = 10, MaxEntryBytes = 64 << 10 },
+            Raft = new RaftOptions { TickMilliseconds = 50, ElectionTicks = 10, HeartbeatTicks = 3, RetransmitTicks = 10,
+                MaxEntryBytes = 64 << 10 },
             SafetyUs = options.Seconds > 0 ? Math.Min(safetyUs, options.Seconds * 1_000_000L) : safetyUs,
             Faults = [.. swarm.Faults.Where(static fault => !fault.LosesDisks && fault.Area != MembershipFaults.Area)],
         };

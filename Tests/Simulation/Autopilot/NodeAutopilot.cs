@@ -43,7 +43,8 @@ internal sealed class NodeAutopilot
 
     private async Task<long> RoundAsync()
     {
-        if (_node.Core(GroupNames.Controller) is not { Role: RaftRole.Leader } || await ReadMapAsync().ConfigureAwait(false) is not { } seen)
+        if (_node.Core(GroupNames.Controller) is not { Role: RaftRole.Leader }
+            || await ReadMapAsync().ConfigureAwait(false) is not { } seen)
         {
             _planner.Interrupt();
             _witness.Interrupt();
@@ -118,7 +119,8 @@ internal sealed class NodeAutopilot
     private Report Describe(SimulatedNode node, (string Name, int Gid)[] groups)
     {
         Guid? damage = _run.Machines.DamageOf(node);
-        NodeHealth health = node.Raft?.StopReason is not null ? NodeHealth.Failed : damage is null ? NodeHealth.Working : NodeHealth.Damaged;
+        NodeHealth health = node.Raft?.StopReason is not null ? NodeHealth.Failed
+            : damage is null ? NodeHealth.Working : NodeHealth.Damaged;
         List<(Term, GroupView)> led = [];
         foreach ((string name, int gid) in groups)
         {
@@ -131,7 +133,8 @@ internal sealed class NodeAutopilot
             }));
         }
 
-        NodeView view = new(node.Name, health) { Disk = node.NodeId, Machine = node.Name, Zone = _run.ZoneOf(node), Damage = damage ?? default };
+        NodeView view =
+            new(node.Name, health) { Disk = node.NodeId, Machine = node.Name, Zone = _run.ZoneOf(node), Damage = damage ?? default };
         return new Report(view, led);
     }
 

@@ -49,7 +49,9 @@ public sealed record ShardedClusterOptions
     /// <summary>The factor by which nodes read the controller's map less often. Those reads are most of an idle cluster's events.</summary>
     public int PollsEvery { get; init; } = 1;
 
-    /// <summary>Whether nodes also look for the controller on every running node, as silos do. It may have left all nodes that they know.</summary>
+    /// <summary>
+    /// Whether nodes also look for the controller on every running node, as silos do. It may have left all nodes that they know.
+    /// </summary>
     public bool AsksAllNodes { get; init; }
 }
 
