@@ -72,6 +72,10 @@ public sealed class GatewayAloneTests
         new("doctor --may-stop n2", "n2 may stop", Hosts.Embedded) { Repeats = true },
         new("nodes", @"n1 +\| Running +\| members ctl g1") { Repeats = true },
         new("node list", @"n1 +\| Running +\| 127.0.0.1:\d+") { Repeats = true },
+        new("autopilot pause", "is paused"),
+        new("autopilot plan", "The autopilot is paused") { Repeats = true },
+        new("autopilot resume", "is on", Single),
+        new("status", "The autopilot is on", Single) { Repeats = true },
         new("members g1", "n1"),
         new("groups", "g1"),
         new("shards"),
@@ -160,6 +164,8 @@ public sealed class GatewayAloneTests
             (await cluster.RunAsync("nodes")).Text.Contains("Running", StringComparison.Ordinal));
         foreach (string line in (string[])["user list", "user add bob --role operate", "user remove ann", "node stop n1", "node remove n1"])
             await RefusesAsync(line, "User bob has the role write; this needs the role operate");
+        await RefusesAsync("autopilot pause", "this needs the role operate");
+        await Eventually.Holds("bob sees the plan", async () => (await cluster.RunAsync("autopilot plan")).Status == ExitCode.Ok);
 
         Task RefusesAsync(string line, string message) => Eventually.Holds($"{line} is refused", async () =>
         {

@@ -52,7 +52,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         await UntilAsync(cluster, "it is still on", static status => status.State == AutopilotStatus.On);
     }
 
-    [Fact]
+    [SlowFact]
     public async Task AddedNode_CarriesData_ADeadOneIsReplacedAndRaisesNoAlarm_AndManualCommandsAreRecorded()
     {
         await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>
