@@ -242,7 +242,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             await _members.ReleaseAsync();
         }
 
-        if (AnyRunning is { } running) await _members.RepairAsync(running, cancellationToken);
+        // The autopilot may have moved the group away from the first nodes.
+        if (AnyRunning is { } running && running.Node.Service?.DescribeAutopilot() is not { State: AutopilotStatus.On })
+            await _members.RepairAsync(running, cancellationToken);
     }
 
     private void PrepareDirectory()
