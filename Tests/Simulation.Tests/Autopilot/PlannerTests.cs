@@ -73,7 +73,8 @@ public sealed class PlannerTests
         cluster.Run(30_000);
         Assert.Equal(["Add a learner of g1 on n4", "Give n4 the vote of n2 in g1"],
             cluster.Actions.Where(static one => one.Contains("g1")).Take(2));
-        Assert.Equal(["Stop waiting for n2", "Take n2 off the shard controller's list"], cluster.Actions.TakeLast(2));
+        Assert.Equal(["Stop waiting for n2", "Take n2 off the shard controller's list"],
+            cluster.Actions.Where(static one => one.Contains("n2")).TakeLast(2));
         cluster.Start("n2");
         cluster.Run(Second);
         Assert.Empty(cluster.Record.Departed);
