@@ -122,7 +122,7 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
 
     private IAsyncEnumerable<StateEntry> ListAsync(string after, int expected, CancellationToken cancellationToken)
     {
-        StateCatalog states = new(RangeReaders.Of(indexes.Clerk));
+        StateCatalog states = new(RangeReaders.Of(indexes.Clerk)) { ShowsDeleted = true };
         byte[] from = after.Length == 0 ? [] : [.. IndexKeys.Bytes(after), 0];
         return (type is { } one
             ? states.ListAsync(indexes.Scope, one, from, expected, cancellationToken)

@@ -17,6 +17,9 @@ internal sealed class StateCatalog(RangeReader read)
 {
     private const int FewKeys = 16;
 
+    /// <summary>Whether lists have the records that stand for a deletion until an index has seen it. Default: false.</summary>
+    public bool ShowsDeleted { get; init; }
+
     /// <summary>The selected scopes that have states.</summary>
     public IAsyncEnumerable<StateScope> ScopesAsync(ScopeFilter filter, CancellationToken cancellationToken) =>
         read.ScopesAsync(StateScope.StatesRoot.ToArray(), filter, cancellationToken);
@@ -131,7 +134,8 @@ internal sealed class StateCatalog(RangeReader read)
             {
                 if (StateEntry.IsRecord(item.Key.Span))
                 {
-                    yield return StateEntry.Read(scope, scopeBytes, item);
+                    StateEntry entry = StateEntry.Read(scope, scopeBytes, item);
+                    if (ShowsDeleted || !entry.Record.IsDeleted) yield return entry;
                 }
                 else if (item.Key.Span.LastIndexOf("/parts/"u8) is >= 0 and int at && at > item.Key.Span.IndexOf("}/"u8) + 1)
                 {

@@ -343,7 +343,8 @@ internal sealed class StateStore
             : throw new InconsistentStateException($"Cannot write {key}: '{etag}' is not an ETag of this provider. Read the state first.", storedEtag: null, etag);
 
     private InconsistentStateException Conflict(StateKey key, StateETag stored, StateETag expected, WriteId write) => new(
-        $"Cannot write {key}: {(expected.Version == 0 ? "it exists already, and was written without an ETag" : "it changed since it was read")}. "
+        $"Cannot write {key}: it "
+        + (expected.Version == 0 ? "exists already, and was written without an ETag. " : "changed since it was read. ")
         + (Writer?.Explain(write) ?? "Another activation of the grain wrote it, or an operator did."),
         stored.Text, expected.Text);
 

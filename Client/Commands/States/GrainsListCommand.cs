@@ -56,7 +56,6 @@ internal sealed class GrainsListCommand : GrainStoreCommand
         long count = 0;
         await foreach (StateEntry entry in entries)
         {
-            if (entry.Record.IsDeleted) continue;
             if (limit > 0 && count == limit) return StateCatalog.TokenOf(entry);
             progress?.Report(count + 1);
             count++;

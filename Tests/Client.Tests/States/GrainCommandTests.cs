@@ -1,6 +1,7 @@
 using System.Text;
 using Quorleans.Providers;
 using Quorleans.Providers.States;
+using Quorleans.Providers.Storage;
 using static Quorleans.Client.Tests.States.GrainBench;
 
 namespace Quorleans.Client.Tests.States;
@@ -55,6 +56,18 @@ public sealed class GrainCommandTests : IDisposable
         Ran cleared = await _bench.RunAsync("grains", "list", "cart", "--cleared", "--state", "cart");
         Assert.StartsWith("cleared\tcart\tcleared\t", Assert.Single(cleared.Lines), StringComparison.Ordinal);
         (await _bench.RunAsync("grains", "list", "cart", "--continue", "abcd")).Fails(ExitCode.Usage, "no token of this list");
+    }
+
+    [Fact]
+    public async Task DeletionThatAnIndexHasNotSeen_IsNeitherCountedNorExported()
+    {
+        await _bench.WriteAsync(Cart("ann"), "1");
+        StateKey key = Shop.StateOf(Cart("bob"), "cart");
+        await _bench.Store.Clerk.PutAsync(key.Record, StateRecord.Encode(key, StateFlags.Deleted | StateFlags.Indexed, WriteId.Next(), []));
+
+        Assert.Equal(0, Assert.Single((await _bench.RunAsync("grains", "types", "--json")).Json).GetProperty("cleared").GetInt32());
+        Assert.DoesNotContain("bob", (await _bench.RunAsync("grains", "export")).Succeeds().Out, StringComparison.Ordinal);
+        Assert.Single((await _bench.RunAsync("grains", "list", "cart", "--cleared")).Lines);
     }
 
     [Fact]
