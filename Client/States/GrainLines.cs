@@ -30,7 +30,8 @@ internal sealed class GrainLines(bool isTerminal)
         {
             json.WriteBoolean("cleared", true);
         }
-        else if (StateText.IsJson(content) && content[0] != 'n' && StateText.Compact(content).Length == content.Length)
+        else if (StateText.IsJson(content) && content[0] != 'n' && StateText.Compact(content).Length == content.Length
+            && !StateText.HasLateMetadata(content))
         {
             json.WritePropertyName("state");
             json.WriteRawValue(content, skipInputValidation: true);

@@ -21,6 +21,7 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
     // The largest state of the store in Base64.
     private const int LongestLine = 192 << 20;
     private static readonly string[] Names = ["service", "prefix", "type", "typeBase64", "key", "keyBase64", "etag"];
+    private static readonly string[] Times = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'"];
     private static readonly string[] Contents = ["state", "stateText", "stateBase64"];
     private static readonly string[] OfState = [.. Names, "name", .. Contents, "cleared", "bytes"];
     private static readonly string[] OfReminder = [.. Names, "reminder", "startAt", "period"];
@@ -86,7 +87,7 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
         }
         catch (JsonException e)
         {
-            string hint = line.Span.Trim(" \t"u8) is [(byte)'{' or (byte)'[']
+            string hint = line.Span.Trim(" \t"u8) is [(byte)'{' or (byte)'['] || line.Span.Contains((byte)'\r')
                 ? "; each object must be in one line, as `jq -c` writes it"
                 : "";
             throw new FormatException($"it is no JSON at byte {e.BytePositionInLine + 1}: {StateInput.CauseOf(e)}{hint}", e);
@@ -99,7 +100,9 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
         {
             case "begin" when _exportedAt is not null:
                 throw new FormatException("an export begins, but the one before it is cut off");
-            case "begin" when Find("format")?.GetRawText() != GrainLines.Format.ToString(CultureInfo.InvariantCulture):
+            case "begin" when Find("format") is not { ValueKind: JsonValueKind.Number }:
+                throw new FormatException("\"format\" must be a number");
+            case "begin" when _members["format"].GetDecimal() != GrainLines.Format:
                 throw new FormatException($"the export has another format than {GrainLines.Format}; upgrade this program");
             case "begin":
                 _exportedAt = Time("time").Ticks;
@@ -152,8 +155,10 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
         if (Contents.Count(member => Find(member) is not null) != (isCleared ? 0 : 1))
             throw new FormatException("a state needs exactly one of \"state\", \"stateText\", \"stateBase64\" and \"cleared\":true");
         if (isCleared) return null;
-        if (Find("state") is { } state) return StateText.Compact(JsonMarshal.GetRawUtf8Value(state));
-        return Find("stateText") is null ? Base64("stateBase64") : Encoding.UTF8.GetBytes(Text("stateText"));
+        if (Find("state") is not { } state)
+            return Find("stateText") is null ? Base64("stateBase64") : Encoding.UTF8.GetBytes(Text("stateText"));
+        byte[] json = StateText.Compact(JsonMarshal.GetRawUtf8Value(state));
+        return StateText.HasLateMetadata(json) ? throw new FormatException($"\"state\" {StateInput.LateMetadata}") : json;
     }
 
     // .NET would read "30" as days.
@@ -165,8 +170,9 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
 
     // A time without a zone would depend on this machine's.
     private DateTime Time(string member) =>
-        Text(member) is var text && _members[member].TryGetDateTime(out DateTime time) && time.Kind != DateTimeKind.Unspecified
-            ? _members[member].GetDateTimeOffset().UtcDateTime
+        Text(member) is var text && DateTimeOffset.TryParseExact(
+            text.Replace(' ', 'T'), Times, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+            ? time.UtcDateTime
             : throw new FormatException(
                 $"\"{member}\" is {GrainText.Quote(text)}; write a time with its zone, such as 2030-01-31T08:00:00Z");
 

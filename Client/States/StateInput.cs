@@ -10,6 +10,10 @@ namespace Quorleans.Client.States;
 /// </summary>
 internal static class StateInput
 {
+    /// <summary>The problem of <see cref="StateText.HasLateMetadata"/>.</summary>
+    public const string LateMetadata = "has \"$id\" or \"$type\" after other members of an object, where a grain cannot read them; "
+        + "move them to its beginning";
+
     private const int MostCauseLength = 160;
 
     /// <summary>Reads JSON in UTF-8, or with a byte-order mark.</summary>
@@ -40,6 +44,7 @@ internal static class StateInput
             throw ClientException.Usage($"{name} is no valid JSON{where}: {CauseOf(e)}");
         }
 
+        if (StateText.HasLateMetadata(json)) throw ClientException.Usage($"{name} {LateMetadata}");
         return PlainState.FindBrokenReference(json) is { } id
             ? throw ClientException.Usage(
                 $"{name} has a \"$ref\" to {GrainText.Quote(id)}, but no object with that \"$id\"; copy the object there")

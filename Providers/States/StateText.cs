@@ -29,6 +29,29 @@ internal static class StateText
         }
     }
 
+    /// <summary>
+    /// Whether an object of valid JSON has its first <c>$id</c> or <c>$type</c> after another member. The serializers would skip it there,
+    /// or take it for an entry of a dictionary.
+    /// </summary>
+    public static bool HasLateMetadata(ReadOnlySpan<byte> json)
+    {
+        const int id = 1, type = 2, other = 4;
+        if (json.IndexOf("\"$"u8) < 0) return false;
+        Span<byte> seen = stackalloc byte[MaxDepth + 2];
+        Utf8JsonReader reader = new(json, new JsonReaderOptions { MaxDepth = MaxDepth });
+        while (reader.Read())
+        {
+            if (reader.TokenType == JsonTokenType.StartObject) seen[reader.CurrentDepth + 1] = 0;
+            if (reader.TokenType != JsonTokenType.PropertyName) continue;
+            int kind = reader.ValueSpan.SequenceEqual("$id"u8) ? id : reader.ValueSpan.SequenceEqual("$type"u8) ? type : other;
+            ref byte before = ref seen[reader.CurrentDepth];
+            if (kind != other && (before & (kind | other)) == other) return true;
+            before |= (byte)kind;
+        }
+
+        return false;
+    }
+
     /// <summary>Removes the white space of valid JSON. The provider's serializer finds the ids of objects only in this form.</summary>
     public static byte[] Compact(ReadOnlySpan<byte> json) => Format(json, isIndented: false);
 

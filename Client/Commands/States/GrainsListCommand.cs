@@ -19,7 +19,7 @@ internal sealed class GrainsListCommand : GrainStoreCommand
 
     public GrainsListCommand(ClientContext context)
         : base(context, "list", "List the grains of a type that have stored states.",
-            "Prints one line for each state: the grain's key, the state's name, its bytes and its ETag. In a pipe, tabs separate them. "
+            "Prints one line for each state: the grain's key, the state's name and its bytes; in a pipe also its ETag, with tabs between. "
             + "Control characters are escaped. Orleans stores integer keys in hexadecimal; --key-type integer shows them in decimal. If "
             + "there are more states, the last line has the token for --continue.",
             "grains list cart", "grains list account --key-type integer --limit 0", "grains list cart --json")
@@ -51,7 +51,8 @@ internal sealed class GrainsListCommand : GrainStoreCommand
     {
         (int limit, string? keyType, bool json) = (parsed.GetRequiredValue(_limit), parsed.GetValue(Grains.KeyType), Json(parsed));
         using ProgressLine? progress = ProgressOfList("states");
-        using ColumnLines table = new(Output, "KEY", "STATE", "BYTES", "ETAG");
+        // A Guid and the ETag of an indexed state do not fit into 80 columns.
+        using ColumnLines table = new(Output, "KEY", "STATE", "BYTES");
         GrainLines lines = new(Output.IsTerminal);
         long count = 0;
         await foreach (StateEntry entry in entries)
@@ -61,6 +62,7 @@ internal sealed class GrainsListCommand : GrainStoreCommand
             count++;
             string bytes = entry.Record.Exists ? entry.Bytes.ToString(CultureInfo.InvariantCulture) : "cleared";
             if (json) Output.WriteRaw(lines.Of(entry).Span);
+            else if (Output.IsTerminal) table.Add(GrainKeys.Show(entry.Grain, keyType), GrainText.Escape(entry.Name), bytes);
             else table.Add(GrainKeys.Show(entry.Grain, keyType), GrainText.Escape(entry.Name), bytes, entry.ETag.Text!);
         }
 

@@ -148,6 +148,7 @@ public sealed class GrainCommandTests : IDisposable
     [InlineData("{\"a\":1,\"a\":2}", "no valid JSON")]
     [InlineData(" \n", "is empty")]
     [InlineData("null", "grains delete")]
+    [InlineData("{\"$id\":\"0\",\"L\":[{\"Coffee\":3,\"$id\":\"1\"}]}", "move them to its beginning")]
     [InlineData("[1]", "the stored state is an object and the new one a list")]
     [InlineData("{\"a\":{\"$ref\":\"3\"}}", "no object with that")]
     [InlineData("{\"service\":\"shop\",\"type\":\"cart\",\"key\":\"ann\",\"etag\":\"1\",\"state\":{}}", "give only its member")]

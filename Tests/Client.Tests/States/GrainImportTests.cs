@@ -25,7 +25,7 @@ public sealed class GrainImportTests : IDisposable
         new Random(1).NextBytes(large);
         string[] texts =
             ["{\"a\":1.10,\"b\":\"\\u00e4ü\u202e\"}", "{\n  \"a\": 1\n}", " 1", "null", "\"text\"", "",
-                "no JSON", "\uFEFF{}", "\"\\ud800\""];
+                "{\"a\":1,\"$id\":\"0\"}", "\uFEFF{}", "\"\\ud800\""];
         byte[]?[] contents =
             [.. texts.Select(Encoding.UTF8.GetBytes), [0xFF, 0], null, large, Encoding.UTF8.GetBytes($"\"{new string('x', 2_000_000)}\"")];
         GrainId[] grains = [Cart("a/{b} %#\n"), Cart(new string('k', 3000)), new(new GrainType([0xFE, (byte)'/']), new IdSpan([0xFF]))];
@@ -92,6 +92,7 @@ public sealed class GrainImportTests : IDisposable
     [Theory]
     [InlineData("{\"service\":", "line 2: it is no JSON")]
     [InlineData("[1]", "not an object")]
+    [InlineData("{" + Names + ",\"name\":\"n\",\"state\":{\"#a\":1,\"$type\":\"T\"}}", "move them to its beginning")]
     [InlineData("{" + Names + ",\"name\":\"n\"}", "exactly one of")]
     [InlineData("{" + Names + ",\"name\":\"n\",\"state\":1,\"cleared\":true}", "exactly one of")]
     [InlineData("{" + Names + ",\"name\":\"n\",\"state\":1,\"prefx\":\"p\"}", "did you mean prefix?")]
@@ -141,6 +142,17 @@ public sealed class GrainImportTests : IDisposable
         string two = line + line.Replace("shop", "other", StringComparison.Ordinal);
         (await _to.PipeAsync(two, "grains", "import", "-", "--service", "test")).Fails(ExitCode.Usage, "--service would merge");
         (await _to.PipeAsync("", "grains", "import", "-")).Fails(ExitCode.Usage, "is empty");
+    }
+
+    [Theory]
+    [InlineData("2030-02-01T10:00:00Z")]
+    [InlineData("2030-02-01 10:00:00.000+00:00")]
+    [InlineData("2030-02-01T15:30:00+0530")]
+    public async Task StartOfAReminder_IsReadInEveryUsualForm(string start)
+    {
+        string line = $$"""{{{Names}},"reminder":"r","startAt":"{{start}}","period":"00:01:00"}""";
+        (await _to.PipeAsync(line, "grains", "import", "-")).Succeeds();
+        Assert.Equal(new DateTime(2030, 2, 1, 10, 0, 0, DateTimeKind.Utc), Assert.Single(await _to.RemindersAsync()).StartAt);
     }
 
     private static string Line(string key, string state) =>
