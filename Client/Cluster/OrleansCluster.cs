@@ -144,7 +144,8 @@ internal sealed class OrleansCluster(IHost host) : ICluster
             return await _calls.CallAsync(
                 leader.Node, route => Replica(route, group, leader.Node).TransferLeadership(node), HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
         }
-        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException)
+            && !cancellationToken.IsCancellationRequested)
         {
             return $"{leader.Node} does not answer; status shows the current leader";
         }
@@ -200,6 +201,23 @@ internal sealed class OrleansCluster(IHost host) : ICluster
         {
             throw new ClientException($"node {node} does not answer ({FailedCall.Of(node, null, e).Error}), so the outcome is unknown. "
                 + "For nodes of an earlier release, this command needs --config or --http", e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<T> AskAutopilotAsync<T>(string node, Func<IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _calls.CallAsync(
+                node, route => call(route.GetGrain<IAutopilotGrain>(node)),
+                HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+        }
+        catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException)
+            && !cancellationToken.IsCancellationRequested)
+        {
+            throw new ClientException($"the autopilot on {node} does not answer ({FailedCall.Of(node, null, e).Error}); repeat the command",
+                e);
         }
     }
 

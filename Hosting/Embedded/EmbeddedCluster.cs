@@ -91,7 +91,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         {
             Cluster = "embedded", Nodes = nodes, Members = [.. EmbeddedMembers.Choose(names)], IsSilo = true, Credentials = null,
             Replicas = [.. names.Take(_description?.Nodes.Count ?? Options.Replicas ?? DefaultReplicas)],
-            MemoryBudgetBytes = Options.MemoryBudgetBytes, RaftTransport = Options.RaftTransport,
+            MemoryBudgetBytes = Options.MemoryBudgetBytes, RaftTransport = Options.RaftTransport, Autopilot = Options.Autopilot with { },
         };
         if (Options.Secret is { } secret) cluster = cluster.WithSecret(ClusterSecret.Parse(secret, "The option Secret"), TlsMode.Require);
         // The nodes open at the same time, but a program's callbacks need not be thread-safe.
@@ -252,7 +252,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             await _members.ReleaseAsync();
         }
 
-        if (AnyRunning is { } running) await _members.RepairAsync(running, cancellationToken);
+        // The autopilot may have moved the group away from the first nodes.
+        if (AnyRunning is { } running && running.Node.Service?.DescribeAutopilot() is not { State: AutopilotStatus.On })
+            await _members.RepairAsync(running, cancellationToken);
     }
 
     private void PrepareDirectory()

@@ -15,6 +15,7 @@ public sealed class ProjectReferenceTests
         ["Raft.Storage"] = ["Raft.Core"],
         ["Raft.Node"] = ["Raft.Core", "Raft.Storage"],
         ["KeyValue.Contracts"] = [],
+        ["KeyValue.Autopilot"] = [],
         ["KeyValue.Controller"] = ["KeyValue.Contracts", "Raft.Core"],
         ["KeyValue.Engine"] = ["KeyValue.Contracts", "KeyValue.Runs", "KeyValue.Store", "Raft.Core", "Raft.Storage"],
         ["KeyValue.Handoff"] = ["KeyValue.Contracts"],
@@ -29,6 +30,7 @@ public sealed class ProjectReferenceTests
         ["Hosting"] =
         [
             "Providers", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "KeyValue.Store", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks",
+            "KeyValue.Autopilot",
         ],
         ["Silo"] = ["Hosting", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "Raft.Core", "Raft.Storage", "Raft.Node"],
         ["Linearizability"] = [],
@@ -54,7 +56,7 @@ public sealed class ProjectReferenceTests
     [
         "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Engine", "KeyValue.Contracts", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
         "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "MapReduce.Worker",
-        "KeyValue.Runs",
+        "KeyValue.Autopilot", "KeyValue.Runs",
     ];
 
     public static TheoryData<string> Projects => new(Allowed.Keys);
@@ -84,6 +86,7 @@ public sealed class ProjectReferenceTests
     [InlineData("Shared")]
     [InlineData("Raft.Core")]
     [InlineData("KeyValue.Contracts")]
+    [InlineData("KeyValue.Autopilot")]
     [InlineData("KeyValue.Controller")]
     [InlineData("KeyValue.Members")]
     [InlineData("KeyValue.Runs")]

@@ -1,6 +1,7 @@
 using System.Text;
 using Quorleans.Providers;
 using Quorleans.Providers.States;
+using Quorleans.Providers.Storage;
 using static Quorleans.Client.Tests.States.GrainBench;
 
 namespace Quorleans.Client.Tests.States;
@@ -55,6 +56,18 @@ public sealed class GrainCommandTests : IDisposable
         Ran cleared = await _bench.RunAsync("grains", "list", "cart", "--cleared", "--state", "cart");
         Assert.StartsWith("cleared\tcart\tcleared\t", Assert.Single(cleared.Lines), StringComparison.Ordinal);
         (await _bench.RunAsync("grains", "list", "cart", "--continue", "abcd")).Fails(ExitCode.Usage, "no token of this list");
+    }
+
+    [Fact]
+    public async Task DeletionThatAnIndexHasNotSeen_IsNeitherCountedNorExported()
+    {
+        await _bench.WriteAsync(Cart("ann"), "1");
+        StateKey key = Shop.StateOf(Cart("bob"), "cart");
+        await _bench.Store.Clerk.PutAsync(key.Record, StateRecord.Encode(key, StateFlags.Deleted | StateFlags.Indexed, WriteId.Next(), []));
+
+        Assert.Equal(0, Assert.Single((await _bench.RunAsync("grains", "types", "--json")).Json).GetProperty("cleared").GetInt32());
+        Assert.DoesNotContain("bob", (await _bench.RunAsync("grains", "export")).Succeeds().Out, StringComparison.Ordinal);
+        Assert.Single((await _bench.RunAsync("grains", "list", "cart", "--cleared")).Lines);
     }
 
     [Fact]
@@ -135,6 +148,7 @@ public sealed class GrainCommandTests : IDisposable
     [InlineData("{\"a\":1,\"a\":2}", "no valid JSON")]
     [InlineData(" \n", "is empty")]
     [InlineData("null", "grains delete")]
+    [InlineData("{\"$id\":\"0\",\"L\":[{\"Coffee\":3,\"$id\":\"1\"}]}", "move them to its beginning")]
     [InlineData("[1]", "the stored state is an object and the new one a list")]
     [InlineData("{\"a\":{\"$ref\":\"3\"}}", "no object with that")]
     [InlineData("{\"service\":\"shop\",\"type\":\"cart\",\"key\":\"ann\",\"etag\":\"1\",\"state\":{}}", "give only its member")]
