@@ -82,10 +82,13 @@ internal sealed class BenchCluster : IAsyncDisposable
     }
 
     /// <summary>Moves one shard and waits until its new owner serves it. Unanswered requests are repeated.</summary>
-    public async Task MoveAsync(ShardId shard, int gid, CancellationToken cancellationToken)
+    public Task MoveAsync(ShardId shard, int gid, CancellationToken cancellationToken) => MoveAsync(shard, gid, Timeout, cancellationToken);
+
+    /// <summary>The same with a timeout of its own.</summary>
+    public async Task MoveAsync(ShardId shard, int gid, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(Timeout);
+        limit.CancelAfter(timeout);
         while (true)
         {
             ShardMap? map = await TryGetMapAsync(limit.Token);

@@ -8,7 +8,12 @@ namespace Quorleans.Benchmarks.Handoff;
 /// <summary><c>handoff</c>: measures the cost of moving shards and of more groups, and compares it with the marks.</summary>
 internal sealed class HandoffCommand : Command
 {
-    private readonly Option<string[]> _only = new("--only") { Description = "Only these: pause, crashes, groups (slow-groups and batched-groups, its halves).", HelpName = "NAME", AllowMultipleArgumentsPerToken = true };
+    private readonly Option<string[]> _only = new("--only")
+    {
+        Description = "Only these: pause, large, crashes, groups (slow-groups and batched-groups, its halves).",
+        HelpName = "NAME", AllowMultipleArgumentsPerToken = true,
+    };
+
     private readonly Option<bool> _quick = new("--quick") { Description = "A tenth of it, to see that it works. Its figures prove nothing." };
     private readonly Option<int?> _moves = new("--moves") { Description = "How many moves: by default 20 of the large shard, 100 under crashes.", HelpName = "N" };
     private readonly Option<double?> _seconds = new("--seconds") { Description = "How long each throughput round lasts: by default 5 where the disk sets the pace, 3 where the processors do.", HelpName = "S" };
@@ -19,7 +24,7 @@ internal sealed class HandoffCommand : Command
         : base("handoff", "Measure moves of shards and the throughput of several groups, on three nodes in this process. About fifteen minutes; status 1 when a mark is missed.")
     {
         foreach (Option option in (Option[])[_only, _quick, _moves, _seconds, _rounds, _clients]) Add(option);
-        _only.AcceptOnlyFromAmong("pause", "crashes", "groups", "slow-groups", "batched-groups");
+        _only.AcceptOnlyFromAmong("pause", "large", "crashes", "groups", "slow-groups", "batched-groups");
         _moves.Validators.Add(static result =>
         {
             if (result.GetValueOrDefault<int?>() is <= 0) result.AddError("--moves must be 1 or more.");
@@ -33,7 +38,7 @@ internal sealed class HandoffCommand : Command
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string[] only = parsed.GetValue(_only) is { Length: > 0 } chosen ? chosen : ["pause", "crashes", "groups"];
+        string[] only = parsed.GetValue(_only) is { Length: > 0 } chosen ? chosen : ["pause", "large", "crashes", "groups"];
         bool quick = parsed.GetValue(_quick);
         Report.Begin("the cluster and its clients share them");
         long started = Stopwatch.GetTimestamp();
@@ -45,6 +50,7 @@ internal sealed class HandoffCommand : Command
             marks.AddRange(await pause.RunAsync(cancellationToken));
         }
 
+        if (only.Contains("large")) marks.AddRange(await new LargeMove(quick ? 200 : 2000, Say).RunAsync(cancellationToken));
         if (only.Contains("crashes"))
         {
             MovesUnderCrashes crashes = new() { Moves = parsed.GetValue(_moves) ?? (quick ? 10 : 100), Say = Say };

@@ -107,6 +107,38 @@ public sealed class HandoffDriverTests
         Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
     }
 
+    [Theory]
+    [InlineData(2, 50)]
+    [InlineData(32, 20)]
+    public void Destination_RestsLessAfterTheLargerChunksOfALargeShard(int scale, int nextMs)
+    {
+        HandoffDriverOptions options = new() { ChunkPauseMs = 5, ChunkRestTimes = 8, Limits = new HandoffLimits { ChunkBytes = 100 } };
+        HandoffDriver driver = new(Destination, options);
+        List<HandoffEffect> effects = [];
+        ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
+        driver.Step(100, isLeader: true, [copying], View(), effects);
+        PullAnswer chunk = new() { Kind = PullKind.Chunk, Move = 9, Shard = new ShardId(0), Content = new byte[scale * 100] };
+        driver.Answered(100, chunk, effects);
+
+        effects.Clear();
+        for (int now = 110; now < 100 + nextMs; now++) driver.Step(now, isLeader: true, [copying with { Next = 1 }], View(), effects);
+        Assert.Empty(effects);
+        driver.Step(100 + nextMs, isLeader: true, [copying with { Next = 1 }], View(), effects);
+        Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
+    }
+
+    [Theory]
+    [InlineData(1_000_000_000, false)]
+    [InlineData(3_000_000_000, true)]
+    public void Source_SlowsWritesDuringTheCopy_OnceTheyExceedTheShard(long lagBytes, bool slows)
+    {
+        HandoffDriver driver = new(Source, HandoffDriverOptions.Default);
+        List<HandoffEffect> effects = [];
+        for (int i = 0; i < 3; i++)
+            driver.Step(100 * i, isLeader: true, [Exporting(lagBytes + i)[0] with { Asked = 0, Bytes = 2_000_000_000 }], View(), effects);
+        Assert.Equal(slows, effects.Exists(static effect => effect is { Kind: HandoffEffectKind.SlowWrites, DelayMs: > 0 }));
+    }
+
     [Fact]
     public void TheLastChunkIsNotFollowedByARest()
     {
