@@ -11,6 +11,12 @@ internal sealed partial class Round
                 Wait($"{node.Name} is down. It counts as dead in {Seconds(_settings.DeadMs - downMs)}.");
         }
 
+        foreach (NodeView node in _view.Nodes.Where(static node => node.Health == NodeHealth.Working))
+        {
+            if (_history.IsSuspect(node.Name)) Wait($"{node.Name} gets nothing new for a while, because it was silent.");
+            else if (_history.IsShunned(node.Name)) Wait($"{node.Name} gets nothing new for a while, because a learner has failed there.");
+        }
+
         if (!KnowsAllGroups) return;
         foreach (NodeView node in _view.Nodes.Where(node => !_view.Groups.Any(group => group.IsChanging || group.IsOn(node.Name))))
         {

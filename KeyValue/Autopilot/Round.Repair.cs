@@ -12,7 +12,12 @@ internal sealed partial class Round
         {
             Loss loss = LossOf(learner);
             // A replica that fails again at once would otherwise be copied without a pause.
-            if (loss == Loss.Damaged && learner.IsDamaged && _history.StalledMs(group, learner) < _settings.CalmMs) continue;
+            if (loss == Loss.Damaged && learner.IsDamaged && _settings.CalmMs - _history.StalledMs(group, learner) is > 0 and long leftMs)
+            {
+                Wait($"The damaged learner of {group.Name} on {learner.Node} is removed in {Seconds(leftMs)}.");
+                continue;
+            }
+
             if (loss != Loss.None) return RemoveLearner(group, learner, Explain(learner));
             if (_history.StalledMs(group, learner) >= _settings.DeadMs && _nodes[learner.Node].Health == NodeHealth.Working)
                 return RemoveLearner(group, learner, $"it has made no progress for {Seconds(_settings.DeadMs)}");
