@@ -2,6 +2,7 @@ using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Reminders;
+using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
 namespace Quorleans.Client.States;

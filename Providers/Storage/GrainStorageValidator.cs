@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Options;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Migration;
 
 namespace Quorleans.Providers.Storage;
 
@@ -16,6 +17,7 @@ internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsM
             throw new OrleansConfigurationException($"{provider} has {nameof(found.MaxStateBytes)} = {found.MaxStateBytes}. It must be at least 1.");
         if (found.KeyPrefix is null)
             throw new OrleansConfigurationException($"{provider} has {nameof(found.KeyPrefix)} = null. Use an empty text for no prefix.");
-        if (ExpiryRules.Problem(found) is { } problem) throw new OrleansConfigurationException($"{provider} has {problem}");
+        if ((ExpiryRules.Problem(found) ?? OldProvider.Problem(services, name)) is { } problem)
+            throw new OrleansConfigurationException($"{provider} has {problem}");
     }
 }

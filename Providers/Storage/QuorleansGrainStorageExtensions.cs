@@ -8,11 +8,13 @@ using Orleans.Configuration.Overrides;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Serializers;
+using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Migration;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
@@ -93,17 +95,21 @@ public static class QuorleansGrainStorageExtensions
         return services.AddGrainStorage(name, Create);
     }
 
-    private static QuorleansGrainStorage Create(IServiceProvider services, string name)
+    private static IGrainStorage Create(IServiceProvider services, string name)
     {
         QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
         StateIndexes indexes = services.GetRequiredKeyedService<StateIndexes>(name);
-        return new QuorleansGrainStorage(
+        QuorleansGrainStorage own = new(
             indexes.Store,
             indexes.Keys,
             indexes,
             options.GrainStorageSerializer,
             services.GetRequiredService<IActivatorProvider>(),
-            options.DeleteStateOnClear);
+            options.DeleteStateOnClear && options.MigrateFrom is null);
+        if (options.MigrateFrom is not { } old) return own;
+        ILogger logger = services.GetRequiredService<ILogger<MigratingGrainStorage>>();
+        return new MigratingGrainStorage(
+            own, indexes, new(old, services, options.GrainStorageSerializer, logger), options.MirrorWrites, logger);
     }
 
     private static StateIndexes CreateIndexes(IServiceProvider services, string name)

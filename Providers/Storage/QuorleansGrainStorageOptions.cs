@@ -32,8 +32,21 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
     /// </summary>
     public IDictionary<string, TimeSpan> ExpireAfterByGrainType { get; } = new Dictionary<string, TimeSpan>(StringComparer.Ordinal);
 
+    /// <summary>
+    /// The name of an old provider in the same silo. A state that Quorleans does not have is read from there and copied. Cleared and
+    /// expired states keep a small record meanwhile, also with <see cref="DeleteStateOnClear"/>. Default: null, for none, as is an
+    /// empty text.
+    /// </summary>
+    public string? MigrateFrom { get; set => field = string.IsNullOrEmpty(value) ? null : value; }
+
+    /// <summary>
+    /// Whether writes and clears also go to the provider of <see cref="MigrateFrom"/>, so that the application can go back to it. A read or
+    /// write then fails with <see cref="QuorleansStorageException"/> unless both providers have the state. Default: false.
+    /// </summary>
+    public bool MirrorWrites { get; set; }
+
     /// <summary>Whether expiry leaves the record of a cleared state instead of none.</summary>
-    internal bool KeepsExpiredRecords { get; set; }
+    internal bool KeepsExpiredRecords { get => field || MigrateFrom is not null; set; }
 
     /// <summary>The key of the <see cref="Clerk.IClerk"/> in the host's services. Default: null, for the one without a key.</summary>
     public object? ClerkKey { get; set; }

@@ -20,11 +20,14 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     private readonly StateModel _model;
     private readonly JsonSerializerSettings _writing, _reading;
     private readonly OrleansJsonSerializer _orleans;
+    private readonly Serializer _binary;
 
     /// <summary>Creates the serializer with its own copies of Orleans' settings.</summary>
     /// <param name="options">The settings, with the converters that Orleans' packages have added.</param>
-    public StateJsonSerializer(IOptions<OrleansJsonSerializerOptions> options)
+    /// <param name="binary">Reads states that were imported from a provider with Orleans' binary serializer.</param>
+    public StateJsonSerializer(IOptions<OrleansJsonSerializerOptions> options, Serializer binary)
     {
+        _binary = binary;
         _orleans = new OrleansJsonSerializer(options);
         _writing = new JsonSerializerSettings(options.Value.JsonSerializerSettings);
         _model = new StateModel([.. _writing.Converters.Select(static converter => new OrleansConverter(converter))]);
@@ -61,6 +64,7 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     /// <inheritdoc/>
     public T? Deserialize<T>(BinaryData input)
     {
+        if (IsBinary(input.ToMemory().Span)) return _binary.Deserialize<T>(input.ToMemory());
         ReadReferences references = new(input.ToMemory(), JsonSerializer.Create(_reading));
         using StateJsonReader reader = references.Open();
         try
@@ -73,6 +77,11 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
             return (T?)_orleans.Deserialize(typeof(T), input.ToString());
         }
     }
+
+    // Orleans' binary format begins with the header of field 0, whose lowest three bits are zero. Only a space, 0 and 8 begin both
+    // formats. They open an object there, which ends with a byte that cannot end a text in UTF-8.
+    private static bool IsBinary(ReadOnlySpan<byte> content) =>
+        content is [var header, .., var last] && (header & 7) == 0 && (header >> 5 != 1 || last == 0xE0);
 
     private BinaryData Write(object? state, Type type)
     {

@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Quorleans.Clerk;
 
-namespace Quorleans.Client.States;
+namespace Quorleans.Providers.States;
 
 /// <summary>
 /// Records that an import has seen a state or a reminder. A later import then tells its own copy from one that the application has changed,
-/// and a deleted item from a new one.
+/// and a deleted item from a new one. <c>MigrateFrom</c> leaves and respects the same marks.
 /// </summary>
 /// <remarks>
 /// The key is <c>$imported/</c> and the item's key without its <c>$</c>, so both have one tag. The value, with little-endian numbers:
@@ -17,7 +17,7 @@ namespace Quorleans.Client.States;
 /// 16    the first half of the copy's SHA-256; zero for a cleared state
 /// </code>
 /// </remarks>
-/// <param name="SourceVersion">See <see cref="GrainItem.SourceVersion"/>.</param>
+/// <param name="SourceVersion">The time at which the source had the item, in UTC ticks; 0 if unknown.</param>
 /// <param name="Version">The copy's version in the store. A restored backup has other versions, which the hash guards against.</param>
 /// <param name="Hash">The hash of the copy.</param>
 internal readonly record struct ImportMark(long SourceVersion, long Version, UInt128 Hash)
