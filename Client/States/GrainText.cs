@@ -17,6 +17,9 @@ internal static class GrainText
     /// <summary>A name for a message, in quotes.</summary>
     public static string Quote(string name) => TextEscaper.Quote(Encoding.UTF8.GetBytes(name), MostBytes);
 
+    /// <summary>An option that the user can copy into a shell.</summary>
+    public static string Option(string name, string value) => $"{name} '{Escape(value).Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
     /// <summary>A text in one line.</summary>
     public static string Escape(string text) => TextEscaper.Escape(Encoding.UTF8.GetBytes(text));
 

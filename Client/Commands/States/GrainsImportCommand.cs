@@ -1,10 +1,11 @@
 using System.CommandLine;
 using Quorleans.Clerk;
 using Quorleans.Client.States;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
 
-/// <summary><c>grains import FILE|-</c>: copies states and reminders into the store.</summary>
+/// <summary><c>grains import FILE|-|--redis|--postgres</c>: copies states and reminders into the store.</summary>
 internal sealed class GrainsImportCommand : GrainStoreCommand
 {
     private readonly Argument<string?> _source = new("FILE")
@@ -23,28 +24,35 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
         Description = "Import nothing, and delete the marks of all earlier imports.",
     };
 
+    private readonly DatabaseOptions _database = new();
+
     public GrainsImportCommand(ClientContext context)
-        : base(context, "import", "Copy states and reminders into the store.",
+        : base(context, "import", "Copy states and reminders into the store, from JSON lines, Redis or PostgreSQL.",
             "The command reads and checks the whole source before it writes, and keeps a temporary copy of it in TMPDIR meanwhile. It can "
             + "be repeated: it replaces only the untouched copies of an earlier import, and brings nothing back that was cleared or "
             + "deleted since. For that it keeps a small mark for each state and reminder. Running silos find new reminders within five "
-            + "minutes. The command needs the role operate.",
+            + "minutes. The command needs the role operate. " + DatabaseOptions.Help,
             "grains import shop.jsonl", "grains import shop.jsonl --service shop-test",
-            "gunzip < shop.jsonl.gz | quorleans grains import -")
+            "gunzip < shop.jsonl.gz | quorleans grains import -", "grains import --redis localhost:6379 --service shop",
+            "grains import --postgres env:SHOP_DB --service shop --map cart=cart:string")
     {
         Add(_source);
         Add(_overwrite);
         Add(_dryRun);
         Add(_forget);
+        _database.AddTo(this);
         Grains.Service.Description = "Store everything under this ServiceId.";
         Grains.Prefix.Description = "Store everything under this KeyPrefix; \"\" for none.";
         Validators.Add(result =>
         {
-            bool hasSource = result.GetResult(_source) is { Tokens.Count: > 0 };
+            int sources = _database.CountSources(result) + (result.GetResult(_source) is { Tokens.Count: > 0 } ? 1 : 0);
+            bool hasSource = sources > 0;
+            if (sources > 1) result.AddError("import takes one source: a FILE, --redis or --postgres. Put a connection string in quotes.");
             bool hasOthers = ((Option[])[_overwrite, _dryRun, Grains.Service, Grains.Prefix])
                 .Any(one => result.GetResult(one) is { Implicit: false });
             if (result.GetValue(_forget) && (hasSource || hasOthers)) result.AddError("--forget takes no source and no other option.");
-            if (!result.GetValue(_forget) && !hasSource) result.AddError("import needs a FILE, or - for standard input.");
+            if (!result.GetValue(_forget) && !hasSource) result.AddError(
+                "import needs a FILE, - for standard input, --redis or --postgres.");
         });
     }
 
@@ -62,8 +70,9 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
         return ExitCode.Ok;
     }
 
-    private JsonLinesSource OpenSource(ParseResult parsed)
+    private IImportSource OpenSource(ParseResult parsed)
     {
+        if (_database.Open(parsed, Grains.FilterOf(parsed), Context) is { } database) return database;
         string path = parsed.GetValue(_source)!;
         return new JsonLinesSource(
             () => CommandFiles.OpenRead(Context, path), path == "-" ? "standard input" : path, Grains.FilterOf(parsed));
