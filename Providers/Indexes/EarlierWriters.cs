@@ -19,6 +19,7 @@ internal sealed record OwnClusterVersion(Func<int?> Read);
 internal sealed class EarlierWriters(IServiceProvider services, bool usesOwnStore)
 {
     private const string Property = "quorleans-indexes";
+    private static readonly string[] OwnNamespaces = ["Orleans.", "Quorleans.Grains.", "Quorleans.Hosting.", "Quorleans.Providers."];
     private readonly IClusterManifestProvider? _manifests = services.GetService<IClusterManifestProvider>();
     private readonly IClusterMembershipService? _members = services.GetService<IClusterMembershipService>();
     private readonly OwnClusterVersion? _version = usesOwnStore ? services.GetService<OwnClusterVersion>() : null;
@@ -59,7 +60,7 @@ internal sealed class EarlierWriters(IServiceProvider services, bool usesOwnStor
     // A silo that only hosts a node has no storage provider.
     private static bool IsApplications(GrainProperties grain) =>
         grain.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.FullTypeName) is not { } name
-        || !(name.StartsWith("Orleans.", StringComparison.Ordinal) || name.StartsWith("Quorleans.Grains.", StringComparison.Ordinal));
+        || !OwnNamespaces.Any(own => name.StartsWith(own, StringComparison.Ordinal));
 
     /// <summary>Announces in the silo's manifest that its writes keep indexes right.</summary>
     internal sealed class Announcement : IGrainPropertiesProvider

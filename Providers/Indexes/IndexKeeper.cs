@@ -77,12 +77,21 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
         }
 
         if (_declared != index.Id || IsOver(_declaredAt, DeclareEvery))
-        {
-            await indexes.Clerk.PutAsync(IndexKeys.Declared(index.Id), "", DeclaredFor, cancellationToken).ConfigureAwait(false);
-            (_declared, _declaredAt) = (index.Id, Time.GetTimestamp());
-        }
-
+            await DeclareAsync(index.Id, cancellationToken).ConfigureAwait(false);
         return index;
+    }
+
+    private async Task DeclareAsync(string id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await indexes.Clerk.PutAsync(IndexKeys.Declared(id), "", DeclaredFor, cancellationToken).ConfigureAwait(false);
+            (_declared, _declaredAt) = (id, Time.GetTimestamp());
+        }
+        catch (ClerkException e) when (e.Error == ClerkError.DiskFull)
+        {
+            // Expiry must continue. The next step tries again.
+        }
     }
 
     private async Task BuildAsync(string id, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Quorleans.Clerk;
+using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Indexes;
 
@@ -76,7 +77,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
         for (int attempts = 0; attempts < MaxAttempts; attempts++)
         {
             CatalogIndex before = await RequireAsync(index, indexes.Catalogs.Current, cancellationToken).ConfigureAwait(false);
-            IReadOnlyDictionary<string, Evaluation?>? pending =
+            ConcurrentDictionary<string, Evaluation?>? pending =
                 await ReadPendingAsync(index, before, cancellationToken).ConfigureAwait(false);
             GrainPage<GrainId> page = await ReadPageAsync(before.Id, from, to, limit, pending, cancellationToken).ConfigureAwait(false);
             CatalogIndex? after = (await indexes.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false)).Find(before.Id);
@@ -110,14 +111,14 @@ internal sealed class IndexQueries(StateIndexes indexes)
             throw NotReady(index, $"It is being built: {progress.States} states are done. {progress.Problem}".TrimEnd());
         }
 
-        return indexes.Mismatches.TryGetValue(found.Id, out Storage.StateKey? state)
+        return indexes.Mismatches.TryGetValue(found.Id, out StateKey? state)
             ? throw NotReady(index, $"Its function returns other values for {state} than the stored ones. Give the index a new Version.")
             : found;
     }
 
     /// <summary>Computes the values of the pending states, by the tails of their keys.</summary>
     /// <returns>Null if the index has none for certain.</returns>
-    private async ValueTask<IReadOnlyDictionary<string, Evaluation?>?> ReadPendingAsync(
+    private async ValueTask<ConcurrentDictionary<string, Evaluation?>?> ReadPendingAsync(
         GrainIndex index, CatalogIndex found, CancellationToken cancellationToken)
     {
         if (found.Pending == PendingStates.None) return null;
@@ -138,7 +139,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
     }
 
     private async Task<GrainPage<GrainId>> ReadPageAsync(
-        string id, string from, string to, int limit, IReadOnlyDictionary<string, Evaluation?>? pending,
+        string id, string from, string to, int limit, ConcurrentDictionary<string, Evaluation?>? pending,
         CancellationToken cancellationToken)
     {
         if (string.CompareOrdinal(from, to) >= 0) return new([], null);
@@ -157,7 +158,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
             if (found.Count > limit) break;
         }
 
-        if (pending is { Count: > 0 })
+        if (pending is { IsEmpty: false })
         {
             found.AddRange(pending.Values.OfType<Evaluation>()
                 .SelectMany(state => state.Values!.Select(value =>

@@ -84,7 +84,19 @@ internal sealed class StateIndexes
     public async Task WorkAloneAsync(string id, Func<CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         DistributedLock exclusive = new(Clerk, IndexKeys.Lock(id), LockTime);
-        if (await exclusive.TryAcquireAsync("", cancellationToken).ConfigureAwait(false) is not { } held) return;
+        HeldLock? held;
+        try
+        {
+            held = await exclusive.TryAcquireAsync("", cancellationToken).ConfigureAwait(false);
+        }
+        catch (ClerkException e) when (e.Error == ClerkError.DiskFull)
+        {
+            // A full disk still accepts the deletions of expiry, which free space.
+            await work(cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        if (held is null) return;
         try
         {
             using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, cancellationToken);
@@ -93,8 +105,7 @@ internal sealed class StateIndexes
         finally
         {
             // A silo that stops must not wait for a store without a majority. The lock expires by itself.
-            await held.DisposeAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(1), CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await held.DisposeAsync().AsTask().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -230,6 +230,7 @@ internal sealed class StateStore
             {
                 ClerkException? problem = null;
                 UniqueIndexException? violation = null;
+                string? token = Planner.Catalogs.Current.Token;
                 try
                 {
                     WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
@@ -247,7 +248,7 @@ internal sealed class StateStore
                 }
                 catch (UniqueIndexException e)
                 {
-                    // It counts only if the record is unchanged: the value may be that of this write's earlier attempt.
+                    // The value may be that of this write's earlier attempt, or be left from a removed index. Both are checked below.
                     violation = e;
                 }
 
@@ -258,7 +259,8 @@ internal sealed class StateStore
                 {
                     basis = await ContinueAsync(key, holder, etag, now.Version, record, cancellationToken).ConfigureAwait(false);
                 }
-                else if (violation is not null)
+                else if (violation is not null
+                    && (await Planner.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false)).Token == token)
                 {
                     throw isOpen ? Failed(key, holder, write, isOpen, ClerkError.DeadlineExceeded, Unanswered(violation)) : violation;
                 }

@@ -153,6 +153,12 @@ internal sealed class ObservedClerk(IClerk inner) : IClerk
     /// <summary>Called before each call, with the method's name and the first key.</summary>
     public Func<string, string, Task<Loss>> Calling { get; set; } = static (_, _) => Task.FromResult(Loss.None);
 
+    /// <summary>Gets each lost request, so that it can still arrive.</summary>
+    public Action<Func<Task>>? Delaying { get; set; }
+
+    /// <summary>Whether leases and keys that expire are refused, as on a full disk.</summary>
+    public bool IsDiskFull { get; set; }
+
     public ShardFunction Shards => inner.Shards;
 
     public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
@@ -184,12 +190,15 @@ internal sealed class ObservedClerk(IClerk inner) : IClerk
 
     // Leases are left alone: a lock that is not released would delay the test.
     public Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default) =>
-        inner.ExecuteAsync(operation, cancellationToken);
+        IsDiskFull
+            ? throw new ClerkException(ClerkError.DiskFull, OperationOutcome.DidNotHappen, "No space.")
+            : inner.ExecuteAsync(operation, cancellationToken);
 
     private async Task<T> CallAsync<T>(string method, ReadOnlyMemory<byte> key, Func<Task<T>> call)
     {
         Loss loss = await Calling(method, IndexKeys.Text(key));
-        if (loss != Loss.Request)
+        if (loss == Loss.Request) Delaying?.Invoke(call);
+        else
         {
             T result = await call();
             if (loss == Loss.None) return result;

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Orleans.Storage;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Tests.Clusters;
@@ -133,6 +134,24 @@ public sealed class ExpiryTests(OneNode node)
         await PassAsync(silo, 600);
         Assert.True(await silo.ReadAsync("ann") is { RecordExists: false, ETag: not null });
         await silo.WriteAsync("ann", ann);
+    }
+
+    [Fact]
+    public async Task Sweep_ThatCannotWriteItsLock_StillFreesSpace()
+    {
+        Silo silo = await StartAsync(AfterAnHour);
+        await silo.PutAsync("ann", new());
+        await PassAsync(new Silo(_application, new ObservedClerk(node.Clerk) { IsDiskFull = true }, AfterAnHour), 60);
+        Assert.Empty(await _application.KeysAsync());
+    }
+
+    [Fact]
+    public void Lifetimes_InTheConfiguration_AreRead()
+    {
+        QuorleansGrainStorageOptions options = new();
+        new ConfigurationBuilder().AddCommandLine(["ExpireAfter=30.00:00:00", "ExpireAfterByGrainType:session=00:20:00"]).Build()
+            .Bind(options);
+        Assert.Equal((TimeSpan.FromDays(30), TimeSpan.FromMinutes(20)), (options.ExpireAfter, options.ExpireAfterByGrainType["session"]));
     }
 
     [Fact]

@@ -182,6 +182,23 @@ public sealed class IndexBuildTests(OneNode node)
     }
 
     [Fact]
+    public async Task UniqueValue_InARemovedIndex_FailsNoWrite()
+    {
+        Silo silo = await _application.ReadyAsync(ByMail);
+        await silo.PutAsync("ann", new() { Mail = "a@x" });
+        GrainState<User> bob = await silo.PutAsync("bob", new());
+
+        // The new build changes the record's version. So the first silo plans again before it has read the new catalog.
+        Silo other = _application.Start(ByMail);
+        await other.States.RebuildIndexAsync(ByMail);
+        await other.WorkAsync();
+        await other.PutAsync("ann", new() { Mail = "new" });
+        bob.State!.Mail = "a@x";
+        await silo.WriteAsync("bob", bob);
+        Assert.Equal("bob", await other.FindAsync(ByMail, "a@x"));
+    }
+
+    [Fact]
     public async Task Index_WhileAnEarlierVersionRuns_DoesNotExist()
     {
         Silo silo = await _application.ReadyAsync(ByAge);

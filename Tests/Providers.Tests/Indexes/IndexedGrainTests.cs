@@ -104,7 +104,7 @@ public sealed class IndexedGrainTests
         builder.UseOrleans(silo => silo.AddQuorleansGrainStorageAsDefault().AddQuorleansGrainStorage("archive").AddQuorleansIndex(ByMail)
             .AddQuorleansIndex(new GrainIndex<User, int>("mail", "member", state, static user => [user.Age]), provider));
         using IHost host = builder.Build();
-        IConfigurationValidator validator = ActivatorUtilities.CreateInstance<IndexValidator>(host.Services);
+        IndexValidator validator = ActivatorUtilities.CreateInstance<IndexValidator>(host.Services);
         Assert.Contains(expected, Assert.Throws<OrleansConfigurationException>(validator.ValidateConfiguration).Message);
     }
 }

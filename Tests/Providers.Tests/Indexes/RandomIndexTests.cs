@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Orleans.Storage;
 using Quorleans.Clerk;
@@ -9,7 +10,7 @@ using static Quorleans.Providers.Tests.Indexes.Application;
 namespace Quorleans.Providers.Tests.Indexes;
 
 /// <summary>
-/// Concurrent writers with lost requests and responses, during builds and expiry. Each index must equal a scan afterwards.
+/// Concurrent writers with lost and late requests and lost responses, during builds and expiry. Each index must equal a scan afterwards.
 /// </summary>
 [Collection(nameof(IndexedNode))]
 public sealed class RandomIndexTests(OneNode node)
@@ -51,7 +52,11 @@ public sealed class RandomIndexTests(OneNode node)
                 return All.All(index => checker.Listed(index).IsBuilt);
             });
             await CompareAsync(checker, isStrict);
-            await checker.WorkAsync();
+            await Eventually.Holds("no state is pending", async () =>
+            {
+                await checker.WorkAsync();
+                return !(await application.KeysAsync("$index/")).Any(static key => key.Contains("/pending/"));
+            });
             await CompareAsync(checker, isStrict);
             await CompareClaimsAsync(checker);
         }
@@ -143,15 +148,21 @@ public sealed class RandomIndexTests(OneNode node)
         Assert.Equal(counts.Count(static mail => mail.Value > 1), (await silo.States.GetIndexStatusAsync(ByMail)).Duplicates.Count);
     }
 
-    private ObservedClerk Faulty(Random random) => new(node.Clerk)
+    private ObservedClerk Faulty(Random random)
     {
-        Calling = (method, _) =>
+        ConcurrentQueue<Func<Task>> late = [];
+        return new(node.Clerk)
         {
-            lock (random)
+            Delaying = late.Enqueue,
+            Calling = async (method, _) =>
             {
-                int dice = random.Next(method is "get" or "scan" ? 60 : 12);
-                return Task.FromResult(dice switch { 0 => Loss.Request, 1 => Loss.Answer, _ => Loss.None });
-            }
-        },
-    };
+                int dice;
+                lock (random) dice = random.Next(method is "get" or "scan" ? 60 : 12);
+
+                // Nobody waits for a late request, and its token may be cancelled.
+                if (dice is 2 or 3 && late.TryDequeue(out Func<Task>? request)) await Record.ExceptionAsync(request);
+                return dice switch { 0 => Loss.Request, 1 => Loss.Answer, _ => Loss.None };
+            },
+        };
+    }
 }
