@@ -88,6 +88,9 @@ internal sealed class ClientApplication
             : await console.RunTerminalAsync();
     }
 
+    /// <summary>Parses a command line, and runs nothing.</summary>
+    public ParseResult Parse(IReadOnlyList<string> words) => _root.Parse(words, Parsing);
+
     /// <summary>Runs one command, but not the console.</summary>
     public Task<int> RunCommandAsync(IReadOnlyList<string> words, Interrupts interrupts)
     {

@@ -36,3 +36,4 @@ jobs:
           dotnet pack -c Release -o "$RUNNER_TEMP/packages"
           Tests/Packages/restore.sh "$RUNNER_TEMP/packages"
           Tests/Packages/readme.sh "$RUNNER_TEMP/packages"
+          Tests/Packages/guides.sh "$RUNNER_TEMP/packages"

@@ -43,12 +43,26 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
-    public void Recipes_AreTestedCode()
+    public void EveryLink_LeadsToAHeading()
     {
-        string tested = Plain(File.ReadAllText(Path.Combine(Root, "Tests", "Providers.Tests", "Recipes", "RecipeExamples.cs")));
-        string[] blocks = [.. CSharpBlock().Matches(File.ReadAllText(Path.Combine(Root, "docs", "recipes.md"))).Select(static block => Plain(block.Groups[1].Value))];
-        Assert.NotEmpty(blocks);
-        Assert.All(blocks, block => Assert.Contains(block, tested, StringComparison.Ordinal));
+        string[] broken =
+        [
+            .. from document in Documents
+            from Match link in SectionLink().Matches(File.ReadAllText(document))
+            let page = link.Groups[1].Length == 0 ? document : Path.Combine(Path.GetDirectoryName(document)!, link.Groups[1].Value)
+            where !File.ReadLines(page).Any(line => line.StartsWith('#') && Anchor(line) == link.Groups[2].Value)
+            select $"{Path.GetRelativePath(Root, document)}: {link.Value}",
+        ];
+        Assert.True(broken.Length == 0, string.Join('\n', broken));
+    }
+
+    [Fact]
+    public void EveryPage_IsInTheIndex()
+    {
+        string docs = Path.Combine(Root, "docs");
+        string index = File.ReadAllText(Path.Combine(docs, "README.md")) + File.ReadAllText(Path.Combine(docs, "on-disk.md"));
+        Assert.DoesNotContain(Directory.EnumerateFiles(docs, "*.md").Select(Path.GetFileName),
+            page => page != "README.md" && !index.Contains($"]({page}", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -67,8 +81,9 @@ public sealed partial class DocumentTests
         Assert.Empty(missing);
     }
 
-    // Without indentation.
-    private static string Plain(string code) => string.Join('\n', code.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
+    private static string Anchor(string heading) =>
+        string.Concat(heading.TrimStart('#', ' ').Where(static c => char.IsLetterOrDigit(c) || c is ' ' or '-' or '_')
+            .Select(static c => c == ' ' ? '-' : char.ToLowerInvariant(c)));
 
     // `Raft/Core/RaftCore.Reads` stands for RaftCore.Reads.cs, and `Raft/Storage/WriteAheadLog` for a class in a folder below.
     private static bool Exists(string name)
@@ -88,8 +103,8 @@ public sealed partial class DocumentTests
     [GeneratedRegex(@"\]\(([^)#\s]+)(?:#[^)]*)?\)")]
     private static partial Regex Link();
 
-    [GeneratedRegex(@"^```csharp$(.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex CSharpBlock();
+    [GeneratedRegex(@"\]\(([^):#\s]+\.md)?#([^)]+)\)")]
+    private static partial Regex SectionLink();
 
     [GeneratedRegex("\"(quorleans\\.[a-z_]+\\.[a-z_]+)\"")]
     private static partial Regex Metric();

@@ -3,7 +3,7 @@ using Quorleans.Providers.Tests.Clusters;
 
 namespace Quorleans.Providers.Tests.Recipes;
 
-/// <summary>The code of docs/recipes.md. A test compares the two.</summary>
+/// <summary>The plainest use of each recipe, with its result.</summary>
 [Collection(nameof(SharedNode))]
 public sealed class RecipeExamples(OneNode cluster)
 {

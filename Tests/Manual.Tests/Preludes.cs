@@ -1,0 +1,101 @@
+namespace Quorleans.Manual.Tests;
+
+/// <summary>The code that examples take for granted. An example's own variables and types hide those of the same name here.</summary>
+internal static class Preludes
+{
+    /// <summary>The implicit usings of a console project with the package. A complete program gets nothing else.</summary>
+    public const string ConsoleProject = """
+        global using System;
+        global using System.Collections.Generic;
+        global using System.IO;
+        global using System.Linq;
+        global using System.Threading;
+        global using System.Threading.Tasks;
+        global using Orleans;
+        global using Orleans.Hosting;
+        global using Orleans.Runtime;
+
+        """;
+
+    /// <summary>The further implicit usings of a web project.</summary>
+    public const string WebProject = """
+        global using Microsoft.AspNetCore.Builder;
+        global using Microsoft.AspNetCore.Http;
+        global using Microsoft.Extensions.Configuration;
+        global using Microsoft.Extensions.DependencyInjection;
+        global using Microsoft.Extensions.Hosting;
+        global using Microsoft.Extensions.Logging;
+
+        """;
+
+    /// <summary>The prelude of an example that is a part of a program.</summary>
+    public static string OfFragment(string page) => ConsoleProject + WebProject + $$"""
+        global using System.Text;
+        global using Quorleans;
+        global using Quorleans.Clerk;
+        global using Quorleans.Hosting;
+        global using Quorleans.Providers;
+        global using Xunit;
+        global using static Given;
+        {{(page.Contains("aspire", StringComparison.OrdinalIgnoreCase) ? "global using Aspire.Hosting;" : "")}}
+        {{(page.Contains("mapreduce", StringComparison.OrdinalIgnoreCase) ? "global using Quorleans.MapReduce;" : "")}}
+
+        public static class Given
+        {
+            public static WebApplicationBuilder builder = null!;
+            public static WebApplication app = null!;
+            public static ISiloBuilder silo = null!;
+            public static IClerk clerk = null!;
+            public static IGrainFactory grains = null!;
+            public static GrainStates states = null!;
+            public static CancellationToken stoppingToken;
+
+            {{Members(page)}}
+        }
+        """ + (page.Contains("aspire", StringComparison.OrdinalIgnoreCase) ? Projects : "");
+
+    private const string Projects = """
+        namespace Projects
+        {
+            public class Shop : IProjectMetadata { public string ProjectPath => ""; }
+            public class Web : Shop;
+        }
+        """;
+
+    private static string Members(string page) => page switch
+    {
+        "docs/hosting.md" => "public interface ICounter : IGrainWithStringKey { Task<int> AddAsync(); }",
+        "docs/grain-state.md" => "public class CartGrain : Grain; public record CartState(Dictionary<string, int> Items);",
+        "docs/indexes.md" => """
+            public record OrderState(string Customer, decimal Total);
+            public record Account(string Mail);
+            public interface IOrderGrain : IGrainWithGuidKey { Task Cancel(); }
+            public static GrainIndex<OrderState, string> byCustomer = null!;
+            public static GrainIndex<OrderState, decimal> byTotal = null!;
+            """,
+        "docs/recipes.md" => """
+            public static Task WriteReportAsync(long token, CancellationToken lost) =>
+                token > 0 && !lost.IsCancellationRequested ? Task.CompletedTask : throw new InvalidOperationException("Not the holder.");
+            public static Task ScheduleAsync(long token, CancellationToken lost) => WriteReportAsync(token, lost);
+            public static Task SendAsync(string address, CancellationToken lost) => WriteReportAsync(address.Length, lost);
+            """,
+        "docs/mapreduce.md" or "Packages/MapReduce/README.md" => """
+            public static IJobs jobs = null!;
+            public class WordCount : IMapReduceApplication { public IReadOnlyList<JobDefinition> Define(JobArguments arguments) => []; }
+            public class ByCity : IMapper<object, string, double> { public void Map(object sale, IMapContext<string, double> to) { } }
+            public class Revenue : IReducer<string, double>
+            {
+                public void Reduce(string city, IEnumerable<double> prices, IReduceContext to) { }
+            }
+            public class ByUser : IMapper<Row, (string, long), string>
+            {
+                public void Map(Row row, IMapContext<(string, long), string> to) { }
+            }
+            public class Visits : IReducer<(string, long), string>
+            {
+                public void Reduce((string, long) key, IEnumerable<string> all, IReduceContext to) { }
+            }
+            """,
+        _ => "",
+    };
+}

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# guides.sh PACKAGES   Runs the first job of docs/mapreduce.md and the sample cluster of docs/cluster.md, with the commands of these pages.
+# PACKAGES is made by `dotnet pack -c Release -o PACKAGES`. The cluster needs the ports of Samples/cluster/cluster.json.
+set -euo pipefail
+packages=$(cd "$1" && pwd)
+root=$(cd "$(dirname "$0")/../.." && pwd)
+folder=$(mktemp -d)
+export CLUSTER_CONFIG=$folder/cluster.json CLUSTER_RUN=$folder/run DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+cp "$root/Samples/cluster/cluster.json" "$CLUSTER_CONFIG"
+trap '"$root/Samples/cluster/cluster.sh" stop >/dev/null || true; rm -rf "$folder"' EXIT
+export PATH=$folder/home/.dotnet/tools:$PATH
+
+# block PAGE TEXT prints the transcript that contains TEXT.
+block() { awk -v text="$2" '/^```/ { if (index(lines, text)) { printf "%s", lines; exit } lines = ""; next } { lines = lines $0 "\n" }' "$root/docs/$1"; }
+commands() { block "$@" | sed -n 's/^\$ //p'; }
+
+(
+  # The tool and the template are installed into a home of their own.
+  export DOTNET_CLI_HOME=$folder/home NUGET_PACKAGES=$folder/cache
+  mkdir -p "$folder/home" "$folder/job" && cd "$folder/job"
+  dotnet new nugetconfig >/dev/null
+  dotnet nuget add source "$packages" --configfile nuget.config >/dev/null
+  bash -ec "$(commands mapreduce.md 'dotnet new install')" | tee output
+  diff <(block mapreduce.md 'dotnet new install' | grep -v '^\$ ') <(tail -n 2 output)
+)
+echo "The first MapReduce job works."
+
+cd "$root"
+bash -ec "$(commands cluster.md 'cluster.sh start' | sed "s#Samples/cluster/cluster.json#$CLUSTER_CONFIG#")" | tee "$folder/output"
+grep -qx hello "$folder/output"
+echo "The sample cluster works."

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# start.sh PROGRAM CLI   Follows docs/start.md. PROGRAM is the folder with the README's Counter.dll. readme.sh calls this script.
+# The command lines come from the page. Each machine is a folder with ports of its own on the loopback.
+set -euo pipefail
+program=$(cd "$1" && pwd) cli=$2
+page=$(cd "$(dirname "$0")/../.." && pwd)/docs/start.md
+folder=$(mktemp -d)
+port=$((25000 + RANDOM % 4000))
+pids=() count=0
+stop() { for i in "$@"; do { kill -9 "${pids[$i]}" && wait "${pids[$i]}"; } 2>/dev/null || true; unset "pids[$i]"; done; }
+trap 'stop "${!pids[@]}"; rm -rf "$folder"' EXIT
+cd "$folder"
+
+fail() { echo "$1"; tail -n 20 output*; exit 1; }
+console() { "$cli" --gateway "127.0.0.1:$((port + 10 + $1))" "${@:2}"; }
+# start PROCESS FOLDER [SETTING...] starts a process, and expects the next value of the counter.
+start() {
+  mkdir -p "$2" && : > "output$1"
+  (cd "$2" && exec env "${@:3}" dotnet "$program/Counter.dll" --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 \
+    --Orleans:Endpoints:SiloPort=$((port + $1)) --Orleans:Endpoints:GatewayPort=$((port + 10 + $1))) >> "output$1" 2>&1 &
+  pids[$1]=$! count=$((count + 1))
+  for _ in $(seq 1200); do grep -q '^The counter is' "output$1" && break; kill -0 $! 2>/dev/null || break; sleep 0.1; done
+  grep -qx "The counter is $count." "output$1" || fail "Process $1 should count to $count."
+}
+# Waits until n$1 may stop, which needs current voters on both other nodes.
+redundant() {
+  local end=$((SECONDS + 180))
+  until console "$1" doctor --may-stop "n$1" > verdict 2>&1; do ((SECONDS < end)) || fail "$(cat verdict)"; sleep 1; done
+}
+addresses() { sed "s/THE-SECRET/${secret//\//\\/}/; $(for i in 1 2 3; do echo "s/shop-$i/127.0.0.1:$((port + 20 + i))/g;"; done)"; }
+machine() {
+  local settings
+  settings=$(sed -n "s/^shop-$1\\$ \(.*\) dotnet Counter.dll$/\1/p" "$page" | addresses)
+  start "$1" "shop-$1" $settings "Orleans__Quorleans__Port=$((port + 20 + $1))" "${@:2}"
+}
+
+for i in 1 2 3; do start $i shared "Orleans__Quorleans__Port=$((port + 20))"; done
+redundant 1
+stop 1
+console 2 --timeout 60 put survives yes
+stop 2 3
+echo "Three processes on one machine share a store, and survive the loss of the first."
+
+count=0
+start 1 shop-1 "Orleans__Quorleans__Port=$((port + 21))"
+stop 1
+secret=$(bash -c "$(sed -n 's/^\$ \(openssl [^#]*\).*/\1/p' "$page")")
+for i in 1 2 3; do machine $i; done
+if console 1 status > refusal 2>&1; then fail "The cluster answers without the secret."; fi
+export QUORLEANS_SECRET=$secret
+redundant 1
+stop 1
+rm -r shop-1
+machine 1 "$(grep -o 'Orleans__Quorleans__Join=shop-1,[a-z0-9,-]*' "$page" | addresses)"
+redundant 2
+stop 2
+machine 2
+console 1 status
+echo "Three secured processes keep the first one's data, and repair a lost disk without a command."
