@@ -20,7 +20,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new("(dotnet run .* --|quorleans) demo", "takes half a minute", "Tests/Client.Tests/DemoTests.cs"),
         new(@"dotnet publish|/opt/quorleans/|dotnet run .*--project Silo", "starts a server", "Tests/Process.Tests"),
         new("sc.exe", "needs Windows", null),
-        new(@"\$EDITOR|export QUORLEANS_", "is the user's own step", null),
+        new(@"\$EDITOR|export [A-Z_]+=", "is the user's own step", null),
         new(@"quorleans( --config \S+)?$", "reads a terminal", "Tests/Client.Tests/ConsoleTests.cs"),
         new("quorleans .*node add|quorleans user", "needs a cluster of processes", "Tests/Client.Tests/GatewayAloneTests.cs"),
         new("Samples/cluster/make-certs.sh", "writes into the checkout", "Tests/Process.Tests/TlsTests.cs"),
@@ -30,7 +30,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new("quorleans mr cancel", "races with the job's end", "Tests/Client.Tests/JobCommandTests.cs"),
         new("quorleans streams discard [0-9]", "needs a failing subscriber", "Tests/Client.Tests/StreamsCommandTests.cs"),
         new("quorleans autopilot plan", "shows a repair that takes minutes", "Tests/Client.Tests/AutopilotCommandTests.cs"),
-        new("quorleans grains import .*--(redis|postgres)", "needs a database server", "Tests/Client.Tests/States"),
+        new("quorleans grains import .*--(redis|postgres)", "needs a database server", "Tests/Client.Tests/States/Databases"),
     ];
 
     public static bool Has(string command) => All.Any(kind => Regex.IsMatch(command, $"^(?:{kind.Pattern})"));
