@@ -25,7 +25,22 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
     [SlowFact]
     public async Task Cart_SurvivesRestartsOfTheAppHost_WithThreeReplicas_AndWithFewer()
     {
-        await RunAsync(replicas: 3, processes: 3, async shop => await AddAsync(shop, "tea"));
+        await RunAsync(replicas: 3, processes: 3, async shop =>
+        {
+            await AddAsync(shop, "tea");
+            await Eventually.Holds("all three replicas have the data", async () =>
+            {
+                // Each new connection reaches another replica, and the first node may stop only if the others have votes.
+                shop.DefaultRequestHeaders.ConnectionClose = true;
+                for (int request = 0; request < 12; request++)
+                {
+                    using HttpResponseMessage response = await shop.GetAsync(new Uri("/may-stop", UriKind.Relative), Stop);
+                    if (!response.IsSuccessStatusCode) return false;
+                }
+
+                return true;
+            });
+        });
         await RunAsync(replicas: 3, processes: 3, async shop =>
         {
             Assert.Contains("tea", await ReadAsync(shop), StringComparison.Ordinal);
