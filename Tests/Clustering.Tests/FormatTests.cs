@@ -23,6 +23,7 @@ public sealed class FormatTests : IDisposable
 {
     private const int Keys = 400;
     private static readonly Guid Cluster = new("00000000-0000-0000-0000-0000000000c1");
+    private static readonly byte[] AutopilotRecord = "Paused * *\n"u8.ToArray();
     private readonly string _folder = Directory.CreateTempSubdirectory("quorleans-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -31,6 +32,7 @@ public sealed class FormatTests : IDisposable
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [InlineData(4)]
     public async Task ADirectoryOfAnEarlierVersion_IsOpened_WithAllThatIsInIt(int version)
     {
         string fixture = Path.Combine(TestData(), $"node-v{version}");
@@ -43,6 +45,13 @@ public sealed class FormatTests : IDisposable
             await HoldsAllAsync(service);
             if (version >= 2) Assert.Equal("ann", Assert.Single(MembersCodec.ReadUsers((await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, true, MembersCodec.ReadUsers()))).Result).Users).Name);
             if (version >= 3) await OpenTransactions.FinishAsync(service);
+            if (version >= 4)
+            {
+                Assert.NotEmpty(Directory.GetFiles(fixture, "run-g1-*"));
+                SubmitReply read = await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, true, MembersCodec.ReadAutopilot()));
+                Assert.Equal(AutopilotRecord, MembersCodec.ReadAutopilot(read.Result).Record.ToArray());
+            }
+
             await PutAsync(service, 3, "later", "more");
         }
 
@@ -109,6 +118,8 @@ public sealed class FormatTests : IDisposable
         {
             foreach (MembersCommand command in (MembersCommand[])[new AddNode(new MemberNode("n4", "10.0.0.4", 1, 2, 3, 4)), new RemoveNode("n3"), new TakeTurn("n1", 3000), new PutUser(new ClusterUser("ann", 1, new byte[48]))])
                 Assert.Equal(OutcomeStatus.Ok, (await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, false, MembersCodec.Encode(command)))).Status);
+            byte[] autopilot = MembersCodec.Encode(new PutAutopilot(new AutopilotEntry(0, AutopilotRecord)));
+            Assert.Equal(OutcomeStatus.Ok, (await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, false, autopilot))).Status);
             await OpenTransactions.BeginAsync(service);
             for (int i = 0; i < Keys; i++) await PutAsync(service, i + 1, Key(i), Value(i));
             NodesFile.Write(fixture, service.Nodes!);

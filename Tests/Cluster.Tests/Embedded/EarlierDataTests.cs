@@ -20,6 +20,7 @@ public sealed class EarlierDataTests
     [InlineData("ee343fb", 1)]
     [InlineData("version-2", 2)]
     [InlineData("version-3", 3)]
+    [InlineData("version-4", 4)]
     public async Task ACluster_OpensTheDataOfAnEarlierProgram_AndRaisesItsVersion(string fixture, int version)
     {
         string data = Path.Combine(Fixtures(), fixture);
