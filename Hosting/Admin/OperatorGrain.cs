@@ -28,7 +28,7 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
         _ = Task.Run(async () =>
         {
             await Task.Delay(TimeForReply);
-            await stop(abrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stop(abrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         });
         return Task.CompletedTask;
     });

@@ -88,7 +88,7 @@ internal sealed partial class Round
         LossOf(learner) == Loss.None && _history.DownMs(learner.Node) < _settings.SuspectMs && !IsRebuilding(group, learner.Node)
         && group.Voters.All(voter => voter.Node != learner.Node));
 
-    private bool KeepsMajority(IReadOnlyCollection<MemberView> voters) => 2 * voters.Count(IsCurrent) > voters.Count;
+    private bool KeepsMajority(MemberView[] voters) => 2 * voters.Count(IsCurrent) > voters.Length;
 
     private bool Swap(GroupView group, MemberView voter, MemberView learner, string reason)
     {

@@ -40,8 +40,7 @@ public sealed partial class KeyValueStateMachine
     internal double BacklogFill => _handoff.MeasureViews().Fill;
 
     /// <summary>Returns the operations on exported shards that a checkpoint should move to disk.</summary>
-    internal UnstoredOperations[] BeginStoringBacklogs() =>
-        [.. _handoff.Backlogs.Select(static backlog => backlog.BeginStoring()).OfType<UnstoredOperations>()];
+    internal UnstoredOperations[] BeginStoringBacklogs() => _handoff.BeginStoringBacklogs();
 
     private void RecordForExport(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> encoded, in WriteOperationView operation)
     {

@@ -76,7 +76,7 @@ internal sealed class OperationBacklog(long bufferBytes, long shardBytes) : IDis
 
     /// <summary>Returns the operations that a checkpoint should write; null if they are too few.</summary>
     public UnstoredOperations? BeginStoring() =>
-        Fill > 0.25 ? new UnstoredOperations(this, _firstInMemory, [.. _operations.Skip(_head)], _memoryBytes) : null;
+        Fill > 0.25 ? new UnstoredOperations(this, _firstInMemory, [.. _operations[_head..]], _memoryBytes) : null;
 
     /// <summary>Replaces operations in memory by their copy on disk.</summary>
     public void CompleteStoring(UnstoredOperations written, StoredItems items)

@@ -22,8 +22,14 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
     /// <summary>The group to which the state belongs.</summary>
     public GroupRef Self { get; } = self;
 
-    /// <summary>The operations that destinations have not received yet.</summary>
-    public IEnumerable<OperationBacklog> Backlogs => _views.OfType<ExportView>().Select(static view => view.Operations);
+    /// <summary>Returns the operations that destinations have not received yet, and that a checkpoint should move to disk.</summary>
+    public UnstoredOperations[] BeginStoringBacklogs()
+    {
+        List<UnstoredOperations> unstored = [];
+        foreach (ExportView? view in _views)
+            if (view?.Operations.BeginStoring() is { } operations) unstored.Add(operations);
+        return [.. unstored];
+    }
 
     /// <summary>The memory that only the views keep in use, and the highest <see cref="OperationBacklog.Fill"/>.</summary>
     public (long PinnedBytes, double Fill) MeasureViews()

@@ -7,7 +7,7 @@ public static class JobRules
     public const string StorePrefix = "kv:";
 
     /// <summary>The prefix of inputs that are the states of a grain type, such as <c>grains:cart</c>.</summary>
-    public const string GrainsPrefix = "grains:";
+    internal const string GrainsPrefix = "grains:";
 
     /// <summary>The maximum of <see cref="JobSettings.Reducers"/>.</summary>
     public const int MaxReducers = 10_000;
@@ -49,7 +49,7 @@ public static class JobRules
     }
 
     /// <summary>Whether an input names keys or grain states of the store, and not files.</summary>
-    public static bool IsInStore(string input)
+    internal static bool IsInStore(string input)
     {
         ArgumentNullException.ThrowIfNull(input);
         return input.StartsWith(StorePrefix, StringComparison.Ordinal) || input.StartsWith(GrainsPrefix, StringComparison.Ordinal);

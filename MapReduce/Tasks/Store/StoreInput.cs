@@ -18,7 +18,7 @@ public static class StoreInput
 
     /// <summary>Whether a job reads grain states. Their records are JSON lines, which the format must fit.</summary>
     /// <exception cref="MapReduceException">It has other inputs, too, or a format for other records.</exception>
-    public static bool ReadsGrains(JobSpec spec)
+    internal static bool ReadsGrains(JobSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);
         int count = spec.Inputs.Count(static input => input.StartsWith(JobRules.GrainsPrefix, StringComparison.Ordinal));
@@ -34,7 +34,7 @@ public static class StoreInput
     /// Gives a job that reads grain states the format <c>jsonl</c>, unless it names one. Other jobs are returned as they are.
     /// </summary>
     /// <exception cref="MapReduceException">As for <see cref="ReadsGrains"/>.</exception>
-    public static JobSpec WithFormat(JobSpec spec) => ReadsGrains(spec) ? spec with { Format = spec.Format ?? "jsonl" } : spec;
+    internal static JobSpec WithFormat(JobSpec spec) => ReadsGrains(spec) ? spec with { Format = spec.Format ?? "jsonl" } : spec;
 
     /// <summary>The prefixes, in the order of the inputs. A prefix that begins with another prefix is omitted, so that each key is read once.</summary>
     public static IReadOnlyList<string> PrefixesOf(JobSpec spec)

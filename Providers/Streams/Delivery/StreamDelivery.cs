@@ -23,16 +23,16 @@ internal sealed class StreamDelivery : IBatchContainer
     private bool _isUsed;
 
     [Id(0)]
-    private StreamId _stream;
+    private readonly StreamId _stream;
 
     [Id(1)]
-    private long _sequence;
+    private readonly long _sequence;
 
     [Id(2)]
-    private int _firstIndex;
+    private readonly int _firstIndex;
 
     [Id(3)]
-    private int _lastIndex;
+    private readonly int _lastIndex;
 
     [Id(4)]
     private ReadOnlyMemory<byte> _events;
