@@ -282,6 +282,6 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
         return null;
     }
 
-    [LoggerMessage(30, LogLevel.Warning, "Node {Node} waits {What}.")]
+    [LoggerMessage(56, LogLevel.Warning, "Node {Node} waits {What}.")]
     private static partial void LogWaiting(ILogger logger, string node, string what);
 }

@@ -131,9 +131,10 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
         if (peers.Configuration.Removed.Contains(self.Name)) throw NodeRegistry.WasRemoved(self.Name);
     }
 
-    [LoggerMessage(33, LogLevel.Information, "Node {Node} cannot announce its address; the others use the one in their configuration files. {Reason}")]
+    [LoggerMessage(58, LogLevel.Information,
+        "Node {Node} cannot announce its address; the others use the one in their configuration files. {Reason}")]
     private static partial void LogNotAnnounced(ILogger logger, string node, string reason);
 
-    [LoggerMessage(32, LogLevel.Warning, "Node {Node} cannot write its list of nodes: {Reason}")]
+    [LoggerMessage(57, LogLevel.Warning, "Node {Node} cannot write its list of nodes: {Reason}")]
     private static partial void LogNotKept(ILogger logger, string node, string reason);
 }

@@ -9,7 +9,8 @@ namespace Quorleans.Hosting;
 /// <param name="node">The silo's node.</param>
 /// <param name="evict">Stops the silo; called once, must return at once.</param>
 /// <param name="logger">Receives the reason.</param>
-internal sealed class NodeFatalErrorHandler(string node, Action<string> evict, ILogger<NodeFatalErrorHandler> logger) : IFatalErrorHandler
+internal sealed partial class NodeFatalErrorHandler(string node, Action<string> evict, ILogger<NodeFatalErrorHandler> logger)
+    : IFatalErrorHandler
 {
     private int _called;
 
@@ -19,7 +20,10 @@ internal sealed class NodeFatalErrorHandler(string node, Action<string> evict, I
     {
         string reason = exception?.Message ?? context ?? "a fatal error without a message";
         if (Interlocked.Exchange(ref _called, 1) != 0) return;
-        logger.LogError(exception, "The silo of node {Node} stops after a fatal error: {Reason}", node, reason);
+        LogFatalError(logger, exception, node, reason);
         evict(reason);
     }
+
+    [LoggerMessage(59, LogLevel.Error, "The silo of node {Node} stops after a fatal error: {Reason}")]
+    private static partial void LogFatalError(ILogger logger, Exception? exception, string node, string reason);
 }

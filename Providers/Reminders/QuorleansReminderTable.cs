@@ -211,12 +211,17 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
 
     private static string ToETag(long version) => version.ToString(CultureInfo.InvariantCulture);
 
-    [LoggerMessage(1, LogLevel.Error, "The value of key {Key}, {Bytes} bytes, is not a reminder that this version of Quorleans can read. Its reminder does not fire. Other reminders are not affected.")]
+    [LoggerMessage(80, LogLevel.Error,
+        "The value of key {Key}, {Bytes} bytes, is not a reminder that this version of Quorleans can read. Its reminder does not "
+        + "fire. Other reminders are not affected.")]
     private partial void LogUnreadable(string key, int bytes);
 
-    [LoggerMessage(2, LogLevel.Warning, "The reminders of this silo cannot be read yet, and do not fire until they are. Trying again. {Problem}")]
+    [LoggerMessage(81, LogLevel.Warning,
+        "The reminders of this silo cannot be read yet, and do not fire until they are. Trying again. {Problem}")]
     private partial void LogWaiting(string problem);
 
-    [LoggerMessage(3, LogLevel.Error, "Reminder '{Name}' of {Grain} has the period {Period}, so it does not fire. Register it again with a longer one, or remove it. Other reminders are not affected.")]
+    [LoggerMessage(82, LogLevel.Error,
+        "Reminder '{Name}' of {Grain} has the period {Period}, so it does not fire. Register it again with a longer one, or "
+        + "remove it. Other reminders are not affected.")]
     private partial void LogNoPeriod(string name, GrainId grain, TimeSpan period);
 }
