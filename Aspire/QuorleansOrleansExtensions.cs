@@ -14,9 +14,6 @@ public static class QuorleansOrleansExtensions
     /// Uses Quorleans for clustering, and for reminders and the storages <c>Default</c> and <c>PubSubStore</c> unless they are set. The
     /// service's name becomes its <c>ServiceId</c> and <c>ClusterId</c> unless they are set. Call it before <c>WithReference</c>.
     /// </summary>
-    /// <param name="orleans">The service.</param>
-    /// <param name="configure">Sets options; null for the defaults.</param>
-    /// <returns>The same service.</returns>
     /// <exception cref="InvalidOperationException">The service has a clustering provider already, or a setting is unknown.</exception>
     /// <remarks>
     /// The AppHost's start fails with <see cref="DistributedApplicationException"/> if another AppHost uses the data, or if a container
@@ -50,17 +47,13 @@ public static class QuorleansOrleansExtensions
     }
 
     /// <summary>Adds a further grain storage provider. Call it after <see cref="WithQuorleans"/>.</summary>
-    /// <param name="orleans">The service.</param>
     /// <param name="name">The provider's name, as in <c>[PersistentState("cart", "NAME")]</c>.</param>
-    /// <returns>The same service.</returns>
     /// <exception cref="InvalidOperationException"><see cref="WithQuorleans"/> was not called.</exception>
     public static OrleansService WithQuorleansGrainStorage(this OrleansService orleans, string name) =>
         RequireStore(orleans, name).WithGrainStorage(name, new StoreProvider());
 
     /// <summary>Adds a provider of durable streams to silos and clients. Call it after <see cref="WithQuorleans"/>.</summary>
-    /// <param name="orleans">The service.</param>
     /// <param name="name">The provider's name, as in <c>GetStreamProvider("NAME")</c>.</param>
-    /// <returns>The same service.</returns>
     /// <exception cref="InvalidOperationException"><see cref="WithQuorleans"/> was not called.</exception>
     public static OrleansService WithQuorleansStreams(this OrleansService orleans, string name) =>
         RequireStore(orleans, name).WithStreaming(name, new StoreProvider());

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The state of a cluster's scheduled backups, as one node knows it.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.BackupStatus")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupStatus
 {
     /// <summary>The age of the last good backup in milliseconds. Before the first one, the time since the first attempt.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>A request for a range of captured keys, over several shards.</summary>
@@ -8,12 +10,14 @@ namespace Quorleans.GrainInterfaces;
 /// <param name="Content">The wanted content.</param>
 /// <param name="IsReverse">Whether the last key comes first.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.CaptureRange")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CaptureRange(
     [property: Id(0)] long Ticket, [property: Id(1)] int[] Shards, [property: Id(2)] byte[] From, [property: Id(3)] byte[] To, [property: Id(4)] CaptureContent Content,
     [property: Id(5)] bool IsReverse);
 
 /// <summary>The parts of captured items that a read returns.</summary>
 [GenerateSerializer, Alias("Quorleans.CaptureContent")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CaptureContent
 {
     /// <summary>Keys, versions and values.</summary>
@@ -31,4 +35,5 @@ public enum CaptureContent
 /// <param name="Count">The number of keys, if that was wanted.</param>
 /// <param name="IsEnd">Whether the range has no more.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.CaptureRangePage")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CaptureRangePage([property: Id(0)] byte[]? Items, [property: Id(1)] long Count, [property: Id(2)] bool IsEnd);

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The earlier name of <see cref="NodeUnavailableException"/>, for programs that catch or create it.</summary>
 [Obsolete($"Use {nameof(NodeUnavailableException)}.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class HomeUnavailableException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Concurrency;
 using Quorleans.Raft.Node;
 
@@ -8,6 +9,7 @@ namespace Quorleans.GrainInterfaces;
 /// <see cref="IRaftReplicaGrain"/>. The grain is placed on the node's silo and only forwards calls.
 /// </summary>
 [Alias("Quorleans.INodeGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeGrain : IGrainWithStringKey
 {
     /// <summary>Replicates entries of several groups (paper §5.3). Returns when all are answered; an empty frame is a refusal.</summary>

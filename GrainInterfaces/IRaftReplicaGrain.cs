@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Concurrency;
 
 namespace Quorleans.GrainInterfaces;
@@ -7,6 +8,7 @@ namespace Quorleans.GrainInterfaces;
 /// <c>RaftNode</c>. A second activation is harmless, because both forward to the same one.
 /// </summary>
 [Alias("Quorleans.IRaftReplicaGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRaftReplicaGrain : IGrainWithStringKey
 {
     /// <summary>Asks for a vote, or with PreVote whether it would be granted (paper §5.2, dissertation §9.6).</summary>

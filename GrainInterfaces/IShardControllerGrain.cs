@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Concurrency;
 
 namespace Quorleans.GrainInterfaces;
@@ -7,6 +8,7 @@ namespace Quorleans.GrainInterfaces;
 /// that matters, so a second activation is harmless.
 /// </summary>
 [Alias("Quorleans.IShardControllerGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IShardControllerGrain : IGrainWithStringKey
 {
     /// <summary>The key of the only grain of this type.</summary>

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>A request to change a group's configuration. New members are learners; a later request promotes them.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.MembershipRequest")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipRequest
 {
     /// <summary>The index of the configuration from which the change was computed (<see cref="ReplicaStatus.ConfigurationIndex"/>). It is refused if another one is in force.</summary>
@@ -24,6 +27,7 @@ public sealed record MembershipRequest
 }
 
 /// <summary>The result of a change of the configuration. The numbers are part of the wire format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembershipStatus
 {
     /// <summary>The change is complete: committed and no longer joint.</summary>
@@ -62,10 +66,12 @@ public enum MembershipStatus
 /// <param name="Leader">The leader's node, as far as this replica knows, or null.</param>
 /// <param name="Error">The reason for a refusal, or the cost of a forced change; otherwise null.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.MembershipReply")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipReply([property: Id(0)] MembershipStatus Status, [property: Id(1)] string? Leader, [property: Id(2)] string? Error);
 
 /// <summary>A member of a group. Only the leader knows its activity and progress.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.MemberStatus")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberStatus
 {
     /// <summary>Its id, which the group never reuses.</summary>

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>A node's report about itself: its machine, its load and its replicas.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.NodeDetails")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeDetails
 {
     /// <summary>Its name.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace Quorleans.GrainInterfaces;
 /// </remarks>
 [GenerateSerializer, Alias("Quorleans.HomeUnavailableException")]
 #pragma warning disable CS0618 // A program that catches the earlier name must still catch it.
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeUnavailableException : HomeUnavailableException
 #pragma warning restore CS0618
 {

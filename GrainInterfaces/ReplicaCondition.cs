@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>Whether a replica serves, or the reason why it does not. Messages contain the name: <see cref="ReplicaStatus.State"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicaCondition
 {
     /// <summary>A newer program reports a condition that this one does not know.</summary>

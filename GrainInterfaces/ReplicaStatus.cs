@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The state of a replica, for the dashboard and the console. Reading it does not block the replica.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.ReplicaStatus")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaStatus
 {
     /// <summary>The <see cref="Role"/> of a member without a vote. The other roles have the names that Raft gives them.</summary>

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The shard controller's newest configuration, for the dashboard.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.ShardControllerStatus")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardControllerStatus
 {
     /// <summary>The number of the newest configuration.</summary>

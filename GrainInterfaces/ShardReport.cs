@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The state of one shard in one replica.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.ShardReport")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardReport
 {
     /// <summary>Its number.</summary>

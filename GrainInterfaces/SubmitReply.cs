@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.Raft.Node;
 
 namespace Quorleans.GrainInterfaces;
@@ -6,6 +7,7 @@ namespace Quorleans.GrainInterfaces;
 /// <param name="status">The outcome of the batch.</param>
 /// <param name="result">One encoded result for each operation if <paramref name="status"/> is <see cref="OutcomeStatus.Ok"/>; otherwise empty.</param>
 [GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.SubmitReply")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SubmitReply(OutcomeStatus status, ReadOnlyMemory<byte> result)
 {
     // A number, because Orleans writes an enum of a library without Orleans in another form than earlier programs.

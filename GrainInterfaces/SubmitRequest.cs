@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>A batch of operations for one group, in the key/value store's encoding. The sender must not change the bytes.</summary>
@@ -5,6 +7,7 @@ namespace Quorleans.GrainInterfaces;
 /// <param name="isQuery">Whether the payload is a batch of reads, which is not logged.</param>
 /// <param name="payload">The encoded batch.</param>
 [GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.SubmitRequest")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SubmitRequest(long incarnation, bool isQuery, byte[] payload)
 {
     /// <summary>The expected group incarnation, or 0 for any.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>Batches of writes for several groups that one node leads. The sender must not change the bytes.</summary>
 /// <param name="groups">Each batch's group.</param>
 /// <param name="batches">The batches, one for each element of <paramref name="groups"/>.</param>
 [GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.SubmitRequests")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SubmitRequests(string[] groups, SubmitRequest[] batches)
 {
     /// <summary>The maximum number of batches in one call.</summary>
@@ -22,6 +25,7 @@ public sealed class SubmitRequests(string[] groups, SubmitRequest[] batches)
 /// <param name="replies">One for each batch; null for a batch without an outcome yet, so that the others need not wait for it.</param>
 /// <param name="tickets">For each batch without an outcome, a ticket by which to ask for it, in their order.</param>
 [GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.SubmitReplies")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SubmitReplies(SubmitReply?[] replies, long[] tickets)
 {
     /// <summary>One for each batch; null for a batch without an outcome yet.</summary>

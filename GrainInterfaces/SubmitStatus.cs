@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Quorleans.Raft.Node;
 
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The former name of <see cref="OutcomeStatus"/> in messages.</summary>
 [Obsolete("Use OutcomeStatus.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SubmitStatus
 {
     /// <inheritdoc cref="OutcomeStatus.Ok"/>

@@ -23,18 +23,13 @@ public sealed class QuorleansStorageException : OrleansException
     public QuorleansStorageException() { }
 
     /// <summary>Creates the exception with a message.</summary>
-    /// <param name="message">The failure and its reason.</param>
     public QuorleansStorageException(string message) : base(message) { }
 
     /// <summary>Creates the exception with a message and a cause.</summary>
-    /// <param name="message">The failure and its reason.</param>
-    /// <param name="innerException">The cause.</param>
     public QuorleansStorageException(string message, Exception innerException) : base(message, innerException) { }
 
     /// <summary>Creates the exception with its <see cref="Error"/> and <see cref="Outcome"/>.</summary>
-    /// <param name="error">The cause.</param>
     /// <param name="outcome">Whether a write may have taken effect.</param>
-    /// <param name="message">The failure and its reason.</param>
     public QuorleansStorageException(ClerkError error, OperationOutcome outcome, string message) : base(message) =>
         (_error, _didNotHappen) = ((int)error, outcome == OperationOutcome.DidNotHappen);
 

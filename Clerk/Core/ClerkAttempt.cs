@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>The content of an attempt.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AttemptKind
 {
     /// <summary>A batch of writes, which the leader logs.</summary>
@@ -20,6 +23,7 @@ public enum AttemptKind
 /// One message to one replica. The adapter sends it and reports its outcome once, however late, by
 /// <see cref="ClerkCore.OnReply"/> or <see cref="ClerkCore.OnFailed"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClerkAttempt
 {
     internal ClerkAttempt(long id, AttemptKind kind, GroupState group, Replica replica, byte[] payload, ClerkOperation[] operations, long sentMs)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
@@ -37,6 +38,7 @@ namespace Quorleans.Clerk;
 /// <para><b>Attempts are sent</b> only to a replica that has proved that it leads (see <see cref="LeaderLocator"/>). The group's log time is
 /// known from then on.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ClerkCore
 {
     private readonly ClerkOptions _options;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>The work that the core requests. Reusable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClerkEffects
 {
     /// <summary>Attempts to send, in any order.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
@@ -6,6 +7,7 @@ namespace Quorleans.Clerk;
 /// An operation of a caller, from its submission to its completion. The adapter derives from this class to signal the completion. The <c>internal</c>
 /// members belong to <see cref="ClerkCore"/>. Not reusable.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class ClerkOperation
 {
     /// <summary>Creates an operation on one key.</summary>

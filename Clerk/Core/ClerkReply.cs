@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.Raft.Node;
 
 namespace Quorleans.Clerk;
@@ -15,6 +16,7 @@ namespace Quorleans.Clerk;
 /// that nothing happened: the first copy may have been applied before the shard moved. Report refusals of the whole batch as <see cref="OutcomeStatus.Unknown"/>.
 /// </param>
 /// <param name="RetryAfterMs">With <see cref="OutcomeStatus.Busy"/>: the pause that the replica requests, in milliseconds, or 0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ClerkReply(
     OutcomeStatus Status, ReadOnlyMemory<byte> Result, string? LeaderHint = null, long LogTimeMs = 0, string? Error = null, bool MayBeCopy = false, int RetryAfterMs = 0)
 {
@@ -23,6 +25,7 @@ public readonly record struct ClerkReply(
 }
 
 /// <summary>Whether an attempt without an answer may have been delivered.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum AttemptFailure
 {
     /// <summary>It did not reach the replica, and never will.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.Clerk;
 
 /// <summary>Converts text to UTF-8 and back. Invalid text is an error in both directions, because a replacement character would silently change data.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClerkText
 {
     private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);

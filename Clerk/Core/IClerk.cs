@@ -17,35 +17,29 @@ public interface IClerk
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">1 to 4,096 bytes by default.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value and its version, or not found (version 0).</returns>
     Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
     /// <summary>Sets a key.</summary>
     /// <param name="key">1 to 4,096 bytes by default.</param>
     /// <param name="value">0 to 1,048,576 bytes by default. Must not change until the task has completed.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value's new version.</returns>
     Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
     /// <summary>Appends bytes to a key's value, or to the empty value if there is none.</summary>
     /// <param name="key">1 to 4,096 bytes by default.</param>
     /// <param name="value">The bytes to append. If the new value exceeds the limit, <see cref="ClerkError.ValueTooLarge"/> is thrown.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value's new version.</returns>
     Task<long> AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
     /// <summary>Removes a key.</summary>
     /// <param name="key">1 to 4,096 bytes by default.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether the key had a value.</returns>
     Task<bool> DeleteAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
     /// <summary>Sets a key if its version is the expected one.</summary>
     /// <param name="key">1 to 4,096 bytes by default.</param>
     /// <param name="expectedVersion">The expected version; 0: the key must have no value.</param>
-    /// <param name="value">The new value.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether it was set, and the key's current version.</returns>
     Task<CompareAndSetResult> CompareAndSetAsync(
         ReadOnlyMemory<byte> key, long expectedVersion, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
@@ -53,7 +47,6 @@ public interface IClerk
 #pragma warning disable RS0030 // Only for other implementations of this interface that do not override the method. The core itself has no tasks.
     /// <summary>Executes any operation on a key, in one step and exactly once. Extension methods exist for each.</summary>
     /// <param name="operation">The operation, created with <see cref="Do"/>.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The result, such as whether the operation's condition was met.</returns>
     async Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default)
     {
@@ -67,7 +60,6 @@ public interface IClerk
     /// attempt's result. A transaction that only reads writes nothing. One whose keys share a shard needs a single round trip.
     /// </summary>
     /// <param name="transaction">By default up to 128 comparisons and operations, 2 MiB, and 256 KiB of values read.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The list that ran, and the result of each operation.</returns>
     /// <exception cref="ClerkException">The transaction failed. One over several shards needs cluster version 2.</exception>
     Task<TxnResult> TransactAsync(Txn transaction, CancellationToken cancellationToken = default);
@@ -76,7 +68,6 @@ public interface IClerk
     /// Reads one page of keys in byte order. Each page is linearizable within each shard; a scan over several pages is not a snapshot.
     /// </summary>
     /// <param name="request">The keys to read, and the continuation of the previous page.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The page, with a continuation token if there is more.</returns>
     Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken = default);
 

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Quorleans.Raft.Node;
 
 namespace Quorleans.Clerk;
 
 /// <summary>The former name of <see cref="OutcomeStatus"/> in the client.</summary>
 [Obsolete("Use OutcomeStatus.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplyStatus
 {
     /// <inheritdoc cref="OutcomeStatus.Ok"/>

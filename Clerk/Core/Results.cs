@@ -12,9 +12,6 @@ public readonly record struct GetResult(bool Found, ReadOnlyMemory<byte> Value, 
 public readonly record struct CompareAndSetResult(bool Succeeded, long Version);
 
 /// <summary>One key of a scan.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Value">Its value.</param>
-/// <param name="Version">Its version.</param>
 public readonly record struct ScanItem(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version);
 
 /// <summary>The keys to read in a scan.</summary>
@@ -29,7 +26,9 @@ public sealed record ScanRequest
     /// <summary>The end, exclusive; empty for no upper bound.</summary>
     public ReadOnlyMemory<byte> To { get; init; }
 
-    /// <summary>The maximum number of keys in a page, 1 to 10,000. A page may contain fewer, because its bytes are limited, too.</summary>
+    /// <summary>
+    /// The maximum number of keys in a page, 1 to 10,000. A page may contain fewer, because its bytes are limited, too. Default: 1,000.
+    /// </summary>
     public int Limit { get; init; } = 1000;
 
     /// <summary>The token of the previous page; null for the first page.</summary>

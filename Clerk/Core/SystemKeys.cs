@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Quorleans.KeyValue;
 
@@ -11,6 +12,7 @@ namespace Quorleans.Clerk;
 /// <remarks>
 /// Keys such as <c>$5</c> and <c>$PRICE/1</c> are users' keys. Reading a system key is allowed, and a scan whose prefix or first key begins with <c>$</c> shows them.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SystemKeys
 {
     private const byte Sign = (byte)'$', End = (byte)'/';
@@ -79,6 +81,7 @@ public static class SystemKeys
 }
 
 /// <summary>A Clerk that supports system keys.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISystemKeyClerk
 {
     /// <summary>The same Clerk, with its session and batches, but without the limits on system keys.</summary>

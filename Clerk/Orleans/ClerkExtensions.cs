@@ -3,12 +3,13 @@ using System.Runtime.CompilerServices;
 namespace Quorleans.Clerk;
 
 /// <summary>Methods of the store with text for keys and values, encoded as UTF-8.</summary>
+/// <remarks>
+/// A cancelled token ends the wait with <see cref="OperationCanceledException"/>. The outcome of a write is then unknown.
+/// </remarks>
 public static class ClerkExtensions
 {
     /// <summary>Reads a key.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="key">The key, 1 to 4,096 bytes in UTF-8 by default.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value and its version, or not found (version 0).</returns>
     /// <exception cref="ClerkException">The operation failed, or the key is not valid text.</exception>
     public static Task<GetResult> GetAsync(this IClerk clerk, string key, CancellationToken cancellationToken = default)
@@ -18,9 +19,6 @@ public static class ClerkExtensions
     }
 
     /// <summary>Reads a key's value as text.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value, or null if there is none.</returns>
     /// <exception cref="ClerkException">The operation failed, or the value is not UTF-8.</exception>
     public static async Task<string?> GetStringAsync(this IClerk clerk, string key, CancellationToken cancellationToken = default)
@@ -30,10 +28,6 @@ public static class ClerkExtensions
     }
 
     /// <summary>Sets a key.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value's new version.</returns>
     /// <exception cref="ClerkException">The operation failed, or the key or value is not valid text.</exception>
     public static Task<long> PutAsync(this IClerk clerk, string key, string value, CancellationToken cancellationToken = default)
@@ -43,10 +37,6 @@ public static class ClerkExtensions
     }
 
     /// <summary>Appends text to a key's value, or to the empty value if there is none.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The text to append.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value's new version.</returns>
     /// <exception cref="ClerkException">The operation failed, or the key or value is not valid text.</exception>
     public static Task<long> AppendAsync(this IClerk clerk, string key, string value, CancellationToken cancellationToken = default)
@@ -56,9 +46,6 @@ public static class ClerkExtensions
     }
 
     /// <summary>Removes a key.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether the key had a value.</returns>
     /// <exception cref="ClerkException">The operation failed, or the key is not valid text.</exception>
     public static Task<bool> DeleteAsync(this IClerk clerk, string key, CancellationToken cancellationToken = default)
@@ -68,11 +55,7 @@ public static class ClerkExtensions
     }
 
     /// <summary>Sets a key if its version is the expected one.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
     /// <param name="expectedVersion">The expected version; 0: the key must have no value.</param>
-    /// <param name="value">The new value.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether it was set, and the key's current version.</returns>
     /// <exception cref="ClerkException">The operation failed, or the key or value is not valid text.</exception>
     public static Task<CompareAndSetResult> CompareAndSetAsync(
@@ -83,9 +66,6 @@ public static class ClerkExtensions
     }
 
     /// <summary>Reads all keys of a scan, page by page. The pages are read at different times.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="request">The keys to read.</param>
-    /// <param name="cancellationToken">Ends the scan.</param>
     /// <returns>The keys, in byte order.</returns>
     /// <exception cref="ClerkException">A page could not be read.</exception>
     public static async IAsyncEnumerable<ScanItem> ScanAllAsync(this IClerk clerk, ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -102,9 +82,6 @@ public static class ClerkExtensions
     }
 
     /// <summary>Watches a key.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="start">Where to begin.</param>
     /// <returns>The events; see <see cref="IClerk.Watch"/>.</returns>
     /// <exception cref="ClerkException">The key is not valid text.</exception>
     public static IWatch WatchKey(this IClerk clerk, string key, WatchStart start = WatchStart.Now)
@@ -114,9 +91,7 @@ public static class ClerkExtensions
     }
 
     /// <summary>Watches all keys with a prefix.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="prefix">The prefix; empty for all keys.</param>
-    /// <param name="start">Where to begin.</param>
     /// <returns>The events; see <see cref="IClerk.Watch"/>.</returns>
     /// <exception cref="ClerkException">The prefix is not valid text.</exception>
     public static IWatch WatchPrefix(this IClerk clerk, string prefix, WatchStart start = WatchStart.Now)

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
 
 /// <summary>The metrics of Clerks, in the meter <c>Quorleans</c>. They cost nothing without a listener.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClerkMetrics
 {
     /// <summary>The meter's name.</summary>

@@ -13,9 +13,6 @@ public static class ClerkServiceCollectionExtensions
     /// <summary>
     /// Adds <see cref="IClerk"/>, <see cref="IShardController"/> and <see cref="IJobs"/> to the host of an Orleans client or silo. All callers share one Clerk, which batches their operations.
     /// </summary>
-    /// <param name="services">The host's services.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same services.</returns>
     public static IServiceCollection AddQuorleansClerk(this IServiceCollection services, Action<ClerkOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -39,11 +36,10 @@ public static class ClerkServiceCollectionExtensions
     /// Adds an <see cref="IClerk"/> that reaches a cluster by its gateways, to an application without Orleans in its own code, or with silos of another cluster. It connects at its
     /// first operation, and operations wait for the connection within their timeout.
     /// </summary>
-    /// <param name="services">The application's services.</param>
     /// <param name="gateways">One or more gateways, separated by commas, such as <c>kv1:30001,kv2:30001</c>.</param>
     /// <param name="configure">Sets further options; null for the defaults.</param>
-    /// <returns>The same services.</returns>
     /// <exception cref="OrleansConfigurationException">The host has an <see cref="IClerk"/> by <c>UseQuorleans</c>. Add this one with a key.</exception>
+    /// <exception cref="ArgumentException">No gateway is named.</exception>
     public static IServiceCollection AddQuorleansClerk(this IServiceCollection services, string gateways, Action<ClerkConnectionOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -58,11 +54,10 @@ public static class ClerkServiceCollectionExtensions
     /// <summary>
     /// Adds an <see cref="IClerk"/> with a key that reaches a further cluster by its gateways, beside that of <c>UseQuorleans</c> or others. It connects at its first operation.
     /// </summary>
-    /// <param name="services">The application's services.</param>
     /// <param name="serviceKey">The key, for <c>[FromKeyedServices]</c> and the option <c>ClerkKey</c> of grain storages and reminders.</param>
     /// <param name="gateways">One or more gateways, separated by commas, such as <c>kv1:30001,kv2:30001</c>.</param>
     /// <param name="configure">Sets further options; null for the defaults.</param>
-    /// <returns>The same services.</returns>
+    /// <exception cref="ArgumentException">No gateway is named.</exception>
     public static IServiceCollection AddQuorleansClerk(this IServiceCollection services, object serviceKey, string gateways, Action<ClerkConnectionOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -90,8 +85,6 @@ public static class ClerkServiceCollectionExtensions
     /// <summary>
     /// Creates another Clerk, with its own options and session, in a host that called <see cref="AddQuorleansClerk(IServiceCollection, Action{ClerkOptions}?)"/>. The caller must dispose it.
     /// </summary>
-    /// <param name="provider">The host's services.</param>
-    /// <param name="options">Its options.</param>
     public static OrleansClerk CreateQuorleansClerk(this IServiceProvider provider, ClerkOptions options)
     {
         ArgumentNullException.ThrowIfNull(provider);

@@ -44,9 +44,7 @@ public sealed class ClusterException : Exception
     public ClusterException(string message, Exception? innerException) : base(message, innerException) { }
 
     /// <summary>Creates the exception.</summary>
-    /// <param name="error">The kind of error.</param>
     /// <param name="message">The cause and the remedy.</param>
-    /// <param name="innerException">The exception that caused it.</param>
     public ClusterException(ClusterError error, string message, Exception? innerException = null) : base(message, innerException) => Error = error;
 
     /// <summary>The reason.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.Clerk;
 /// over another one. A call can then reach its replica twice, and the only answer may be the second one: "not the leader", although
 /// the first copy was logged. So a refusal of a write during such a change does not prove that nothing happened.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConnectionWatch : IClusterConnectionStatusObserver
 {
     private readonly HashSet<Action> _handlers = [];

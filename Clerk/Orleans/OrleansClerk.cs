@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
@@ -13,6 +14,7 @@ namespace Quorleans.Clerk;
 /// A flush is a work item that is queued after existing ones. Callers that the same answer has just woken therefore submit their next operations
 /// first and share a batch. No grain call inherits a caller's request context or grain.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingClerk, IAsyncDisposable, IDisposable, IThreadPoolWorkItem, ISleeper
 {
     private const int MaximumCallBytes = 2 << 20;

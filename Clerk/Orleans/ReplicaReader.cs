@@ -20,9 +20,6 @@ public sealed class ReplicaReader(IGrainFactory grains, ClerkOptions? options = 
     private readonly HedgedCalls _calls = new(grains, gateways, time);
 
     /// <summary>Reads a key from one node's replica.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value at some moment between call and return.</returns>
     /// <exception cref="ClerkException">The replica did not answer within <see cref="ClerkOptions.OperationTimeout"/>, or cannot serve; the message says why.</exception>
     public async Task<GetResult> GetAsync(string node, ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)

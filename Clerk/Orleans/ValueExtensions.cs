@@ -3,13 +3,13 @@ using System.Globalization;
 namespace Quorleans.Clerk;
 
 /// <summary>Operations on a key's value. Each happens in one step and exactly once. <see cref="Do"/> has the same for transactions.</summary>
+/// <remarks>
+/// A cancelled token ends the wait with <see cref="OperationCanceledException"/>. The outcome of a write is then unknown.
+/// </remarks>
 public static class ValueExtensions
 {
     /// <summary>Adds to a number, which is the key's value as decimal text. A missing key counts as 0.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
     /// <param name="amount">The number to add; negative to subtract.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The sum.</returns>
     /// <exception cref="ClerkException">The operation failed: among others <see cref="ClerkError.NotANumber"/> and <see cref="ClerkError.Overflow"/>, which change nothing.</exception>
     public static async Task<long> IncrementAsync(this IClerk clerk, ReadOnlyMemory<byte> key, long amount = 1, CancellationToken cancellationToken = default)
@@ -24,10 +24,6 @@ public static class ValueExtensions
         clerk.IncrementAsync(ClerkText.Encode(key, nameof(key)), amount, cancellationToken);
 
     /// <summary>Sets a key only if it has no value.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether it was set, and the key's current version.</returns>
     /// <exception cref="ClerkException">The operation failed.</exception>
     public static Task<CompareAndSetResult> PutIfAbsentAsync(this IClerk clerk, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
@@ -38,11 +34,7 @@ public static class ValueExtensions
         ExecuteAsync(clerk, Do.PutIfAbsent(key, value), cancellationToken);
 
     /// <summary>Appends to a key's value, or to the empty value if there is none, unless the value would become longer than a limit.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The bytes to append.</param>
     /// <param name="maxBytes">The maximum length of the new value, in bytes.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether it was appended, and the key's current version.</returns>
     /// <exception cref="ClerkException">The operation failed.</exception>
     public static Task<CompareAndSetResult> AppendAsync(
@@ -53,12 +45,11 @@ public static class ValueExtensions
     public static Task<CompareAndSetResult> AppendAsync(this IClerk clerk, string key, string value, int maxBytes, CancellationToken cancellationToken = default) =>
         ExecuteAsync(clerk, Do.Append(key, value, maxBytes), cancellationToken);
 
-    /// <summary>Sets a key that expires. It is never removed early, and in a healthy cluster at most a second late. Another put ends that; appends and increments do not.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
+    /// <summary>
+    /// Sets a key that expires. In a healthy cluster it is removed at most a second late, and early only if the leader's clock runs too
+    /// fast. Another put removes the expiry; appends and increments do not.
+    /// </summary>
     /// <param name="timeToLive">The key is removed after this time: 1 ms to ten years.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value's new version.</returns>
     /// <exception cref="ClerkException">The operation failed.</exception>
     public static async Task<long> PutAsync(
@@ -73,9 +64,6 @@ public static class ValueExtensions
         clerk.PutAsync(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)), timeToLive, cancellationToken);
 
     /// <summary>Removes a key and returns the value that it had.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value and its version, or not found (version 0).</returns>
     /// <exception cref="ClerkException">The operation failed: among others <see cref="ClerkError.ResultTooLarge"/> for a value above 256 KiB, which stays.</exception>
     public static async Task<GetResult> GetAndDeleteAsync(this IClerk clerk, ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)

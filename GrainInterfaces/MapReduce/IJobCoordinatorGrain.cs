@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Concurrency;
 
 namespace Quorleans.GrainInterfaces;
@@ -7,6 +8,7 @@ namespace Quorleans.GrainInterfaces;
 /// earlier coordinators, so a second activation costs time only.
 /// </summary>
 [Alias("Quorleans.IJobCoordinatorGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IJobCoordinatorGrain : IGrainWithStringKey
 {
     /// <summary>The key of the only grain of this type.</summary>

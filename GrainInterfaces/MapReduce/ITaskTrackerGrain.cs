@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Concurrency;
 
 namespace Quorleans.GrainInterfaces;
@@ -6,6 +7,7 @@ namespace Quorleans.GrainInterfaces;
 /// The address of a node's task tracker. The key is the node's name. The grain is placed on the node's silo and only forwards calls; attempts run on their own threads.
 /// </summary>
 [Alias("Quorleans.ITaskTrackerGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITaskTrackerGrain : IGrainWithStringKey
 {
     /// <summary>Asks for a heartbeat at once, because attempts must start or stop. Nothing depends on the delivery of this message.</summary>

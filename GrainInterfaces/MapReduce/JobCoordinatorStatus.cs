@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The state of the coordinator of jobs, for the dashboard.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.JobCoordinatorStatus")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JobCoordinatorStatus
 {
     /// <summary>Whether it has read its state from the store and accepts requests.</summary>

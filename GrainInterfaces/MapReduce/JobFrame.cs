@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Quorleans.GrainInterfaces;
 /// </summary>
 /// <param name="bytes">The encoded message.</param>
 [GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.JobFrame")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JobFrame(byte[] bytes)
 {
     /// <summary>The encoded message.</summary>

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.GrainInterfaces;
 
 /// <summary>The state of a task tracker, for the dashboard.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.TaskTrackerStatus")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TaskTrackerStatus
 {
     /// <summary>The node's name.</summary>

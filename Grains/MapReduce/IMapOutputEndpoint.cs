@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Tasks;
 
 namespace Quorleans.Grains.MapReduce;
 
 /// <summary>The endpoint from which trackers of other machines fetch a node's map outputs. It keeps bulk data off the connections for Raft and membership.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IMapOutputEndpoint
 {
     /// <summary>Begins to listen.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
@@ -19,6 +20,7 @@ namespace Quorleans.Grains.MapReduce;
 /// the jobs over, and this one finds itself fenced at its next append and ends.
 /// </remarks>
 [KeepAlive, Reentrant]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class JobCoordinatorGrain : Grain, IJobCoordinatorGrain, IDisposable
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);

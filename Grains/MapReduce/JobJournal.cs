@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
@@ -14,6 +15,7 @@ namespace Quorleans.Grains.MapReduce;
 /// <param name="writer">This coordinator's name in it.</param>
 /// <param name="time">The clock, for pauses.</param>
 /// <param name="logger">Logs errors of the store.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class JobJournal(IClerk clerk, string writer, TimeProvider time, ILogger logger)
 {
     private const int DeletesPerTransaction = 100;
@@ -177,4 +179,5 @@ public sealed partial class JobJournal(IClerk clerk, string writer, TimeProvider
 /// <param name="Owner">The new owner; null when the job has ended.</param>
 /// <param name="Events">Its journal.</param>
 /// <param name="Ended">The job as it ended; null when it has not.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TakenJob(JobOwner? Owner, IReadOnlyList<JobEvent> Events, JobIndexEntry? Ended);

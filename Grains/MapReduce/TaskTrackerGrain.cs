@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
@@ -10,6 +11,7 @@ namespace Quorleans.Grains.MapReduce;
 /// <param name="silos">Knows which silo hosts which node.</param>
 /// <param name="silo">This silo.</param>
 [NodePlacement]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TaskTrackerGrain(TrackerService service, SiloLocator silos, ILocalSiloDetails silo) : NodeBoundGrain(silos, silo), ITaskTrackerGrain
 {
     /// <inheritdoc/>

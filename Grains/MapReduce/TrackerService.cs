@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
@@ -6,6 +7,7 @@ using Quorleans.MapReduce.Tasks;
 namespace Quorleans.Grains.MapReduce;
 
 /// <summary>A node's task tracker in its silo. It starts when the silo is active. Its attempts run on their own threads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TrackerService : IAsyncDisposable
 {
     private readonly Tracker _tracker;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Grains.Placement;
@@ -7,6 +8,7 @@ namespace Quorleans.Grains.Placement;
 /// </summary>
 /// <param name="silos">Finds the silos of nodes.</param>
 /// <param name="silo">This silo.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class NodeBoundGrain(SiloLocator silos, ILocalSiloDetails silo) : Grain
 {
     /// <summary>The grain's key: its group, if any, and its node.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Orleans.GrainDirectory;
 
 namespace Quorleans.Grains.Placement;
 
 /// <summary>The grain directory for grains with <see cref="NodePlacement"/>. It stores nothing, because the grain's key names its node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeGrainDirectory : IGrainDirectory
 {
     /// <summary>The name under which it is registered.</summary>

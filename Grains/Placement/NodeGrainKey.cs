@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.Grains.Placement;
 
 /// <summary>The key of a grain that belongs to a node: <c>group/node</c>, such as <c>g1/n2</c>, or only <c>node</c>.</summary>
 /// <param name="Group">The group's name; empty if the key is only a node.</param>
 /// <param name="Node">The node's name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct NodeGrainKey(string Group, string Node)
 {
     /// <summary>Reads a grain's key.</summary>

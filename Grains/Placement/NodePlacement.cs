@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.GrainDirectory;
 using Orleans.Metadata;
@@ -8,6 +9,7 @@ namespace Quorleans.Grains.Placement;
 /// <summary>Places a grain only on the silo that hosts the node in its key. See <see cref="NodePlacementAttribute"/>.</summary>
 /// <remarks>The name of this class is part of the wire format: silos publish it in their manifests.</remarks>
 [Serializable, GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("Quorleans.HomePlacement")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodePlacement : PlacementStrategy
 {
     /// <summary>The only instance.</summary>

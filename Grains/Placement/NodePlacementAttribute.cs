@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Placement;
 
 namespace Quorleans.Grains.Placement;
@@ -11,4 +12,5 @@ namespace Quorleans.Grains.Placement;
 /// of the data directory and the ids in every Raft message ensure safety.
 /// </remarks>
 [AttributeUsage(AttributeTargets.Class)]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodePlacementAttribute() : PlacementAttribute(NodePlacement.Instance);

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Orleans.Runtime.Placement;
 
 namespace Quorleans.Grains.Placement;
 
 /// <summary>Places grains with <see cref="NodePlacement"/> on the silo that hosts their node.</summary>
 /// <param name="silos">Finds the silos of nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodePlacementDirector(SiloLocator silos) : IPlacementDirector
 {
     /// <inheritdoc/>

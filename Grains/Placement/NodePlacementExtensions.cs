@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Hosting;
 
 namespace Quorleans.Grains.Placement;
 
 /// <summary>Registers <see cref="NodePlacement"/> with a silo.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodePlacementExtensions
 {
     /// <summary>

@@ -1,9 +1,11 @@
 using System.Collections.Frozen;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Quorleans.Grains.Placement;
 
 /// <summary>Finds the silo that hosts a node, according to this silo's view of the cluster. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SiloLocator
 {
     private static readonly View Empty = new(null, null, FrozenDictionary<string, SiloAddress>.Empty, false);

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.ComponentModel;
 
 namespace Quorleans.Grains.Placement;
 
@@ -6,6 +7,7 @@ namespace Quorleans.Grains.Placement;
 /// Maps silos to the nodes that they host, for silos whose names are chosen by the application. The row of each silo in the membership table contains
 /// its node. Every reader of the table passes the rows to <see cref="Learn"/>. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SiloNodes
 {
     private readonly Lock _lock = new();

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.Raft;
@@ -9,6 +10,7 @@ namespace Quorleans.Grains.Raft;
 /// <summary>Sends Raft's messages as calls of the replica grains.</summary>
 /// <param name="grains">Creates references to replica grains.</param>
 /// <param name="silos">Finds the silos of nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IRaftTransport
 {
     private readonly ConcurrentDictionary<(string Group, string Node), IRaftReplicaGrain> _replicas = new();

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
@@ -11,6 +12,7 @@ namespace Quorleans.Grains.Raft;
 /// <param name="silos">Finds the silos of nodes.</param>
 /// <param name="silo">This silo.</param>
 [NodePlacement]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeGrain(NodeService service, SiloLocator silos, ILocalSiloDetails silo) : NodeBoundGrain(silos, silo), INodeGrain
 {
     /// <summary>The entry of the request context with a client's user and password.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
@@ -15,6 +16,7 @@ namespace Quorleans.Grains.Raft;
 /// <param name="silos">Finds the silos of nodes.</param>
 /// <param name="silo">This silo.</param>
 [NodePlacement]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftReplicaGrain(NodeService service, ShardingService sharding, SiloLocator silos, ILocalSiloDetails silo) : NodeBoundGrain(silos, silo), IRaftReplicaGrain
 {
     /// <inheritdoc/>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Grains.Raft;
@@ -6,6 +7,7 @@ namespace Quorleans.Grains.Raft;
 /// The settings that are fixed when a cluster is created. They are the same on all nodes, because replicas with different limits or shard functions
 /// would diverge.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterDescription
 {
     /// <summary>The cluster version at the creation. A program that does not support it refuses the description.</summary>
@@ -32,4 +34,5 @@ public sealed record ClusterDescription
 /// <summary>A founding node of a cluster.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="NodeId">Its disk id: the random id of its data directory.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterNode(string Name, Guid NodeId);

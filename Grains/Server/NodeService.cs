@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Watching;
@@ -32,6 +33,7 @@ namespace Quorleans.Grains.Raft;
 /// NodeReports          the status of the node and its machine
 /// </code>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeService : IAsyncDisposable
 {
     /// <summary>The first group of every cluster, which owns all shards at the beginning.</summary>

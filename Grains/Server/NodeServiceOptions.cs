@@ -20,10 +20,12 @@ public sealed record NodeServiceOptions
     /// <summary>The options of its groups.</summary>
     public RaftOptions Raft { get; init; } = new();
 
-    /// <summary>The size of a log at which a snapshot is taken; see <see cref="RaftNodeOptions.SnapshotThresholdBytes"/>.</summary>
+    /// <summary>
+    /// The size of a log in bytes at which a snapshot is taken; see <see cref="RaftNodeOptions.SnapshotThresholdBytes"/>. Default: 32 MiB.
+    /// </summary>
     public long SnapshotThresholdBytes { get; init; } = 32 << 20;
 
-    /// <summary>The size of a segment of the log; see <see cref="RaftNodeOptions.LogSegmentBytes"/>.</summary>
+    /// <summary>The size of a segment of the log in bytes; see <see cref="RaftNodeOptions.LogSegmentBytes"/>. Default: 16 MiB.</summary>
     public int LogSegmentBytes { get; init; } = 16 << 20;
 
     /// <summary>
@@ -50,7 +52,7 @@ public sealed record NodeServiceOptions
     /// <summary>Replaces the node's disk, for measurements with a slower one; null to use the real one.</summary>
     public Func<IDisk, IDisk>? ChangeDisk { get; init; }
 
-    /// <summary>The maximum delay of a batch on a slow disk; see <see cref="RaftNodeOptions.MaxGather"/>.</summary>
+    /// <summary>The maximum delay of a batch on a slow disk; see <see cref="RaftNodeOptions.MaxGather"/>. Default: 5 ms.</summary>
     public TimeSpan MaxGather { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
@@ -75,7 +77,7 @@ public sealed record NodeServiceOptions
     /// <summary>The part of the heap that the node can get at most.</summary>
     internal long HeapBytes { get; init; } = ProcessHeapBytes;
 
-    /// <summary>The node's clock.</summary>
+    /// <summary>The node's clock. Default: the system's.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Returns <see cref="Handoff"/> with buffers that fit the memory budget.</summary>

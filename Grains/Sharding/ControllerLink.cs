@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Handoff;
@@ -8,6 +9,7 @@ namespace Quorleans.Grains.Sharding;
 /// <summary>A node's connection to the shard controller's group.</summary>
 /// <param name="caller">Calls the group's leader.</param>
 /// <param name="nodes">The nodes that may host the group.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ControllerLink(GroupCaller caller, Func<IReadOnlyList<string>> nodes)
 {
     /// <summary>Requests a newer map.</summary>

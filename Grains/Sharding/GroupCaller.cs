@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.KeyValue.Handoff;
@@ -9,6 +10,7 @@ namespace Quorleans.Grains.Sharding;
 /// <summary>Calls the leader of a group from inside the cluster. Thread-safe.</summary>
 /// <param name="grains">Creates references to replica grains.</param>
 /// <param name="silos">Finds the silos of nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);

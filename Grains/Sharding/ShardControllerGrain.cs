@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Raft;
@@ -8,6 +9,7 @@ namespace Quorleans.Grains.Sharding;
 
 /// <summary>Implements <see cref="IShardControllerGrain"/>.</summary>
 /// <param name="link">The silo's connection to the controller's group.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardControllerGrain(ControllerLink link) : Grain, IShardControllerGrain
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5), Pause = TimeSpan.FromMilliseconds(50);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.Grains.Placement;
@@ -14,6 +15,7 @@ namespace Quorleans.Grains.Sharding;
 /// Applies the shard controller's newest map to this node. It creates replicas of new groups, deletes those of removed groups, and drives hand-offs
 /// for the groups that this node leads. It polls the map, so no message is essential.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ShardingService : IDisposable
 {
     private static readonly TimeSpan RestAfterFailure = TimeSpan.FromMilliseconds(500), IdleRest = TimeSpan.FromMilliseconds(500), AskAgain = TimeSpan.FromSeconds(3);

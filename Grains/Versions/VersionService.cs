@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
@@ -20,6 +21,7 @@ namespace Quorleans.Grains.Versions;
 /// <param name="silos">Has the nodes that are up.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives new versions and errors.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class VersionService(NodeService node, ShardingService sharding, IGrainFactory grains, SiloLocator silos, [FromKeyedServices(StoreClock.Key)] TimeProvider time, ILogger<VersionService> logger)
     : IDisposable
 {

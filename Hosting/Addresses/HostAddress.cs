@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
@@ -13,6 +14,7 @@ namespace Quorleans.Hosting;
 /// 127.0.0.010   127.0.0.8
 /// </code>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HostAddress
 {
     private const int MaximumNameLength = 253, MaximumLabelLength = 63;

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Finds and checks TCP ports.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LoopbackPorts
 {
     // Below the range from which systems take the ports of outgoing connections: such a connection must not take one away before its silo listens, as once happened.

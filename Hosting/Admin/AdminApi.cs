@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -12,6 +13,7 @@ namespace Quorleans.Hosting;
 /// <c>POST /admin/nodes/{node}/start</c> answer one, when it is done. Failures answer an <see cref="AdminFailure"/>: 404 for an unknown
 /// node, 409 for a wrong state, 403 without the header.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AdminApi
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
@@ -9,6 +10,7 @@ namespace Quorleans.Hosting;
 /// <param name="IsSerious">Whether requests fail or data may be lost now; otherwise this is about to happen.</param>
 /// <param name="Text">The problem and the affected part, in a sentence.</param>
 /// <param name="Action">The recommended action.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, string Action)
 {
     private const long LeastFreeBytes = 1L << 30, LeastFiles = 4096;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Grains.Placement;
@@ -7,6 +8,7 @@ using Quorleans.MapReduce.Jobs;
 namespace Quorleans.Hosting;
 
 /// <summary>Creates the overview. It asks all nodes at the same time for their reports and does not wait for silent ones. Concurrent readers share one overview.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterObserver
 {
     private const int MostJobs = 20;

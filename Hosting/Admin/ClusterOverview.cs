@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
@@ -6,6 +7,7 @@ using Quorleans.MapReduce.Jobs;
 namespace Quorleans.Hosting;
 
 /// <summary>The state of the whole cluster, as one node has collected it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterOverview
 {
     /// <summary>The node that was asked.</summary>
@@ -64,6 +66,7 @@ public sealed record ClusterOverview
 /// <param name="Address">The address of its pages; null if unknown here.</param>
 /// <param name="Detail">More about its state; null if there is none.</param>
 /// <param name="Details">The node's own report; null if it does not answer.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeOverview(string Name, string State, string? Address, string? Detail, NodeDetails? Details);
 
 /// <summary>A Raft group.</summary>
@@ -72,6 +75,7 @@ public sealed record NodeOverview(string Name, string State, string? Address, st
 /// <param name="Term">The highest term that a replica knows.</param>
 /// <param name="Shards">The number of its shards.</param>
 /// <param name="Replicas">Its replicas, by node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GroupOverview(string Name, string? Leader, long Term, int Shards, IReadOnlyList<ReplicaOverview> Replicas)
 {
     /// <summary>Whether its leader is changing its members.</summary>
@@ -99,6 +103,7 @@ public sealed record GroupOverview(string Name, string? Leader, long Term, int S
 /// <param name="Keys">The number of its keys.</param>
 /// <param name="LogBytes">The size of its log.</param>
 /// <param name="Detail">More about its state, or null.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaOverview(string Node, string State, string Role, long Lag, long Keys, long LogBytes, string? Detail)
 {
     /// <summary>The <see cref="State"/> of a replica or a node that does not answer.</summary>
@@ -149,6 +154,7 @@ public sealed record ReplicaOverview(string Node, string State, string Role, lon
 /// <param name="From">The current owner; null if there is none.</param>
 /// <param name="To">The next owner.</param>
 /// <param name="Begun">Whether the move has begun; otherwise it waits for others.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MoveOverview(int Shard, string? From, string To, bool Begun)
 {
     /// <summary>The moves in a map.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Net.Http.Json;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Calls <see cref="AdminApi"/> of an embedded cluster in another process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeAdminClient : IDisposable
 {
     private readonly HttpClient _http;

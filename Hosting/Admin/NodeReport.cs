@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Hosting;
 
 /// <summary>A node in answers of the administration API.</summary>
@@ -7,6 +9,7 @@ namespace Quorleans.Hosting;
 /// <param name="SiloPort">The TCP port between silos.</param>
 /// <param name="DataDirectory">Its data directory.</param>
 /// <param name="Detail">The reason why it was evicted or failed; otherwise null.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeReport(string Node, string State, string Gateway, int SiloPort, string DataDirectory, string? Detail)
 {
     internal static NodeReport Of(NodeStatus status) =>
@@ -15,4 +18,5 @@ public sealed record NodeReport(string Node, string State, string Gateway, int S
 
 /// <summary>A refusal of the administration API.</summary>
 /// <param name="Error">The error message.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AdminFailure(string Error);

@@ -16,7 +16,6 @@ public static class QuorleansEndpointExtensions
     /// Outside the environment <c>Development</c>, all routes answer 403 unless an authorization policy protects them: that of
     /// <c>RequireAuthorization</c>, also on a surrounding group, or the application's fallback policy. <c>AllowAnonymous</c> is refused.
     /// </remarks>
-    /// <param name="endpoints">The application's routes.</param>
     /// <param name="prefix">The page's path below the path base. Default: <c>/quorleans</c>.</param>
     /// <returns>The builder of the routes, for <c>RequireAuthorization</c>.</returns>
     /// <exception cref="InvalidOperationException">The application has no store.</exception>

@@ -10,7 +10,6 @@ public static class ServingGroups
     /// whether that store answers.
     /// </summary>
     /// <param name="silo">The services of a silo that runs.</param>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <returns>
     /// A short sentence for each group: whether it serves, or the problem. <c>Bad</c> also says if the silo's node has failed, has lost
     /// its votes with its disk, or has not caught up with its groups.

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -9,6 +10,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Quorleans.Hosting;
 
 /// <summary>The page at <c>/</c>: the whole cluster, live. It is one file, and reads <c>/status.json</c> (a <see cref="ClusterOverview"/>) once a second.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StatusPage
 {
     /// <summary>The path of the overview.</summary>

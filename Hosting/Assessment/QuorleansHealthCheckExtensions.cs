@@ -10,11 +10,9 @@ public static class QuorleansHealthCheckExtensions
     /// Adds the readiness check. It passes when the silo has joined, every group with shards has a leader, and the silo's node has its
     /// votes and has caught up. In a client, or with a separate store, it passes when the store answers. Do not use it for liveness.
     /// </summary>
-    /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The check's name. Default: <c>quorleans</c>.</param>
     /// <param name="failureStatus">The status of a failed check. Default: <see cref="HealthStatus.Unhealthy"/>.</param>
     /// <param name="tags">The check's tags. Default: <c>ready</c>.</param>
-    /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddQuorleans(
         this IHealthChecksBuilder builder, string name = "quorleans", HealthStatus? failureStatus = null,
         IEnumerable<string>? tags = null) =>
@@ -28,11 +26,9 @@ public static class QuorleansHealthCheckExtensions
     /// Serve this check at a path of its own, and exclude it from readiness and liveness. While one node of three is down, it fails on
     /// the two that serve.
     /// </remarks>
-    /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The check's name. Default: <c>quorleans-may-stop</c>.</param>
     /// <param name="failureStatus">The status of a failed check. Default: <see cref="HealthStatus.Unhealthy"/>.</param>
     /// <param name="tags">The check's tags. Default: <c>may-stop</c>.</param>
-    /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddQuorleansMayStop(
         this IHealthChecksBuilder builder, string name = "quorleans-may-stop", HealthStatus? failureStatus = null,
         IEnumerable<string>? tags = null) =>

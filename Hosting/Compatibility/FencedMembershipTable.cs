@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Hosting;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace Quorleans.Hosting;
 /// </summary>
 /// <param name="shared">The cluster's table.</param>
 /// <param name="siloName">The silo.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FencedMembershipTable(ProcessMembershipTable shared, string siloName) : IMembershipTable
 {
     private volatile ProcessMembershipTable _table = shared;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
@@ -6,6 +7,7 @@ using Quorleans.Clerk;
 namespace Quorleans.Hosting;
 
 /// <summary>A separate Orleans client for each node's gateway: see <see cref="INodeGateways"/>. Every way to connect has them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeGateways : INodeGateways, IHostedService, IDisposable
 {
     private readonly GatewayClients _clients;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Messaging;
 using Quorleans.Clerk;
 
@@ -5,6 +6,7 @@ namespace Quorleans.Hosting;
 
 /// <summary>The gateways of an embedded cluster, for clients in the same process: those of the silos that are active now.</summary>
 /// <param name="table">The cluster's membership table.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ProcessGatewayList(ProcessMembershipTable table) : IGatewayListProvider
 {
     private readonly TableGatewayList _list = EmbeddedClusterClientExtensions.ListGateways(table);

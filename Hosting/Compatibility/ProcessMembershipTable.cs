@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.Hosting;
@@ -10,6 +11,7 @@ namespace Quorleans.Hosting;
 /// Compares and sets the table's etag and the row's; a heartbeat changes neither, so it never makes a concurrent update fail.
 /// Thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ProcessMembershipTable : IMembershipTable
 {
     private readonly Lock _lock = new();

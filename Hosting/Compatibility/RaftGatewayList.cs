@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Orleans.Messaging;
 using Quorleans.Clerk;
 
@@ -10,6 +11,7 @@ namespace Quorleans.Hosting;
 /// <param name="members">Reads the table.</param>
 /// <param name="peers">Receives the added and removed nodes, so that the table is still found after it has moved.</param>
 /// <param name="time">The clock.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftGatewayList(MembersClient members, PeerClient peers, TimeProvider time) : IGatewayListProvider
 {
     private readonly TableGatewayList _list = new ConfiguredDirectory(members, peers, time).Table;

@@ -25,7 +25,9 @@ public sealed record ClusterConfiguration
     /// <summary>The names of the nodes that the groups <c>ctl</c> and <c>g1</c> begin on.</summary>
     public required IReadOnlyList<string> Replicas { get; init; }
 
-    /// <summary>The default parent folder of the nodes' data directories, each of which has its node's name.</summary>
+    /// <summary>
+    /// The default parent folder of the nodes' data directories, each of which has its node's name. Default: <c>data</c>.
+    /// </summary>
     public string DataFolder { get; init; } = Path.GetFullPath("data");
 
     /// <summary>The largest value in bytes. It is fixed when the cluster is created. Default: 1 MiB; at most 16 MiB.</summary>
@@ -92,7 +94,9 @@ public sealed record ClusterConfiguration
         Secret = secret, Tls = null, TlsMode = mode, Nodes = [.. Nodes.Select(node => node with { HasTls = mode != TlsMode.Allow })],
     };
 
-    /// <summary>Whether the cluster may have users. After the first user was added, each call of a client is checked.</summary>
+    /// <summary>
+    /// Whether the cluster may have users. After the first user was added, each call of a client is checked. Default: false.
+    /// </summary>
     public bool HasUsers { get; init; }
 
     /// <summary>The user as which this process calls the nodes. Default: from the environment variables <c>QUORLEANS_USER</c> and <c>QUORLEANS_PASSWORD</c>.</summary>
@@ -111,7 +115,6 @@ public sealed record ClusterConfiguration
     public IReadOnlyList<ConfiguredNode> MemberNodes => [.. Nodes.Where(node => Members.Contains(node.Name))];
 
     /// <summary>A node by its name.</summary>
-    /// <param name="name">The name.</param>
     /// <exception cref="ClusterException">There is no such node.</exception>
     public ConfiguredNode Find(string name) =>
         Nodes.FirstOrDefault(node => node.Name == name)
@@ -152,7 +155,9 @@ public sealed record ConfiguredNode
     /// <summary>Its name, such as <c>n1</c>, which is also the name of its silo.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The address of all its ports. If the node has a <see cref="Host"/>, only its own process knows the address.</summary>
+    /// <summary>
+    /// The address of all its ports. If the node has a <see cref="Host"/>, only its own process knows the address. Default: the loopback.
+    /// </summary>
     public IPAddress Address { get; init; } = IPAddress.Loopback;
 
     /// <summary>Its DNS name, which other processes look up at each connection; null: they use <see cref="Address"/>.</summary>
@@ -197,7 +202,6 @@ public sealed record ConfiguredNode
         : IPAddress.Any;
 
     /// <summary>A node on another machine, whose data directory is unknown here.</summary>
-    /// <param name="name">Its name.</param>
     /// <param name="address">See <see cref="Address"/>.</param>
     /// <param name="silo">See <see cref="Silo"/>.</param>
     /// <param name="gateway">See <see cref="Gateway"/>.</param>

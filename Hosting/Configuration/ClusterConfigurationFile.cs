@@ -41,7 +41,6 @@ public static class ClusterConfigurationFile
     private static readonly string[] FileNames = NamesOf<ConfigurationText>(), NodeNames = NamesOf<NodeText>(), TlsNames = NamesOf<TlsText>();
 
     /// <summary>Reads a file.</summary>
-    /// <param name="path">The file.</param>
     /// <exception cref="ClusterException">It cannot be read, or is invalid. The message names the file, the line or node, and the allowed values.</exception>
     public static ClusterConfiguration Read(string path) => Read(path, secret: null);
 

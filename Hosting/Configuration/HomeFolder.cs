@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Hosting;
 
 /// <summary>Expands <c>~</c> at the beginning of a path. Shells do not expand it in configuration files and in <c>--data=~/kv</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HomeFolder
 {
     /// <summary>The full path.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Hosting;
 
 /// <summary>Finds the most likely correction of a misspelt name.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NearestName
 {
     /// <summary>The nearest of several names, ignoring case: at most a third of the letters differ.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 
 namespace Quorleans.Hosting;
@@ -6,6 +7,7 @@ namespace Quorleans.Hosting;
 /// Options of one node: its name, data directory and endpoints. Options of the process are separate, because a process may host
 /// several nodes.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeOptions
 {
     /// <summary>The name of the node and of its silo, such as <c>n1</c>.</summary>

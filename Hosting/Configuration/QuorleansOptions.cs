@@ -49,7 +49,10 @@ public sealed class QuorleansOptions
     /// </summary>
     public string? Address { get; set; }
 
-    /// <summary>A cluster's configuration file, <c>cluster.json</c>, instead of <see cref="Nodes"/>. A relative path begins at the application's content root.</summary>
+    /// <summary>
+    /// A cluster's configuration file, <c>cluster.json</c>, instead of <see cref="Nodes"/>. A relative path begins at the application's
+    /// content root. Default: null.
+    /// </summary>
     public string? ClusterFile { get; set; }
 
     /// <summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Reads text files in the encodings that editors and shells write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TextBytes
 {
     /// <summary>The text in UTF-8 without a byte order mark. UTF-16 and UTF-32 are recognized by theirs, and UTF-16 that begins with an ASCII character also without one.</summary>

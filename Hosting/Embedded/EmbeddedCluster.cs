@@ -24,7 +24,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     private bool _hasStarted;
 
     /// <summary>Prepares a cluster and reads its description, if there is one. It creates nothing before <see cref="StartAsync"/>.</summary>
-    /// <param name="options">The options.</param>
     /// <exception cref="ClusterException">An option is invalid, or does not match the data directory.</exception>
     public EmbeddedCluster(EmbeddedClusterOptions options)
     {
@@ -141,7 +140,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     public IReadOnlyList<IPEndPoint> Gateways => [.. _nodes.Select(static node => node.Status.Gateway)];
 
     /// <summary>Starts every node that does not run.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="ClusterException">A node cannot start; those that could are stopped again.</exception>
     /// <exception cref="NodeDirectoryException">A node's data directory was refused; the same.</exception>
     public async Task StartAsync(CancellationToken cancellationToken = default)
@@ -175,7 +173,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     /// <summary>Stops every node gracefully, then starts them all.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
     public async Task RestartAsync(CancellationToken cancellationToken = default)
     {
         await StopAsync(cancellationToken);
@@ -183,7 +180,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     /// <summary>Stops one node.</summary>
-    /// <param name="node">Its name.</param>
     /// <param name="abrupt">
     /// Whether to simulate the death of its process: its connections are cut at once, and it neither transfers leaderships, nor flushes,
     /// nor notifies the other silos.
@@ -194,8 +190,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         abrupt ? Find(node).StopAsync(abrupt, cancellationToken) : StopGracefullyAsync(Find(node), cancellationToken);
 
     /// <summary>Starts one node, with the data, the name and the ports that it had.</summary>
-    /// <param name="node">Its name.</param>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="ClusterException">There is no such node, it runs already, or it cannot start.</exception>
     public async Task StartNodeAsync(string node, CancellationToken cancellationToken = default)
     {
@@ -211,7 +205,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     /// <summary>The services of a node's silo, or null while it does not run.</summary>
-    /// <param name="node">Its name.</param>
     /// <exception cref="ClusterException">There is no such node.</exception>
     public IServiceProvider? GetServices(string node) => Find(node).Running?.Services;
 

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Quorleans.Clerk;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Connects Orleans clients of the same process to an embedded cluster.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class EmbeddedClusterClientExtensions
 {
     /// <summary>Makes the client follow the cluster's silos when they start and stop.</summary>

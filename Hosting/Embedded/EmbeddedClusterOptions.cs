@@ -53,7 +53,10 @@ public sealed record EmbeddedClusterOptions
     /// <summary>Changes options of the nodes, such as Raft's timers. Default: no change.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 
-    /// <summary>Configures each silo further, for example with the dashboard; called with the node's name each time the node starts.</summary>
+    /// <summary>
+    /// Configures each silo further, for example with the dashboard; called with the node's name each time the node starts. Default: no
+    /// change.
+    /// </summary>
     public Action<string, ISiloBuilder>? ConfigureSilo { get; init; }
 
     /// <summary>Configures the silos' logging. Default: no logging.</summary>

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Tasks;
 
 namespace Quorleans.Hosting;
 
 /// <summary>The resources for MapReduce jobs that all nodes of a process share.</summary>
 /// <param name="options">The options.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MapReduceShare(MapReduceOptions options)
 {
     /// <summary>How they take part.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
@@ -8,6 +9,7 @@ namespace Quorleans.Hosting;
 /// </summary>
 /// <param name="peers">Sends requests to the nodes.</param>
 /// <param name="time">The clock.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembersClient(PeerClient peers, TimeProvider time)
 {
     private static readonly TimeSpan FarewellTimeout = TimeSpan.FromMilliseconds(500), AttemptTimeout = TimeSpan.FromSeconds(1), MinPause = TimeSpan.FromMilliseconds(20), MaxPause = TimeSpan.FromMilliseconds(200);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Quorleans.Grains.Placement;
 using Quorleans.KeyValue.Members;
@@ -10,6 +11,7 @@ namespace Quorleans.Hosting;
 /// </summary>
 /// <param name="members">Sends requests to the group.</param>
 /// <param name="time">This silo's clock.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftMembershipTable(MembersClient members, TimeProvider time) : IMembershipTable
 {
     // Orleans keeps rows of dead silos for seven days. A silo that restarts repeatedly would fill the table earlier.

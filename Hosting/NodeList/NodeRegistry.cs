@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
@@ -6,6 +7,7 @@ namespace Quorleans.Hosting;
 /// The nodes of a running cluster: those in the configuration file, with all later changes, which the group <c>members</c> records. For tools; silos
 /// update their own lists.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeRegistry : IDisposable
 {
     private static readonly TimeSpan FindTimeout = TimeSpan.FromSeconds(5);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.Grains.Raft;
 using Quorleans.KeyValue.Members;
 
@@ -7,6 +8,7 @@ namespace Quorleans.Hosting;
 /// One node of a cluster in this process: a silo that opens its node as an application's does, and joins as soon as the membership table has a majority. It runs once; a supervisor
 /// starts the process again.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeProcess : IAsyncDisposable
 {
     private readonly TaskCompletionSource<NodeEnd> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -158,4 +160,5 @@ public sealed class NodeProcess : IAsyncDisposable
 /// <summary>How a node ended.</summary>
 /// <param name="State"><see cref="NodeState.Stopped"/>, <see cref="NodeState.Evicted"/>, <see cref="NodeState.Removed"/>, or <see cref="NodeState.Failed"/> if its disk failed.</param>
 /// <param name="Reason">The reason, for messages.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeEnd(NodeState State, string Reason);

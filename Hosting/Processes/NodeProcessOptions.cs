@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Quorleans.Grains.Raft;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Options of a node with its own process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeProcessOptions
 {
     /// <summary>The cluster.</summary>

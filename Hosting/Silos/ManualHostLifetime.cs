@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.Hosting;
 
 namespace Quorleans.Hosting;
@@ -6,6 +7,7 @@ namespace Quorleans.Hosting;
 /// The lifetime of a host that the surrounding program starts and stops. The default lifetime handles the process's signals, so a SIGTERM would stop
 /// each silo of an embedded cluster before the cluster itself.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ManualHostLifetime : IHostLifetime
 {
     /// <inheritdoc/>

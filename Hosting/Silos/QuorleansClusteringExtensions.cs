@@ -12,9 +12,6 @@ namespace Quorleans.Hosting;
 public static class QuorleansClusteringExtensions
 {
     /// <summary>Makes the silo a member of the cluster.</summary>
-    /// <param name="silo">The silo's builder.</param>
-    /// <param name="configuration">The cluster.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder UseQuorleansClustering(this ISiloBuilder silo, ClusterConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(silo);
@@ -30,9 +27,6 @@ public static class QuorleansClusteringExtensions
     }
 
     /// <summary>Connects the client to the cluster's active silos.</summary>
-    /// <param name="client">The client's builder.</param>
-    /// <param name="configuration">The cluster.</param>
-    /// <returns>The same builder.</returns>
     public static IClientBuilder UseQuorleansClustering(this IClientBuilder client, ClusterConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(client);

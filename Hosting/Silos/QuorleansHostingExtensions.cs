@@ -25,9 +25,10 @@ public static class QuorleansHostingExtensions
     /// Stores the application's data in its own silos, without a database: clustering, the default grain storage, that of stream subscriptions, reminders, leases, and <see cref="IClerk"/>.
     /// Without options the process is a cluster of its own and keeps its data in <c>./quorleans</c>. A storage or reminder service that the application has added stays.
     /// </summary>
-    /// <param name="silo">The silo's builder.</param>
     /// <param name="configure">Sets options; they win over the section <c>Orleans:Quorleans</c> of the configuration.</param>
-    /// <returns>The same builder.</returns>
+    /// <remarks>
+    /// Invalid options stop the start of the silo with a <see cref="ClusterException"/>, which names the option and the remedy.
+    /// </remarks>
     public static ISiloBuilder UseQuorleans(this ISiloBuilder silo, Action<QuorleansOptions>? configure = null)
     {
         silo.UseQuorleansClustering(configure);
@@ -47,9 +48,10 @@ public static class QuorleansHostingExtensions
     }
 
     /// <summary>Lets the silos find each other by a membership table in the store. <see cref="IClerk"/> comes along.</summary>
-    /// <param name="silo">The silo's builder.</param>
     /// <param name="configure">Sets options; they win over the section <c>Orleans:Quorleans</c> of the configuration.</param>
-    /// <returns>The same builder.</returns>
+    /// <remarks>
+    /// Invalid options stop the start of the silo with a <see cref="ClusterException"/>, which names the option and the remedy.
+    /// </remarks>
     public static ISiloBuilder UseQuorleansClustering(this ISiloBuilder silo, Action<QuorleansOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(silo);
@@ -76,9 +78,7 @@ public static class QuorleansHostingExtensions
     }
 
     /// <summary>Lets a client of the application find the silos by the same table. <see cref="IClerk"/> comes along.</summary>
-    /// <param name="client">The client's builder.</param>
     /// <param name="configure">Sets options; they win over the section <c>Orleans:Quorleans</c> of the configuration. The nodes must be named.</param>
-    /// <returns>The same builder.</returns>
     public static IClientBuilder UseQuorleansClustering(this IClientBuilder client, Action<QuorleansOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(client);

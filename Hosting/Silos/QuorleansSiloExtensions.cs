@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -14,6 +15,7 @@ using Quorleans.Grains.Versions;
 namespace Quorleans.Hosting;
 
 /// <summary>Puts a node into an Orleans silo.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class QuorleansSiloExtensions
 {
     /// <summary>

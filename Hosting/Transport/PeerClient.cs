@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
@@ -11,6 +12,7 @@ using Quorleans.KeyValue.Members;
 namespace Quorleans.Hosting;
 
 /// <summary>Sends requests to the peer ports of a cluster's nodes. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerClient : IPeerDirectory, IDisposable
 {
     private readonly Lazy<HttpClient> _http;

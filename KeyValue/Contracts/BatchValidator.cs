@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// Checks batches and single operations against the limits: the Clerk before it sends, a replica before it logs. Pure and thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class BatchValidator
 {
     /// <summary>Checks a batch of writes as a client sent it.</summary>

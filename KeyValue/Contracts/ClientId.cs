@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 
@@ -9,6 +10,7 @@ namespace Quorleans.KeyValue;
 /// relative to it. Ordered as an unsigned number, which is the order of its 16 encoded bytes.
 /// </summary>
 /// <param name="Value">The random number; 0 means no client.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ClientId(UInt128 Value) : IComparable<ClientId>
 {
     /// <summary>Bytes of the encoding: the number, big-endian.</summary>

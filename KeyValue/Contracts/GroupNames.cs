@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.KeyValue;
 
 /// <summary>Names of Raft groups.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GroupNames
 {
     /// <summary>The shard controller's group.</summary>

@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
 /// <summary>Compares byte strings by their content, for dictionaries. A lookup by a span allocates nothing. Hashes are the same in every process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyComparer : IEqualityComparer<ReadOnlyMemory<byte>>, IAlternateEqualityComparer<ReadOnlySpan<byte>, ReadOnlyMemory<byte>>
 {
     private KeyComparer()

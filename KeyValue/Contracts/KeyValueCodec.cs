@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -27,6 +29,7 @@ namespace Quorleans.KeyValue;
 /// A batch has the lowest version that its operations need: 1, 2 for transactions, or the <see cref="OperationInfo.Format"/> of an operation with uniform arguments. So older programs can read everything that they support.
 /// A first byte from 0x10 on is a command of the hand-off (<see cref="Quorleans.KeyValue.HandoffCommand"/>) or the shard controller, which no client sends.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyValueCodec
 {
     /// <summary>The newest format of batches of writes that this program reads (<see cref="ClusterFormats.WriteBatches"/>). A batch is written in the lowest format that its operations need.</summary>

@@ -19,7 +19,7 @@ public sealed record KeyValueLimits
     public int MaxBatchOperations { get; init; } = 1024;
 
     /// <summary>
-    /// The maximum length of an encoded batch; 4 MiB. It must have room for an operation with the longest key and value.
+    /// The maximum length of an encoded batch in bytes. Default: 4 MiB. It must have room for an operation with the longest key and value.
     /// </summary>
     public int MaxBatchBytes { get; init; } = 4 << 20;
 
@@ -29,24 +29,28 @@ public sealed record KeyValueLimits
     /// <summary>The bytes of keys and values after which a page of a scan ends. The first item always fits. Default: 1 MiB.</summary>
     public int MaxScanBytes { get; init; } = 1 << 20;
 
-    /// <summary>The bytes of a read batch's reply after which its other reads get <see cref="OperationStatus.Busy"/>; 4 MiB.</summary>
+    /// <summary>
+    /// The bytes of a read batch's reply after which its other reads get <see cref="OperationStatus.Busy"/>. Default: 4 MiB.
+    /// </summary>
     public int MaxReplyBytes { get; init; } = 4 << 20;
 
     /// <summary>
-    /// The maximum number of results in a session: a client's completed operations on one shard that it has not acknowledged; 65,536. Further ones are
-    /// <see cref="OperationStatus.Busy"/>.
+    /// The maximum number of results in a session: a client's completed operations on one shard that it has not acknowledged. Default:
+    /// 65,536. Further ones are <see cref="OperationStatus.Busy"/>.
     /// </summary>
     public int MaxSessionResults { get; init; } = 65_536;
 
-    /// <summary>The maximum number of sessions of a shard; 262,144. Operations of further clients are <see cref="OperationStatus.Busy"/>.</summary>
+    /// <summary>
+    /// The maximum number of sessions of a shard. Default: 262,144. Operations of further clients are <see cref="OperationStatus.Busy"/>.
+    /// </summary>
     public int MaxSessionsPerShard { get; init; } = 262_144;
 
     /// <summary>The maximum number of comparisons and operations of a transaction, in both branches together. Default: 128.</summary>
     public int MaxTransactionOperations { get; init; } = 128;
 
     /// <summary>
-    /// The maximum length of an encoded transaction; 2 MiB, or what <see cref="MaxBatchBytes"/> leaves if that is less. Its single keys and values have their own
-    /// limits besides.
+    /// The maximum length of an encoded transaction in bytes. Default: 2 MiB, or what <see cref="MaxBatchBytes"/> leaves if that is less.
+    /// Its single keys and values have their own limits besides.
     /// </summary>
     public int MaxTransactionBytes { get; init; } = 2 << 20;
 
@@ -57,8 +61,8 @@ public sealed record KeyValueLimits
     public int MaxTransactionResultBytes { get; init; } = 256 << 10;
 
     /// <summary>
-    /// The maximum bytes of transactions' results that a session keeps for retries; 4 MiB. Further transactions that may be larger than what is left are
-    /// <see cref="OperationStatus.Busy"/>.
+    /// The maximum bytes of transactions' results that a session keeps for retries. Default: 4 MiB. Further transactions that may be larger
+    /// than what is left are <see cref="OperationStatus.Busy"/>.
     /// </summary>
     public int MaxSessionResultBytes { get; init; } = 4 << 20;
 

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>One operation's result as it is read from a batch of results; bytes are slices of that batch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct OperationResult
 {
     /// <summary>The outcome of the operation.</summary>
@@ -35,15 +38,18 @@ public readonly record struct OperationResult
 /// <param name="Group">The replica group's number.</param>
 /// <param name="Epoch">The shard's epoch there.</param>
 /// <param name="RetryAfterMs">The pause before the next attempt, in milliseconds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct OwnerHint(long Group, long Epoch, int RetryAfterMs);
 
 /// <summary>One key of a scan's page; key and value are slices of the batch of results.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Value">Its value.</param>
 /// <param name="Version">Its version.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KeyValueItem(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version);
 
 /// <summary>The items of a scan's page, still encoded; checked already. <c>foreach</c> reads them in key order without allocating.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ScanItems
 {
     private readonly ReadOnlyMemory<byte> _encoded;

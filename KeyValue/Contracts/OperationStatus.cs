@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Quorleans.KeyValue;
 /// sequence number gets the same answer. After the others the operation had no effect, and the sequence number is not consumed.
 /// <see cref="Stale"/> says nothing about earlier attempts.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OperationStatus : byte
 {
     /// <summary>No answer; never encoded.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -7,6 +8,7 @@ namespace Quorleans.KeyValue;
 /// the first failure all others fail too. Numbers must be in their shortest form and not above <see cref="long.MaxValue"/>.
 /// </summary>
 /// <param name="source">The bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct PayloadReader(ReadOnlySpan<byte> source)
 {
     private readonly ReadOnlySpan<byte> _source = source;

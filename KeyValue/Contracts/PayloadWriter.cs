@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Quorleans.KeyValue;
@@ -6,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// A growing, reusable buffer for encoding. Numbers are unsigned LEB128 (seven bits a byte, lowest
 /// first, in the fewest bytes); byte strings have their length in front.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PayloadWriter
 {
     private byte[] _buffer;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// An empty batch is valid: its reply contains the log time.
 /// </summary>
 /// <param name="limits">The limits of a batch.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadBatchBuilder(KeyValueLimits limits)
 {
     private const int MaxHeader = 2 + 10;

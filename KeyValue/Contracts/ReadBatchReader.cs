@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>Reads a batch of reads without copying. Checks shape only; limits are <see cref="BatchValidator"/>'s.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ReadBatchReader
 {
     private PayloadReader _reader;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>One read as the Clerk sends it; made by <see cref="Get"/> or <see cref="Scan"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReadOperation
 {
     /// <summary>Get, Scan or ReadTransaction.</summary>
@@ -54,6 +57,7 @@ public readonly record struct ReadOperation
 }
 
 /// <summary>One read as it is read from a batch; all bytes are slices of the batch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ReadOperationView
 {
     /// <summary>Get, Scan or ReadTransaction.</summary>

@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// Encodes a batch of results (layout: <see cref="KeyValueCodec"/>). Reusable. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ResultBatchBuilder
 {
     /// <summary>The maximum size of a batch's header, in bytes.</summary>

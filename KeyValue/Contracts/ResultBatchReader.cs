@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>Reads a batch of results without copying: values and items are slices of it, so they keep it alive.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ResultBatchReader
 {
     private readonly ReadOnlyMemory<byte> _memory;

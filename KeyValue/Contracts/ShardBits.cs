@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// A set of shards as a bit string: shard s is bit <c>s % 8</c> (the lowest first) of byte <c>s / 8</c>. Bytes that are missing at the end are 0.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ShardBits
 {
     /// <summary>The maximum length of a set in bytes.</summary>

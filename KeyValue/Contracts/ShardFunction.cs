@@ -34,7 +34,6 @@ public abstract class ShardFunction
     public virtual bool HasTags => false;
 
     /// <summary>The <c>{tag}</c> of a key, without the braces; empty if it has none.</summary>
-    /// <param name="key">The key.</param>
     public static ReadOnlySpan<byte> TagOf(ReadOnlySpan<byte> key)
     {
         int open = key.IndexOf((byte)'{');
@@ -49,7 +48,6 @@ public abstract class ShardFunction
     public abstract ShardId Of(ReadOnlySpan<byte> key);
 
     /// <summary>Finds a short key of a shard, for operations that concern the shard and not a certain key.</summary>
-    /// <param name="shard">The shard.</param>
     /// <exception cref="ArgumentException">No key belongs to the shard.</exception>
     public byte[] KeyOf(ShardId shard)
     {
@@ -66,7 +64,6 @@ public abstract class ShardFunction
 
     /// <summary>Whether all keys that begin with a prefix belong to one shard, such as those with a whole <c>{tag}</c> in the prefix.</summary>
     /// <param name="prefix">The prefix; may be empty.</param>
-    /// <param name="shard">The shard.</param>
     public virtual bool TryOfPrefix(ReadOnlySpan<byte> prefix, out ShardId shard)
     {
         shard = default;
@@ -85,7 +82,6 @@ public abstract class ShardFunction
     public static ShardFunction FirstByteModulo(int shardCount) => new FirstByteFunction(shardCount);
 
     /// <summary>Reads a recorded <see cref="Name"/>.</summary>
-    /// <param name="name">The name.</param>
     /// <exception cref="FormatException">It names no function that this program knows.</exception>
     public static ShardFunction Parse(string name)
     {

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>A shard: a part of the key space, numbered from 0.</summary>
 /// <param name="Value">The number.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardId(int Value) : IComparable<ShardId>
 {
     /// <inheritdoc/>

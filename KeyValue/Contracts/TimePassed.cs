@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// </summary>
 /// <param name="SinceMs">The log time at which the leader began to measure: its last such entry, or its election.</param>
 /// <param name="ElapsedMs">The time that its clock has measured since then. It may be less than the difference in log time, because log time can jump forward.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TimePassed(long SinceMs, long ElapsedMs)
 {
     /// <summary>The first byte of the entry.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.KeyValue;
@@ -6,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// The remaining lifetimes of keys, as captures and backups contain them: before the items of a shard, each as an item whose key is <see cref="Prefix"/> and the key, and whose value is the number of milliseconds.
 /// An older program restores them as keys of the product, which no application sees.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TimesToLive
 {
     private readonly Dictionary<string, long> _times = new(StringComparer.Ordinal);

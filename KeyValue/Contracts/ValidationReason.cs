@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>Why a batch or an operation is refused before anything is logged.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ValidationReason
 {
     /// <summary>It is well-formed and within the limits.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// each batch. Not thread-safe.
 /// </summary>
 /// <param name="limits">The limits of a batch.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteBatchBuilder(KeyValueLimits limits)
 {
     private readonly PayloadWriter _operations = new();

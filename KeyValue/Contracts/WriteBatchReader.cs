@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// Reads a batch of writes without copying: keys and values are slices of the payload. Checks shape only; limits are
 /// <see cref="BatchValidator"/>'s.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct WriteBatchReader
 {
     private readonly ReadOnlySpan<byte> _payload;

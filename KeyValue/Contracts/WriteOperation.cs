@@ -3,6 +3,7 @@ using System.ComponentModel;
 namespace Quorleans.KeyValue;
 
 /// <summary>One write as the Clerk sends it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteOperation
 {
     /// <summary>The kind: one that writes (<see cref="OperationTable"/>).</summary>
@@ -45,6 +46,7 @@ public readonly record struct WriteOperation
 }
 
 /// <summary>One write as it is read from a batch; key and value are slices of the batch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct WriteOperationView
 {
     internal OperationView Read;

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue.Controller;
 
 /// <summary>Settings of a shard controller. They are recorded when a cluster is created, and all replicas use the same ones forever.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ControllerOptions
 {
     /// <summary>The number of shards: 1 to <see cref="ShardFunction.MaxShards"/>.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Quorleans.Raft;
 
 namespace Quorleans.KeyValue.Controller;
@@ -18,6 +19,7 @@ namespace Quorleans.KeyValue.Controller;
 /// </code>
 /// See <c>MoveTests.LeaveOfADestination_IsSettledByWhatTheSourcesLogDecided</c>.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ControllerStateMachine : IStateMachine, IVersionedMachine
 {
     private readonly ControllerOptions _options;

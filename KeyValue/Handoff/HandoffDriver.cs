@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>
@@ -11,6 +13,7 @@ namespace Quorleans.KeyValue.Handoff;
 /// </remarks>
 /// <param name="self">The group.</param>
 /// <param name="options">The options.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class HandoffDriver(GroupRef self, HandoffDriverOptions options)
 {
     // One entry of the controller may plan moves of several shards, which then have the same id.

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>The timing of a group's hand-offs.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HandoffDriverOptions
 {
     /// <summary>The defaults.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>The kinds of steps that a driver requests from its host. None needs an acknowledgement, because the driver repeats lost ones.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum HandoffEffectKind
 {
     /// <summary>Propose <see cref="HandoffEffect.Payload"/> to the own group, not before <see cref="HandoffEffect.NotBeforeMs"/> in log time.</summary>
@@ -26,6 +29,7 @@ public enum HandoffEffectKind
 }
 
 /// <summary>A step that a driver requests from its host.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HandoffEffect
 {
     /// <summary>The kind of step.</summary>

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>The state of a group on a node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HostedGroup
 {
     /// <summary>The incarnation of the local replica; 0 if there is none.</summary>

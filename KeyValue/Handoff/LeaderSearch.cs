@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>Finds the leader of a group: first the last known leader, then the nodes that the answers name, then all others.</summary>
 /// <param name="leader">The node that answered for the group last, or null.</param>
 /// <param name="nodes">The group's possible nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaderSearch(string? leader, IReadOnlyList<string> nodes)
 {
     private readonly List<string> _asked = [];

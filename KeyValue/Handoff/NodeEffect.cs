@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>The kinds of steps by which a node follows the map. None needs an acknowledgement, because the node repeats missing ones.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeEffectKind
 {
     /// <summary>Send <see cref="NodeEffect.Report"/> to the controller. It is idempotent.</summary>
@@ -20,6 +23,7 @@ public enum NodeEffectKind
 }
 
 /// <summary>A step by which a node follows the map.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct NodeEffect
 {
     /// <summary>The kind of step.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace Quorleans.KeyValue.Handoff;
 /// <see cref="Step"/>; call <see cref="Sweep"/> for each local replica; execute the effects; repeat after <see cref="PauseMs"/>.
 /// </remarks>
 /// <param name="self">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeReconciler(ControllerNode self)
 {
     private const int IdleMs = 100, BusyMs = 50;

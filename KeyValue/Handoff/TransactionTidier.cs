@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace Quorleans.KeyValue.Handoff;
@@ -7,6 +8,7 @@ namespace Quorleans.KeyValue.Handoff;
 /// <param name="To">The shard that receives the step.</param>
 /// <param name="Phase">The step.</param>
 /// <param name="Payload">The batch with the step.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TidyRequest((TransactionId Id, ShardId Shard) Of, ShardId To, CommitPhase Phase, byte[] Payload);
 
 /// <summary>
@@ -15,6 +17,7 @@ public readonly record struct TidyRequest((TransactionId Id, ShardId Shard) Of, 
 /// </summary>
 /// <param name="shards">The cluster's shard function.</param>
 /// <param name="client">A unique id for the steps.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransactionTidier(ShardFunction shards, ClientId client)
 {
     // Longer than a client takes for a transaction, and than another client waits for a lock.

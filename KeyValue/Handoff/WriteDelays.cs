@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue.Handoff;
 
 /// <summary>The delays of writes to shards whose copy is slower than the writes. Thread-safe.</summary>
 /// <param name="shards">The cluster's shard function.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteDelays(ShardFunction shards)
 {
     private readonly ConcurrentDictionary<(string Group, ShardId Shard), int> _delays = new();

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Members;
 
 /// <summary>The addresses by which other processes reach a node.</summary>
@@ -7,6 +9,7 @@ namespace Quorleans.KeyValue.Members;
 /// <param name="Gateway">The TCP port for clients.</param>
 /// <param name="Http">The TCP port of its pages.</param>
 /// <param name="Peer">The TCP port for node-to-node messages, which works before the silos have started.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberNode(string Name, string Address, int Silo, int Gateway, int Http, int Peer)
 {
     /// <summary>Its ports, in the order of the parameters.</summary>
@@ -28,6 +31,7 @@ public sealed record MemberNode(string Name, string Address, int Silo, int Gatew
 /// <param name="Version">Grows with each change; 0: there was none.</param>
 /// <param name="Nodes">The added or announced nodes that are not removed, by name.</param>
 /// <param name="Removed">The names of removed nodes, founders included. They are never reused.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodesAnswer(long Version, IReadOnlyList<MemberNode> Nodes, IReadOnlyList<string> Removed)
 {
     /// <summary>The list before the first change.</summary>

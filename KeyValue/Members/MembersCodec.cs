@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.KeyValue.Members;
@@ -17,6 +18,7 @@ namespace Quorleans.KeyValue.Members;
 /// nodes  = u version  u count node*  u count (s name)*                                    users  = u version  b secret  u count person*
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembersCodec
 {
     private const byte Insert = 1, Update = 2, Alive = 3, Retire = 4, Defunct = 5, All = 6, Take = 7, End = 8, Add = 9, Remove = 10, Place = 11, User = 12, Unuser = 13, Secret = 14,

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Members;
 
 /// <summary>A change of the membership table. It contains ages instead of times: the sender's clock minus the time of the event.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembersCommand
 {
     private protected MembersCommand()
@@ -9,6 +12,7 @@ public abstract record MembersCommand
 }
 
 /// <summary>The common fields of an insert and an update.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record WriteRow : MembersCommand
 {
     private protected WriteRow()
@@ -44,9 +48,11 @@ public abstract record WriteRow : MembersCommand
 }
 
 /// <summary>Adds a silo's row.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record InsertRow : WriteRow;
 
 /// <summary>Replaces a silo's row.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UpdateRow : WriteRow
 {
     /// <summary>The expected etag of the row.</summary>
@@ -56,6 +62,7 @@ public sealed record UpdateRow : WriteRow
 /// <summary>A silo's heartbeat. It changes neither etag nor version, and has no effect if the silo has no row.</summary>
 /// <param name="Silo">The silo.</param>
 /// <param name="AgeMs">Milliseconds since the heartbeat.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeepAlive(string Silo, long AgeMs) : MembersCommand;
 
 /// <summary>
@@ -63,10 +70,12 @@ public sealed record KeepAlive(string Silo, long AgeMs) : MembersCommand;
 /// until Orleans evicts its predecessor.
 /// </summary>
 /// <param name="Node">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RetireNode(string Node) : MembersCommand;
 
 /// <summary>Removes the rows of silos that have been dead and silent for a time.</summary>
 /// <param name="AgeMs">That time in milliseconds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveDefunct(long AgeMs) : MembersCommand;
 
 /// <summary>
@@ -75,40 +84,50 @@ public sealed record RemoveDefunct(long AgeMs) : MembersCommand;
 /// </summary>
 /// <param name="Node">The node.</param>
 /// <param name="LeaseMs">The maximum duration of the turn in milliseconds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TakeTurn(string Node, long LeaseMs) : MembersCommand;
 
 /// <summary>Ends the turn, because the node's silo has joined or given up.</summary>
 /// <param name="Node">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EndTurn(string Node) : MembersCommand;
 
 /// <summary>Adds a node to the cluster, so that every process can find it. The node may start afterwards.</summary>
 /// <param name="Node">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AddNode(MemberNode Node) : MembersCommand;
 
 /// <summary>Announces a node's current address, whether the configuration file names the node or it was added. The node itself sends it when it starts.</summary>
 /// <param name="Node">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlaceNode(MemberNode Node) : MembersCommand;
 
 /// <summary>Removes a node from the cluster forever. Its process ends, and its name is never reused. The caller must ensure that the node hosts no replica.</summary>
 /// <param name="Node">The node's name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveNode(string Node) : MembersCommand;
 
 /// <summary>Adds a user, or replaces the one of that name.</summary>
 /// <param name="User">The user.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PutUser(ClusterUser User) : MembersCommand;
 
 /// <summary>Removes a user.</summary>
 /// <param name="Name">The user's name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveUser(string Name) : MembersCommand;
 
 /// <summary>Sets the nodes' common secret, unless there is one.</summary>
 /// <param name="Secret">Random bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeepSecret(ReadOnlyMemory<byte> Secret) : MembersCommand;
 
 /// <summary>Removes all rows.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveAll : MembersCommand;
 
 /// <summary>The result of a command.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembersStatus
 {
     /// <summary>The command was executed.</summary>
@@ -131,4 +150,5 @@ public enum MembersStatus
 /// <param name="Version">The table's version.</param>
 /// <param name="Etag">The table's etag.</param>
 /// <param name="Rows">The rows, by silo.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembersAnswer(int Version, long Etag, IReadOnlyList<MembersRow> Rows);

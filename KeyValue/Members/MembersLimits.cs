@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Members;
 
 /// <summary>The limits of the membership table. They are constants, because all replicas must accept and refuse the same commands.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembersLimits
 {
     /// <summary>The maximum number of rows, including dead silos: 1,024. Orleans removes dead silos long before.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Members;
 
 /// <summary>
 /// A silo's row in the membership table: the fields that the table's rules need, and an entry that only Orleans interprets. All times are in the
 /// group's log time. They may be negative, because a silo can be older than the log.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembersRow
 {
     /// <summary>Orleans' number for the status Dead.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Quorleans.Raft;
 
 namespace Quorleans.KeyValue.Members;
@@ -15,6 +16,7 @@ namespace Quorleans.KeyValue.Members;
 /// </code>
 /// See <c>ClusteringTests.TimesAreRight_ForSilosWhoseClocksDiffer</c>.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembersStateMachine : IStateMachine, IVersionedMachine
 {
     private volatile MembersState _state = new();

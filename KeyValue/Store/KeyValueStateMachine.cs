@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.Raft;
 
 namespace Quorleans.KeyValue.Store;
@@ -6,6 +7,7 @@ namespace Quorleans.KeyValue.Store;
 /// The store as a replicated state machine. It applies batches of writes exactly once, and answers batches of reads from the current state (formats:
 /// <see cref="KeyValueCodec"/>). It is deterministic: its only clock is the entries' log time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMachine
 {
     private readonly ShardFunction _shardFunction;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Applications;
 
 /// <summary>The built-in applications, by name.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class BuiltInApplications
 {
     private static readonly SortedDictionary<string, Func<IMapReduceApplication>> ByName = new(StringComparer.Ordinal)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -8,6 +9,7 @@ namespace Quorleans.MapReduce.Applications;
 /// Finds lines: <c>--arg pattern=TEXT</c>, with <c>regex=true</c> a regular expression, with <c>ignore-case=true</c> in upper or lower case. The
 /// output has <c>file:offset line</c> for each, the offset in bytes, in the order of files and offsets within each output file.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Grep : IMapReduceApplication
 {
     private static readonly TimeSpan LongestMatch = TimeSpan.FromSeconds(10);

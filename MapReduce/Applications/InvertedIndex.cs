@@ -1,9 +1,11 @@
 using System.Buffers.Text;
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.MapReduce.Applications;
 
 /// <summary>Lists the files that each word is in, as the lab's indexer does: <c>word number file,file,…</c>, the files in order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvertedIndex : IMapReduceApplication
 {
     /// <inheritdoc/>

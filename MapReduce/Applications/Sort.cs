@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Quorleans.MapReduce.Applications;
@@ -8,6 +9,7 @@ namespace Quorleans.MapReduce.Applications;
 /// <c>--arg by=COLUMN[:number][:reverse][:ignore-case],…</c> sorts by columns. A column is a name in the header, or a number from 1; 0 is the whole record.
 /// docs/mapreduce.md has the other arguments. The output files continue each other, and the first one begins with the header of CSV and TSV.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Sort : IMapReduceApplication
 {
     private const int LongestRecord = 1 << 20;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Applications;
 
 /// <summary>Counts words, which are runs of Unicode letters and their marks.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WordCount : IMapReduceApplication
 {
     /// <inheritdoc/>

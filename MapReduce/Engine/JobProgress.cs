@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The progress of a job. Other threads may read it at any time.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class JobProgress
 {
     private long _inputBytes;

@@ -8,20 +8,20 @@ public sealed class MapReduceException : Exception
     {
     }
 
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">The cause and the remedy.</param>
     public MapReduceException(string message) : base(message)
     {
     }
 
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">The cause and the remedy.</param>
-    /// <param name="innerException">The exception that caused it.</param>
     public MapReduceException(string message, Exception innerException) : base(message, innerException)
     {
     }
 
-    /// <param name="failure">The kind.</param>
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">The cause and the remedy.</param>
-    /// <param name="innerException">The exception that caused it.</param>
     public MapReduceException(JobFailure failure, string message, Exception? innerException = null) : base(message, innerException) => Failure = failure;
 
     /// <summary>The kind of failure.</summary>

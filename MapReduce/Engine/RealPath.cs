@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Paths without links in them, so that two names of one folder are equal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RealPath
 {
     private const int MostLinks = 40;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.IO.MemoryMappedFiles;
 using System.Text;
 using Quorleans.MapReduce.Jobs;
@@ -10,6 +11,7 @@ namespace Quorleans.MapReduce.Engine;
 /// attempt without progress is noticed. Each record costs the attempt one store to memory.
 /// </summary>
 /// <remarks>One attempt at a time writes; the other process may read <see cref="Activity"/> at any time, <see cref="Record"/> when the writer is dead.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed unsafe class RecordMark : IRecordWatch, IDisposable
 {
     private const int PathAt = 24;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce;
 
 /// <summary>A mapper together with the type that combines its numbers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class Aggregation
 {
     private protected Aggregation(Func<IAggregatingMapper> mapper) => Mapper = mapper;
@@ -14,6 +17,7 @@ public abstract class Aggregation
 
 /// <inheritdoc/>
 /// <typeparam name="TCombiner">Combines.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Aggregation<TCombiner> : Aggregation
     where TCombiner : struct, ICombiner<long>
 {
@@ -27,6 +31,7 @@ public sealed class Aggregation<TCombiner> : Aggregation
 
 /// <summary>Creates something for a combiner's type.</summary>
 /// <typeparam name="TResult">The type of the result.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IAggregationVisitor<out TResult>
 {
     /// <summary>Creates it.</summary>

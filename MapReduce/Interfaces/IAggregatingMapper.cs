@@ -8,11 +8,9 @@ public interface IAggregatingMapper
 {
     /// <summary>Maps a record.</summary>
     /// <param name="record">Valid during the call only.</param>
-    /// <param name="context">Takes the pairs.</param>
     void Map(ReadOnlySpan<byte> record, IAggregatingContext context);
 
     /// <summary>Called once after the task's last record. It may emit further pairs; by default it does nothing.</summary>
-    /// <param name="context">Takes the pairs.</param>
     void Finish(IAggregatingContext context)
     {
     }
@@ -26,7 +24,6 @@ public interface IAggregatingContext : IMapTaskContext
 
     /// <summary>Emits a pair for each word of a text, as <see cref="LetterTokens"/> finds them. Faster than doing so one by one.</summary>
     /// <param name="text">UTF-8, of any length.</param>
-    /// <param name="value">The value of each pair.</param>
     void EmitWords(ReadOnlySpan<byte> text, long value)
     {
         foreach (ReadOnlySpan<byte> word in new LetterTokens(text)) Emit(word, value);

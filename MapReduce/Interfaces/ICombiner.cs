@@ -1,7 +1,6 @@
 namespace Quorleans.MapReduce;
 
 /// <summary>Combines values in memory as they arrive. It must be associative and commutative. Write it as a struct, so that it is inlined.</summary>
-/// <typeparam name="TValue">The values.</typeparam>
 public interface ICombiner<TValue>
 {
     /// <summary>Adds a value to the combined one.</summary>

@@ -15,6 +15,7 @@ public static class KeyGroupings
 {
     /// <summary>Names of a fixed size.</summary>
     /// <param name="bytes">The size; a shorter key is its own group.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The size is negative.</exception>
     public static IKeyGrouping FirstBytes(int bytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);

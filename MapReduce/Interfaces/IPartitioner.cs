@@ -3,14 +3,13 @@ namespace Quorleans.MapReduce;
 /// <summary>Assigns keys to reduce tasks. The result must be the same in all tasks and processes. Called by many threads.</summary>
 public interface IPartitioner
 {
-    /// <summary>The partition.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="partitions">Their number.</param>
+    /// <summary>Returns the reduce task of a key.</summary>
+    /// <param name="partitions">The number of reduce tasks.</param>
     /// <returns>From 0 to <paramref name="partitions"/> - 1.</returns>
     int Partition(ReadOnlySpan<byte> key, int partitions);
 }
 
-/// <summary>The lab's: FNV-1a of 32 bits, its sign bit cut off, modulo the number of partitions.</summary>
+/// <summary>The default partitioner: FNV-1a of 32 bits without its sign bit, modulo the number of partitions.</summary>
 public sealed class HashPartitioner : IPartitioner
 {
     /// <summary>The only one that is needed.</summary>

@@ -15,10 +15,13 @@ public interface IRecordFormat
     /// </summary>
     int LookBehind { get; }
 
-    /// <summary>The engine's conversion of a file's bytes before the format reads them. Offsets then count the bytes that the format sees.</summary>
+    /// <summary>
+    /// The engine's conversion of a file's bytes before the format reads them. Offsets then count the bytes that the format sees. Default:
+    /// <see cref="InputContent.Raw"/>.
+    /// </summary>
     InputContent Content => InputContent.Raw;
 
-    /// <summary>Whether a record has many lines. Reports then count its line feeds instead of the record.</summary>
+    /// <summary>Whether a record has many lines. Reports then count its line feeds instead of the record. Default: false.</summary>
     bool HoldsLines => false;
 
     /// <summary>Takes the record at the buffer's beginning.</summary>

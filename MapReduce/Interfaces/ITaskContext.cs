@@ -10,8 +10,6 @@ public interface ITaskContext
     CancellationToken Cancellation { get; }
 
     /// <summary>Adds to a counter of the job. Only attempts whose output is used count, each once.</summary>
-    /// <param name="counter">Its name.</param>
-    /// <param name="by">The number to add.</param>
     void Count(string counter, long by = 1);
 
     /// <summary>Sets a short status text, which is shown with the job's progress.</summary>

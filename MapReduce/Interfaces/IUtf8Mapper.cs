@@ -5,11 +5,9 @@ public interface IUtf8Mapper
 {
     /// <summary>Maps a record.</summary>
     /// <param name="record">Valid during the call only.</param>
-    /// <param name="context">Takes the pairs.</param>
     void Map(ReadOnlySpan<byte> record, IUtf8MapContext context);
 
     /// <summary>Called once after the task's last record. It may emit further pairs; by default it does nothing.</summary>
-    /// <param name="context">Takes the pairs.</param>
     void Finish(IUtf8MapContext context)
     {
     }

@@ -6,11 +6,9 @@ public interface IUtf8Reducer
     /// <summary>Reduces a group.</summary>
     /// <param name="key">Valid during the call only.</param>
     /// <param name="values">The values, streamed: there may be more than fit into memory, so they can be read once. Unread values are skipped.</param>
-    /// <param name="context">Takes the output.</param>
     void Reduce(ReadOnlySpan<byte> key, IUtf8Values values, IUtf8ReduceContext context);
 
     /// <summary>Called once after the task's last group. It may write further output; by default it does nothing.</summary>
-    /// <param name="context">Takes the output.</param>
     void Finish(IUtf8ReduceContext context)
     {
     }

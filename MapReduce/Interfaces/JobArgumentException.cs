@@ -8,13 +8,14 @@ public sealed class JobArgumentException : Exception
     {
     }
 
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">Names the argument and what it may be.</param>
     public JobArgumentException(string message) : base(message)
     {
     }
 
+    /// <summary>Creates the exception.</summary>
     /// <param name="message">Names the argument and what it may be.</param>
-    /// <param name="innerException">The cause.</param>
     public JobArgumentException(string message, Exception innerException) : base(message, innerException)
     {
     }

@@ -9,6 +9,7 @@ public sealed class JobArguments
     private readonly HashSet<string> _asked = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
 
+    /// <summary>Creates arguments from names and values. Names are case-sensitive.</summary>
     /// <param name="values">The arguments; empty by default.</param>
     public JobArguments(IEnumerable<KeyValuePair<string, string>>? values = null) =>
         _values = new Dictionary<string, string>(values ?? [], StringComparer.Ordinal);
@@ -37,7 +38,7 @@ public sealed class JobArguments
     public string Require(string name) =>
         Find(name) ?? throw new JobArgumentException($"the application needs the argument {name}: --arg {name}=VALUE");
 
-    /// <summary>A whole number within bounds.</summary>
+    /// <summary>Reads a whole number within inclusive bounds. Returns <paramref name="otherwise"/> if the argument was not given.</summary>
     /// <exception cref="JobArgumentException">It is not such a number.</exception>
     public int Number(string name, int otherwise, int minimum = 0, int maximum = int.MaxValue)
     {
@@ -46,7 +47,7 @@ public sealed class JobArguments
         throw new JobArgumentException(string.Create(CultureInfo.InvariantCulture, $"the argument {name} must be a whole number from {minimum} to {maximum}; \"{text}\" is not"));
     }
 
-    /// <summary><c>true</c> or <c>false</c>.</summary>
+    /// <summary>Reads <c>true</c> or <c>false</c>. Returns false if the argument was not given.</summary>
     /// <exception cref="JobArgumentException">It is neither.</exception>
     public bool Flag(string name) => Find(name) switch
     {

@@ -17,7 +17,7 @@ public sealed record JobDefinition
     /// </summary>
     public string? Encoding { get; init; }
 
-    /// <summary>The handling of bytes that are not valid in a text's encoding.</summary>
+    /// <summary>The handling of bytes that are not valid in a text's encoding. Default: <see cref="InvalidText.Keep"/>.</summary>
     public InvalidText InvalidText { get; init; }
 
     /// <summary>The form of the output: <c>key value</c> lines by default.</summary>
@@ -32,7 +32,10 @@ public sealed record JobDefinition
     /// <summary>Which keys belong to one group; null: those that are equal. The partitioner then gets the names of groups in place of keys.</summary>
     public IKeyGrouping? Grouping { get; init; }
 
-    /// <summary>Whether all keys of an output file come before all of the next: partitions are then ranges, taken from a sample of the input.</summary>
+    /// <summary>
+    /// Whether all keys of an output file come before all of the next: partitions are then ranges, taken from a sample of the input.
+    /// Default: false.
+    /// </summary>
     public bool TotalOrder { get; init; }
 
     /// <summary>The required number of reduce tasks; null: the user chooses it.</summary>
@@ -57,15 +60,11 @@ public sealed record JobDefinition
     internal Func<IRecordFormat, IReadOnlyList<string>, string?>? InputProblem { get; init; }
 
     /// <summary>A job on bytes.</summary>
-    /// <param name="name">Its name.</param>
-    /// <param name="mapper">Creates the mapper.</param>
     /// <param name="reducer">Creates the reducer; null: pairs are written as they are.</param>
     public static JobDefinition Create(string name, Func<IUtf8Mapper> mapper, Func<IUtf8Reducer>? reducer = null) => new(name) { Mapper = mapper, Reducer = reducer };
 
     /// <summary>A job that combines numbers by key and writes each key with its number.</summary>
     /// <typeparam name="TCombiner">For example <see cref="Sum"/>.</typeparam>
-    /// <param name="name">Its name.</param>
-    /// <param name="mapper">Creates the mapper.</param>
     public static JobDefinition Aggregate<TCombiner>(string name, Func<IAggregatingMapper> mapper)
         where TCombiner : struct, ICombiner<long> => new(name) { Aggregation = new Aggregation<TCombiner>(mapper) };
 }

@@ -16,6 +16,7 @@ public ref struct LetterTokens
     private int _start;
     private int _length;
 
+    /// <summary>Begins before the first word of a text.</summary>
     /// <param name="text">UTF-8.</param>
     public LetterTokens(ReadOnlySpan<byte> text)
     {

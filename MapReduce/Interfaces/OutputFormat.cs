@@ -3,7 +3,7 @@ namespace Quorleans.MapReduce;
 /// <summary>The form of a record in an output file.</summary>
 public enum OutputFormat
 {
-    /// <summary>The lab's: key, space, value, line feed.</summary>
+    /// <summary>Key, space, value, line feed. The default.</summary>
     KeyValueLines,
 
     /// <summary>Key and value with nothing between, line feed.</summary>

@@ -27,6 +27,9 @@ public static class RecordFormats
     /// </summary>
     /// <param name="separator">The separator of fields. Null: it is detected from each file's header among comma, semicolon, TAB and |, or read from a first line <c>sep=;</c>.</param>
     /// <param name="header">The number of the record with the names of the columns, from 1; 0 if there is none.</param>
+    /// <exception cref="ArgumentException">
+    /// The separator is not ASCII, or is a quote or a line break; or the header is negative.
+    /// </exception>
     public static IRecordFormat Csv(char? separator = null, int header = 1)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(header);
@@ -36,6 +39,7 @@ public static class RecordFormats
 
     /// <summary>Values separated by TABs, one record a line. Quotes have no special meaning.</summary>
     /// <param name="header">The number of the line with the names of the columns, from 1; 0 if there is none.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The header is negative.</exception>
     public static IRecordFormat Tsv(int header = 1)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(header);
@@ -49,7 +53,8 @@ public static class RecordFormats
     public static IRecordFormat Json { get; } = new JsonFormat(isByLine: false);
 
     /// <summary>Records of one size.</summary>
-    /// <param name="bytes">Their size, at least 1.</param>
+    /// <param name="bytes">The size of a record in bytes, at least 1.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The size is below 1.</exception>
     public static IRecordFormat FixedSize(int bytes) => new FixedSizeFormat(bytes);
 
     /// <summary>The size of a format's records; null unless it is a result of <see cref="FixedSize"/>.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Tasks;
@@ -16,3 +17,7 @@ using RecordMark position = RecordMark.OpenExisting(mark);
 using TaskRunner runner = new(position);
 new Session(channel, runner, position).Run();
 return 0;
+
+/// <summary>The entry point of a worker. ASP.NET Core's source generator would declare it as a visible type.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public partial class Program;

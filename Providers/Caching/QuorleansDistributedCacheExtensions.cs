@@ -12,9 +12,6 @@ public static class QuorleansDistributedCacheExtensions
     /// Adds <see cref="IDistributedCache"/>, which sessions and <c>HybridCache</c> use. Applications that share a store need different values of
     /// <see cref="QuorleansDistributedCacheOptions.KeyPrefix"/>; otherwise they read each other's entries. The host needs an <see cref="Quorleans.Clerk.IClerk"/>: from <c>UseQuorleans</c>, or <c>AddQuorleansClerk</c>.
     /// </summary>
-    /// <param name="services">The host's services.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same services.</returns>
     public static IServiceCollection AddQuorleansDistributedCache(this IServiceCollection services, Action<QuorleansDistributedCacheOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -14,10 +14,8 @@ public static class QuorleansDataProtectionExtensions
     /// Keeps the keys in the store, so that all processes of the application read each other's cookies and tokens. The store does not encrypt them: add, for example,
     /// <c>ProtectKeysWithCertificate</c>.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the set of keys. Applications that share a store and a name also share their keys, so give each application a name of its own.</param>
     /// <param name="clerkKey">The key of the <see cref="Quorleans.Clerk.IClerk"/> in the host's services; null for the one without a key.</param>
-    /// <returns>The same builder.</returns>
     public static IDataProtectionBuilder PersistKeysToQuorleans(this IDataProtectionBuilder builder, string name = "keys", object? clerkKey = null)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -63,7 +63,6 @@ public sealed class GrainIndex<TState, TValue> : GrainIndex
     private readonly Func<TState, IEnumerable<TValue?>> _values;
 
     /// <summary>Declares an index.</summary>
-    /// <param name="name">Its name.</param>
     /// <param name="grainType">The type of the grains: <c>order</c> for the class <c>OrderGrain</c>, or its <c>[GrainType]</c>.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
     /// <param name="values">Returns zero or more values of a state, and depends on nothing else. Null is no value.</param>

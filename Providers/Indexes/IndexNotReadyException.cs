@@ -14,6 +14,5 @@ public sealed class IndexNotReadyException : OrleansException
 
     /// <summary>Creates the exception with a message and a cause.</summary>
     /// <param name="message">The index and the reason.</param>
-    /// <param name="innerException">The cause.</param>
     public IndexNotReadyException(string message, Exception innerException) : base(message, innerException) { }
 }

@@ -13,10 +13,7 @@ public static class QuorleansIndexExtensions
     /// <summary>
     /// Adds an index to a Quorleans grain storage provider. If the store does not have it, it is built in the background.
     /// </summary>
-    /// <param name="builder">The silo's builder.</param>
-    /// <param name="index">The index.</param>
     /// <param name="provider">The name of the provider that stores the indexed state. Default: the default provider.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder AddQuorleansIndex(
         this ISiloBuilder builder, GrainIndex index, string provider = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
     {

@@ -17,7 +17,6 @@ public sealed class UniqueIndexException : OrleansException
 
     /// <summary>Creates the exception with a message and a cause.</summary>
     /// <param name="message">The state, the index and the other grain.</param>
-    /// <param name="innerException">The cause.</param>
     public UniqueIndexException(string message, Exception innerException) : base(message, innerException) { }
 
     /// <summary>The name of the index.</summary>

@@ -11,9 +11,7 @@ namespace Orleans.Hosting;
 public static class QuorleansLeaseProviderExtensions
 {
     /// <summary>Adds <see cref="ILeaseProvider"/>, which stream providers with <c>UseLeaseBasedQueueBalancer</c> need. <c>UseQuorleans</c> includes it.</summary>
-    /// <param name="builder">The silo's builder.</param>
     /// <param name="clerkKey">The key of the <see cref="Quorleans.Clerk.IClerk"/> in the host's services; null for the one without a key.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder UseQuorleansLeaseProvider(this ISiloBuilder builder, object? clerkKey = null)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -9,12 +9,10 @@ using Quorleans.Providers.Reminders;
 namespace Orleans.Hosting;
 
 /// <summary>Adds reminders that are kept in Quorleans.</summary>
+/// <remarks>Invalid options stop the start of the silo with an <see cref="OrleansConfigurationException"/>.</remarks>
 public static class QuorleansReminderExtensions
 {
     /// <summary>Adds Orleans' reminder service and keeps its reminders in Quorleans. A silo has one reminder service.</summary>
-    /// <param name="builder">The silo's builder.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder UseQuorleansReminderService(this ISiloBuilder builder, Action<QuorleansReminderOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -31,9 +29,6 @@ public static class QuorleansReminderExtensions
     }
 
     /// <summary>Adds Orleans' reminder service and keeps its reminders in Quorleans.</summary>
-    /// <param name="services">The silo's services.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same services.</returns>
     public static IServiceCollection UseQuorleansReminderService(this IServiceCollection services, Action<QuorleansReminderOptions>? configure = null) =>
         services.UseQuorleansReminderService((OptionsBuilder<QuorleansReminderOptions> options) =>
         {

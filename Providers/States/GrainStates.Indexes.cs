@@ -11,13 +11,10 @@ public sealed partial class GrainStates
     internal StateIndexes Indexes { get; init; }
 
     /// <summary>Finds one page of the grains whose state has a value. The page reflects every write that ended before the call.</summary>
-    /// <typeparam name="TState">The state's class.</typeparam>
     /// <typeparam name="TValue">The type of the index's values.</typeparam>
-    /// <param name="index">The index.</param>
     /// <param name="value">The value. Text is compared exactly.</param>
     /// <param name="limit">The most grains of the page, 1 to 10,000. Default: 100.</param>
     /// <param name="continuation">The token of the previous page; null for the first.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="IndexNotReadyException">The index cannot answer completely.</exception>
     /// <exception cref="ArgumentException">The value is null, the limit is out of range, or the token belongs to another query.</exception>
     public Task<GrainPage<GrainId>> FindAsync<TState, TValue>(
@@ -34,13 +31,10 @@ public sealed partial class GrainStates
     /// Finds one page of the grains whose state has a value in a range, in the order of the values.
     /// A grain appears once for each such value.
     /// </summary>
-    /// <typeparam name="TState">The state's class.</typeparam>
     /// <typeparam name="TValue">The type of the index's values.</typeparam>
-    /// <param name="index">The index.</param>
     /// <param name="range">The range. Text is ordered by code points.</param>
     /// <param name="limit">The most grains of the page, 1 to 10,000. Default: 100.</param>
     /// <param name="continuation">The token of the previous page; null for the first.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="IndexNotReadyException">The index cannot answer completely.</exception>
     /// <exception cref="ArgumentException">
     /// The limit is out of range, the token belongs to another query, or a bound is a text of more than 256 bytes.
@@ -61,11 +55,7 @@ public sealed partial class GrainStates
     }
 
     /// <summary>Finds all grains whose state has a value, with one page in memory at a time.</summary>
-    /// <typeparam name="TState">The state's class.</typeparam>
     /// <typeparam name="TValue">The type of the index's values.</typeparam>
-    /// <param name="index">The index.</param>
-    /// <param name="value">The value.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
     /// <exception cref="IndexNotReadyException">The index cannot answer completely.</exception>
     public async IAsyncEnumerable<GrainId> FindAllAsync<TState, TValue>(
         GrainIndex<TState, TValue> index, TValue value, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -81,8 +71,6 @@ public sealed partial class GrainStates
     }
 
     /// <summary>Reads whether an index is ready, the progress of its build, and the duplicates of a unique one.</summary>
-    /// <param name="index">The index.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     public Task<GrainIndexStatus> GetIndexStatusAsync(GrainIndex index, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(index);
@@ -90,7 +78,6 @@ public sealed partial class GrainStates
     }
 
     /// <summary>Waits until an index is ready, however long that takes.</summary>
-    /// <param name="index">The index.</param>
     /// <param name="progress">Gets the status about four times a second; null for none.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the build.</param>
     /// <returns>The last status.</returns>
@@ -107,8 +94,6 @@ public sealed partial class GrainStates
     }
 
     /// <summary>Discards an index. The silos that declare it build it again, and it is not ready meanwhile.</summary>
-    /// <param name="index">The index.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     public Task RebuildIndexAsync(GrainIndex index, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(index);

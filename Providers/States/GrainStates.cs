@@ -58,10 +58,8 @@ public sealed partial class GrainStates
         : _services.GetRequiredService<GrainTypeResolver>().GetGrainType(typeof(TGrain));
 
     /// <summary>Reads one state. The read is linearizable.</summary>
-    /// <typeparam name="T">The state's class.</typeparam>
     /// <param name="grainId">The grain, such as <c>reference.GetGrainId()</c>.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Null if the state was never written, or is cleared.</returns>
     public async Task<StoredState<T>?> ReadAsync<T>(GrainId grainId, string stateName, CancellationToken cancellationToken = default)
     {
@@ -75,7 +73,6 @@ public sealed partial class GrainStates
     /// <param name="type">The grain type; see <see cref="TypeOf{TGrain}"/>. An unknown one has no grains.</param>
     /// <param name="limit">The most grains of the page, 1 to 10,000. Default: 100.</param>
     /// <param name="continuation">The token of the previous page; null for the first.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ArgumentException">The limit is out of range, or the token belongs to another list.</exception>
     public async Task<GrainPage<GrainId>> ListGrainsAsync(
         GrainType type, int limit = DefaultLimit, string? continuation = null, CancellationToken cancellationToken = default)
@@ -92,14 +89,12 @@ public sealed partial class GrainStates
     }
 
     /// <summary>Reads one page of the states of a grain type.</summary>
-    /// <typeparam name="T">The state's class.</typeparam>
     /// <param name="type">The grain type; see <see cref="TypeOf{TGrain}"/>. An unknown one has no grains.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
     /// <param name="limit">
     /// The most states of the page, 1 to 10,000. Default: 100. A page also ends after 16 MiB of serialized states.
     /// </param>
     /// <param name="continuation">The token of the previous page; null for the first.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ArgumentException">The limit is out of range, or the token belongs to another list.</exception>
     public async Task<GrainPage<StoredState<T>>> ListAsync<T>(
         GrainType type, string stateName, int limit = DefaultLimit, string? continuation = null,
@@ -123,10 +118,8 @@ public sealed partial class GrainStates
     }
 
     /// <summary>Reads all states of a grain type, with one page in memory at a time.</summary>
-    /// <typeparam name="T">The state's class.</typeparam>
     /// <param name="type">The grain type; see <see cref="TypeOf{TGrain}"/>. An unknown one has no grains.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
-    /// <param name="cancellationToken">Ends the listing.</param>
     public async IAsyncEnumerable<StoredState<T>> ListAllAsync<T>(
         GrainType type, string stateName, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

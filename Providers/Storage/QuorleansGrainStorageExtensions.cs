@@ -22,12 +22,10 @@ using Quorleans.Providers.Storage.Json;
 namespace Orleans.Hosting;
 
 /// <summary>Adds grain storage that keeps its states in Quorleans.</summary>
+/// <remarks>Invalid options stop the start of the silo with an <see cref="OrleansConfigurationException"/>.</remarks>
 public static class QuorleansGrainStorageExtensions
 {
     /// <summary>Adds the default grain storage provider: for <c>Grain&lt;T&gt;</c>, and for <c>[PersistentState]</c> without a provider's name.</summary>
-    /// <param name="builder">The silo's builder.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder AddQuorleansGrainStorageAsDefault(this ISiloBuilder builder, Action<QuorleansGrainStorageOptions>? configure = null) =>
         builder.AddQuorleansGrainStorage(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, configure);
 
@@ -36,10 +34,7 @@ public static class QuorleansGrainStorageExtensions
         builder.AddQuorleansGrainStorage(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, configure);
 
     /// <summary>Adds a grain storage provider.</summary>
-    /// <param name="builder">The silo's builder.</param>
     /// <param name="name">Its name, as in <c>[PersistentState("cart", "NAME")]</c>. Streams keep their subscriptions in <c>PubSubStore</c>.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder AddQuorleansGrainStorage(this ISiloBuilder builder, string name, Action<QuorleansGrainStorageOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -56,17 +51,10 @@ public static class QuorleansGrainStorageExtensions
     }
 
     /// <summary>Adds the default grain storage provider.</summary>
-    /// <param name="services">The silo's services.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same services.</returns>
     public static IServiceCollection AddQuorleansGrainStorageAsDefault(this IServiceCollection services, Action<QuorleansGrainStorageOptions>? configure = null) =>
         services.AddQuorleansGrainStorage(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, configure);
 
     /// <summary>Adds a grain storage provider.</summary>
-    /// <param name="services">The silo's services.</param>
-    /// <param name="name">Its name.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
-    /// <returns>The same services.</returns>
     public static IServiceCollection AddQuorleansGrainStorage(this IServiceCollection services, string name, Action<QuorleansGrainStorageOptions>? configure = null) =>
         services.AddQuorleansGrainStorage(name, (OptionsBuilder<QuorleansGrainStorageOptions> options) =>
         {

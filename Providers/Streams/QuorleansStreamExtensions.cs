@@ -9,6 +9,7 @@ using Quorleans.Providers.Streams;
 namespace Orleans.Hosting;
 
 /// <summary>Adds durable, rewindable streams whose events are kept in Quorleans.</summary>
+/// <remarks>Invalid options stop the start of the silo with an <see cref="OrleansConfigurationException"/>.</remarks>
 public static class QuorleansStreamExtensions
 {
     // A receiver waits for events inside its call, so the timer only resumes reading after the registration of a new stream.
@@ -18,11 +19,8 @@ public static class QuorleansStreamExtensions
     /// Adds a stream provider to a silo. An event is durable when <c>OnNextAsync</c> returns; if that fails, it throws
     /// <see cref="QuorleansStorageException"/>. Each subscriber gets the events of a stream at least once, and in order.
     /// </summary>
-    /// <param name="builder">The silo's builder.</param>
     /// <param name="name">The provider's name, as in <c>GetStreamProvider(name)</c>. Its events are found by it and the ServiceId.</param>
-    /// <param name="configure">Sets options, or null for the defaults.</param>
     /// <param name="configureOrleans">Sets Orleans' own options of a persistent stream provider, such as its queue balancer.</param>
-    /// <returns>The same builder.</returns>
     public static ISiloBuilder AddQuorleansStreams(
         this ISiloBuilder builder, string name, Action<QuorleansStreamOptions>? configure = null,
         Action<ISiloPersistentStreamConfigurator>? configureOrleans = null)
@@ -41,11 +39,9 @@ public static class QuorleansStreamExtensions
     }
 
     /// <summary>Adds a stream provider to a client, which needs the silos' ServiceId and number of queues.</summary>
-    /// <param name="builder">The client's builder.</param>
     /// <param name="name">The provider's name on the silos.</param>
     /// <param name="configure">Sets options, or null for the defaults. A client uses only the number of queues and the Clerk's key.</param>
     /// <param name="configureOrleans">Sets Orleans' own options of a persistent stream provider.</param>
-    /// <returns>The same builder.</returns>
     public static IClientBuilder AddQuorleansStreams(
         this IClientBuilder builder, string name, Action<QuorleansStreamOptions>? configure = null,
         Action<IClusterClientPersistentStreamConfigurator>? configureOrleans = null)

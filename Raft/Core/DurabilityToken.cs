@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>
@@ -11,4 +13,5 @@ namespace Quorleans.Raft;
 /// <param name="Term">The term when the output was taken.</param>
 /// <param name="Index">The last log index when the output was taken.</param>
 /// <param name="Version">The number of the output, ascending by one.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DurabilityToken(Term Term, LogIndex Index, long Version);

@@ -80,7 +80,6 @@ public interface IStateMachine
 
     /// <summary>Reads a snapshot into memory without changing this state machine. May run on another thread, concurrently with all other methods.</summary>
     /// <param name="source">The output of <see cref="ISnapshotView.WriteTo"/>.</param>
-    /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The state, for <see cref="Install"/>.</returns>
     /// <exception cref="InvalidDataException">The bytes are not a snapshot of this state machine, or have a newer format.</exception>
     object Load(Stream source, CancellationToken cancellationToken);

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
 namespace Quorleans.Raft;
 
 /// <summary>Assertions that are also active in release builds. A violated invariant stops the replica.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Invariant
 {
     /// <summary>Checks that <paramref name="condition"/> is true.</summary>
@@ -30,6 +32,7 @@ public static class Invariant
 /// <summary>An interpolated message that is formatted only if the condition is false.</summary>
 [InterpolatedStringHandler]
 [SuppressMessage("Performance", "CA1815:Override equals and operator equals on value types", Justification = "Never compared.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct InvariantMessage
 {
     private DefaultInterpolatedStringHandler _handler;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>An invariant of Raft is violated. The replica stops.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantViolationException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -1,7 +1,6 @@
 namespace Quorleans.Raft;
 
 /// <summary>A position in a group's log. The first entry has index 1; 0 is the position before it (paper §5.3).</summary>
-/// <param name="Value">The index.</param>
 public readonly record struct LogIndex(long Value) : IComparable<LogIndex>
 {
     /// <summary>The position before the first entry.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>The role of a member in a configuration.</summary>
@@ -20,4 +22,5 @@ public enum MemberKind
 /// <param name="Match">Its durable log is known to equal the leader's up to this index.</param>
 /// <param name="IsCaughtUp">Whether it can be promoted: it is active, and one message can carry all that it lacks.</param>
 /// <param name="SnapshotOffset">The bytes of a snapshot that it has received so far, or -1 if none is being sent.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MemberProgress(Member Member, MemberKind Kind, bool IsActive, LogIndex Match, bool IsCaughtUp, long SnapshotOffset);

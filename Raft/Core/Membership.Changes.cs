@@ -7,7 +7,6 @@ namespace Quorleans.Raft;
 public sealed partial record Membership
 {
     /// <summary>Whether the id was assigned and its member has been removed for good. Reliable only for ids older than this configuration.</summary>
-    /// <param name="id">The id.</param>
     public bool IsGone(MemberId id) => id < NextId && !IsMember(id);
 
     /// <summary>

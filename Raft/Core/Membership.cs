@@ -44,8 +44,6 @@ public sealed partial record Membership
     public bool IsMember(MemberId id) => IsVoter(id) || Contains(Learners, id);
 
     /// <summary>Finds a member by id.</summary>
-    /// <param name="id">The id.</param>
-    /// <param name="member">The member found.</param>
     /// <returns>Whether it is in the group.</returns>
     public bool TryGet(MemberId id, out Member member)
     {

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>Whether a change of the configuration has begun.</summary>
@@ -36,4 +38,5 @@ public enum MembershipChangeStatus
 /// <param name="Index">The index of its entry. Another entry may replace it, so only index and term together identify it.</param>
 /// <param name="Term">The entry's term.</param>
 /// <param name="Error">The reason for a refusal and the remedy; for a forced change, its cost.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MembershipChangeResult(MembershipChangeStatus Status, LogIndex Index, Term Term, string? Error);

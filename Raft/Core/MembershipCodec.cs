@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Unicode;
@@ -11,6 +12,7 @@ namespace Quorleans.Raft;
 /// Little-endian: version (1 byte), index (8), next id (4), then voters, outgoing and learners, each as a count (1 byte) and its
 /// members: id (4), disk id (16), length of the node's name (1 byte), name in UTF-8.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipCodec
 {
     /// <summary>The maximum number of members in each of the three lists.</summary>

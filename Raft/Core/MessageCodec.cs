@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
 namespace Quorleans.Raft;
 
 /// <summary>The reason why a message is refused.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MessageError
 {
     /// <summary>No error.</summary>
@@ -26,6 +28,7 @@ public enum MessageError
 /// The binary form of a <see cref="RaftMessage"/>, the same for every transport: format version (1 byte), kind (1), cluster id (16), length of
 /// the group's name (1), the name in ASCII, incarnation; then the sender and the fields of the kind. Numbers are LEB128, flags take a byte.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MessageCodec
 {
     /// <summary>The maximum length of a group's name, in bytes.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>Whether a proposal was added to the log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ProposeStatus
 {
     /// <summary>It is in the leader's log. It may or may not be committed.</summary>
@@ -20,4 +23,5 @@ public enum ProposeStatus
 /// <param name="Status">Whether it was accepted.</param>
 /// <param name="Index">Its index, if accepted. Another entry may replace it, so only index and term together identify it.</param>
 /// <param name="Term">Its term, if accepted.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProposeResult(ProposeStatus Status, LogIndex Index, Term Term);

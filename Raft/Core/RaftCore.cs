@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace Quorleans.Raft;
 /// they are durable: granted votes, acknowledgements, its own vote, and its own share in a commit. The files are split by topic: Election, Replication,
 /// Reads, Snapshots, Durability, Transfer, Configuration, Membership.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftCore
 {
     private readonly RaftOptions _options;

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>
 /// A group's log in memory: all entries after <see cref="BaseIndex"/>. Earlier ones are in a snapshot. The write-ahead log on disk
 /// is read only at start, so replication never waits for it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftLog
 {
     // Payloads of this size are allocated pinned. Larger ones are large objects, which .NET does not move either.

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>
 /// A message between two members of a group. All kinds share one type, which keeps the core's inbox and the codec small; each property names the
 /// kinds that use it. Immutable once sent, because the entries' payloads are shared with the log.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftMessage
 {
     private long _context;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.Raft;
 /// Order: first pass <see cref="Restore"/>, <see cref="HardState"/> and the entries to the log as one unit, in the order of the outputs;
 /// then send <see cref="Messages"/> (messages that must wait for durability come in a later output); then apply; then answer reads.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftOutput
 {
     /// <summary>Identifies the writes of this output, or null if there are none.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>The content of a member's disk from which its core is created.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftRestore
 {
     /// <summary>Term, vote and last known commit index.</summary>

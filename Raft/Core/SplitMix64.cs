@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft;
 
 /// <summary>A small deterministic random generator (Steele, Lea, Flood 2014): the same seed gives the same numbers on every machine.</summary>
 /// <param name="seed">The seed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct SplitMix64(ulong seed)
 {
     // The shared type is internal: only Raft.Core offers a generator to applications.

@@ -1,7 +1,6 @@
 namespace Quorleans.Raft;
 
 /// <summary>A Raft term (paper §5.1): a logical clock that starts at 0 (no term yet) and never decreases.</summary>
-/// <param name="Value">The term's number.</param>
 public readonly record struct Term(long Value) : IComparable<Term>
 {
     /// <summary>The term before any election.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.Raft.Storage;
 
 namespace Quorleans.Raft.Node;
@@ -6,6 +7,7 @@ namespace Quorleans.Raft.Node;
 /// Runs a node's loop, the I/O of its log and its work with snapshot files. Production uses <see cref="NodeThreads"/>. A simulator runs the same code
 /// on one thread, in an order that it chooses.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeScheduler : ILogExecutor, IAsyncDisposable
 {
     /// <summary>

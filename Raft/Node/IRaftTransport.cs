@@ -4,7 +4,6 @@ namespace Quorleans.Raft.Node;
 public interface IRaftTransport
 {
     /// <summary>Sends a request and waits for its answer. Must return at once. It may lose, delay, repeat or reorder requests.</summary>
-    /// <param name="group">The group.</param>
     /// <param name="to">The receiving member and its node.</param>
     /// <param name="kind">The request's kind, which the frame contains, too: for transports with a method for each kind.</param>
     /// <param name="frame">The encoded request. It must not change any more.</param>
@@ -15,7 +14,6 @@ public interface IRaftTransport
     /// Whether a group's requests may be in a batch with those of other groups. A batch is answered as a whole, so a group with a network
     /// path of its own must stay out: one path would delay the other. Default: true.
     /// </summary>
-    /// <param name="group">The group.</param>
     bool CanBatch(GroupId group) => true;
 
     /// <summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Node;
 
 /// <summary>Clients' pending and rejected requests on a node. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoadStatistics
 {
     private readonly Admission _admission;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.Raft.Node;
@@ -11,6 +12,7 @@ namespace Quorleans.Raft.Node;
 /// They keep their quarter if the data exceeds its limit, because deletions need a log, too. A store with files counts only
 /// what must stay in memory as data, and caches its items in the rest of the three quarters.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class NodeMemory
 {
     private readonly string _node;

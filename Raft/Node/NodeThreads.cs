@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.Raft.Storage;
 
 namespace Quorleans.Raft.Node;
@@ -8,6 +9,7 @@ namespace Quorleans.Raft.Node;
 /// unless they may wait for the disk.
 /// </summary>
 /// <param name="name">The node's name, for debuggers.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeThreads(string name) : IClockScheduler, IDiskScheduler
 {
     private const int MaximumFileThreads = 8, MaximumFetchThreads = 16, MaximumScanThreads = 8;

@@ -1,7 +1,6 @@
 namespace Quorleans.Raft.Node;
 
 /// <summary>The answer to a proposal or a query.</summary>
-/// <param name="Status">The outcome.</param>
 /// <param name="Result">The state machine's result, if <see cref="OutcomeStatus.Ok"/>.</param>
 /// <param name="Leader">
 /// The leader's node as far as this replica knows, or null. With <see cref="OutcomeStatus.Ok"/>, null means that this replica is the leader;

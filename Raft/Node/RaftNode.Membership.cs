@@ -10,7 +10,6 @@ public sealed partial class RaftNode
     /// Changes a group's configuration. Only the leader's node accepts it. The task completes when the change is committed, or when this replica can
     /// no longer learn its outcome.
     /// </summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="change">The change. Its <see cref="MembershipChange.Expected"/> is the index of the configuration in <see cref="GetStateAsync"/>.</param>
     public Task<MembershipOutcome> ChangeMembershipAsync(string group, MembershipChange change)
     {
@@ -27,11 +26,9 @@ public sealed partial class RaftNode
     /// The newest member of a group that this disk has been, or null. If the disk has no replica of the group, the member was removed or its log is
     /// lost.
     /// </summary>
-    /// <param name="group">The group's name.</param>
     public LedgerEntry? FindPast(string group) => _ledger.Find(group);
 
     /// <summary>Creates this node's replica of a group that has never run here. The task completes when the replica is durable.</summary>
-    /// <param name="id">The group.</param>
     /// <param name="self">This node's member id in it.</param>
     /// <param name="initial">The group's initial configuration, the same on all its nodes.</param>
     /// <param name="machine">Its state machine, empty.</param>
@@ -39,7 +36,6 @@ public sealed partial class RaftNode
     public Task CreateGroupAsync(GroupId id, MemberId self, Membership initial, IStateMachine machine) => CreateReplicaAsync(id, self, initial, machine);
 
     /// <summary>Creates this node's replica of a group that has never run here, with a state machine from the node's factory.</summary>
-    /// <param name="id">The group.</param>
     /// <param name="self">This node's member id in it.</param>
     /// <param name="initial">The group's initial configuration, the same on all its nodes.</param>
     /// <exception cref="RaftRefusedException">The group has run here before, or a leader has already asked for this replica.</exception>

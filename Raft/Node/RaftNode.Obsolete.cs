@@ -8,7 +8,6 @@ public sealed partial class RaftNode
     public const int MaximumFramesTogether = MaximumBatchFrames;
 
     /// <summary>The earlier name of <see cref="ProposeBatchesAsync"/>.</summary>
-    /// <param name="batches">The commands.</param>
     /// <param name="patience">The timeout for all outcomes.</param>
     [Obsolete($"Use {nameof(ProposeBatchesAsync)}.")]
     public Task<Task<Outcome>[]> ProposeTogetherAsync(IReadOnlyList<GroupBatch> batches, TimeSpan patience) => ProposeBatchesAsync(batches, patience);

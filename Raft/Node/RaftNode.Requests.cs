@@ -15,7 +15,6 @@ public sealed partial class RaftNode
     /// <summary>
     /// Proposes a command. The task completes when the command is applied here, or when this replica can no longer learn its outcome.
     /// </summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="incarnation">The group's incarnation, or 0 for any.</param>
     /// <param name="payload">The command; must not change any more.</param>
     /// <param name="notBefore">The earliest log time of the entry. If the group's log time is earlier, it is set forward.</param>
@@ -29,7 +28,6 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Proposes commands to several groups, which share one write to the log.</summary>
-    /// <param name="batches">The commands.</param>
     /// <param name="timeout">The timeout for all outcomes. A group that cannot commit delays the others by this time at most.</param>
     /// <returns>A task for each command, in their order. Those that exceeded the timeout may still be running.</returns>
     public async Task<Task<Outcome>[]> ProposeBatchesAsync(IReadOnlyList<GroupBatch> batches, TimeSpan timeout)
@@ -58,7 +56,6 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Answers a linearizable read.</summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="incarnation">The group's incarnation, or 0 for any.</param>
     /// <param name="payload">The request; must not change any more.</param>
     /// <param name="onFollower">Whether a follower may answer it. This relieves the leader of the look-up and costs a round trip.</param>
@@ -107,7 +104,6 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Handles another member's request.</summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="frame">The encoded request; must not change any more.</param>
     /// <returns>The encoded answer.</returns>
     /// <exception cref="RaftRefusedException">The request is for another cluster, group incarnation or member, or the node has stopped.</exception>
@@ -202,12 +198,10 @@ public sealed partial class RaftNode
     /// faster than waking another thread.
     /// </summary>
     /// <param name="deliver">Passes the messages to the nodes. Must be quick and must not wait.</param>
-    /// <param name="argument">Its argument.</param>
     public static void Deliver<T>(Action<T> deliver, T argument) => Deliver(deliver, argument, answersOnLoop: false);
 
     /// <inheritdoc cref="Deliver{T}(Action{T}, T)"/>
     /// <param name="deliver">Passes the messages to the nodes. Must be quick and must not wait.</param>
-    /// <param name="argument">Its argument.</param>
     /// <param name="answersOnLoop">
     /// Whether the tasks of requests that <paramref name="deliver"/> makes are completed on the node's loop, which saves waking another thread. What follows them must then be as
     /// quick as <paramref name="deliver"/>.
@@ -223,8 +217,6 @@ public sealed partial class RaftNode
     /// Unlike <see cref="Deliver{T}(Action{T}, T, bool)"/>, it never runs the loop on the calling thread, which may belong to a grain.
     /// </summary>
     /// <param name="request">Passes the requests to the node.</param>
-    /// <param name="argument">Its argument.</param>
-    /// <returns>Its result.</returns>
     public static TResult AnswerOnLoop<T, TResult>(Func<T, TResult> request, T argument)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -246,7 +238,6 @@ public sealed partial class RaftNode
     /// <summary>
     /// The state of a replica, or null if this node has none of the group. It is also available for failed replicas and stopped nodes.
     /// </summary>
-    /// <param name="group">The group's name.</param>
     public async Task<ReplicaState?> GetStateAsync(string group)
     {
         if (!_ports.TryGetValue(group, out ReplicaPort? port)) return null;
@@ -263,7 +254,6 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Calls a function with a group's state machine on the loop, so that the state machine does not change meanwhile.</summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="look">Receives the state machine, whether this replica is the leader, and the group's log time. Must be quick.</param>
     /// <exception cref="RaftRefusedException">There is no running replica of the group.</exception>
     public Task<T> LookAsync<T>(string group, Func<IStateMachine, bool, LogTime, T> look)
@@ -278,7 +268,6 @@ public sealed partial class RaftNode
     /// <summary>
     /// Transfers a group's leadership to the member on another node. Returns when the transfer has begun. The state shows the new leader.
     /// </summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="node">The node of the next leader.</param>
     public Task<TransferStatus> TransferLeadershipAsync(string group, string node)
     {
@@ -292,7 +281,6 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Sets a group's log time forward, if this node leads the group and its log time is earlier.</summary>
-    /// <param name="group">The group's name.</param>
     /// <param name="time">The log time of another group, whose deadlines must keep their meaning here.</param>
     public void RaiseTime(string group, LogTime time)
     {

@@ -76,13 +76,11 @@ public sealed partial class RaftNode : IAsyncDisposable
     internal IThreadPoolWorkItem Loop => _inbox.Loop;
 
     /// <summary>Opens a node's log, loads its replicas, and starts its clock.</summary>
-    /// <param name="options">The node's options.</param>
     /// <param name="disk">The node's data directory, locked by the caller.</param>
     /// <param name="transport">Delivers messages to other nodes.</param>
     /// <param name="machines">Creates the state machine of a group.</param>
     /// <param name="logger">Receives reports of failures.</param>
     /// <param name="scheduler">Runs the node's work; null for <see cref="NodeThreads"/>. The node disposes it.</param>
-    /// <returns>The node, running.</returns>
     /// <exception cref="NodeDirectoryException">The files were written by a newer program, or do not fit into memory.</exception>
     /// <exception cref="LogCorruptException">The log is damaged at or before an acknowledged entry. The node does not start.</exception>
     /// <exception cref="DiskException">The disk failed.</exception>

@@ -72,7 +72,7 @@ public sealed record RaftNodeOptions
     /// <summary>Returns the seed for a replica's election timeouts and request numbers. It must differ at each start.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => (ulong)Random.Shared.NextInt64();
 
-    /// <summary>The clock that drives the ticks.</summary>
+    /// <summary>The clock that drives the ticks. Default: the system's.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>

@@ -13,7 +13,6 @@ public sealed class RaftRefusedException : Exception
 
     /// <summary>Creates the exception for an invalid message.</summary>
     /// <param name="error">The error in the message.</param>
-    /// <param name="message">The error message.</param>
     public RaftRefusedException(MessageError error, string message) : base(message) => Error = error;
 
     /// <summary>The error in the message; None if there was another reason.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Node;
 
 /// <summary>The number of requests and messages that a node sent to others since its start. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TrafficStatistics
 {
     private long _requests;

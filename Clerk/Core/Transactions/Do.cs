@@ -4,52 +4,40 @@ using Quorleans.KeyValue;
 namespace Quorleans.Clerk;
 
 /// <summary>Operations for a <see cref="Txn"/>.</summary>
+/// <remarks>
+/// Text is encoded as UTF-8. Text with an unpaired surrogate throws <see cref="ClerkException"/> with <see cref="ClerkError.Invalid"/>.
+/// </remarks>
 public static class Do
 {
     /// <summary>Sets a key.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
     public static TransactionStep Put(string key, string value) => Put(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)));
 
     /// <summary>Appends to a key's value, or to the empty value if there is none. If the new value exceeds the limit, the whole transaction fails.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The text to append.</param>
     public static TransactionStep Append(string key, string value) =>
         Append(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)));
 
     /// <summary>Removes a key.</summary>
-    /// <param name="key">The key.</param>
     public static TransactionStep Delete(string key) => Delete(ClerkText.Encode(key, nameof(key)));
 
     /// <summary>Reads a key, including changes by earlier operations of the transaction.</summary>
-    /// <param name="key">The key.</param>
     public static TransactionStep Get(string key) => Get(ClerkText.Encode(key, nameof(key)));
 
     /// <summary>Adds to a number, which is the key's value as decimal text. A missing key counts as 0. The result's value is the sum.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="amount">The number to add; negative to subtract.</param>
     public static TransactionStep Increment(string key, long amount = 1) => Increment(ClerkText.Encode(key, nameof(key)), amount);
 
     /// <summary>Sets a key only if it has no value.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
     public static TransactionStep PutIfAbsent(string key, string value) => PutIfAbsent(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)));
 
     /// <summary>Appends to a key's value, unless that would become longer than a limit.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The text to append.</param>
     /// <param name="maxBytes">The maximum length of the new value, in bytes.</param>
     public static TransactionStep Append(string key, string value, int maxBytes) => Append(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)), maxBytes);
 
     /// <summary>Sets a key that expires. A later put removes the expiry; appends and increments do not.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
     /// <param name="timeToLive">The key is removed after this time: 1 ms to ten years.</param>
     public static TransactionStep Put(string key, string value, TimeSpan timeToLive) => Put(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)), timeToLive);
 
     /// <summary>Sets a key that expires with a lease.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
     /// <param name="lease">The lease's number. It must have been granted in the key's shard (<see cref="Grant"/>).</param>
     public static TransactionStep Put(string key, string value, long lease) => Put(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)), lease);
 
@@ -65,7 +53,6 @@ public static class Do
     }
 
     /// <summary>Removes a key. The result has the value that it had.</summary>
-    /// <param name="key">The key.</param>
     public static TransactionStep GetAndDelete(string key) => GetAndDelete(ClerkText.Encode(key, nameof(key)));
 
     /// <inheritdoc cref="Increment(string, long)"/>

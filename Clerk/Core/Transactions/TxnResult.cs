@@ -8,7 +8,6 @@ namespace Quorleans.Clerk;
 public sealed record TxnResult(bool Succeeded, IReadOnlyList<TxnStepResult> Steps)
 {
     /// <summary>Decodes the result of a transaction.</summary>
-    /// <param name="transaction">The transaction.</param>
     /// <param name="succeeded">Whether all comparisons were true.</param>
     /// <param name="body">The encoded results; values are slices of it.</param>
     /// <returns>Null if the results do not match the transaction.</returns>
@@ -30,8 +29,6 @@ public sealed record TxnResult(bool Succeeded, IReadOnlyList<TxnStepResult> Step
 }
 
 /// <summary>The result of one operation of a transaction.</summary>
-/// <param name="Kind">The kind of operation.</param>
-/// <param name="Key">Its key.</param>
 /// <param name="Found">Whether the key had a value (get, delete), or the operation's condition was met. True for operations without a condition.</param>
 /// <param name="Version">The key's new version, or the version of the value that was read. After a delete 0.</param>
 /// <param name="Value">The value that the operation returns; empty if there is none.</param>

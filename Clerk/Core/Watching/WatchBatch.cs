@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>Events that were read together. Watches of the same keys share the batch.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchBatch
 {
     private const int EventBytes = 64;

@@ -25,7 +25,6 @@ public enum WatchEventKind
 }
 
 /// <summary>An event of a watch.</summary>
-/// <param name="Kind">The kind.</param>
 /// <param name="Key">The key; empty with <see cref="WatchEventKind.Ready"/> and <see cref="WatchEventKind.Restart"/>.</param>
 /// <param name="Value">The value, or the appended bytes; empty after a removal.</param>
 /// <param name="Version">The key's version. A removal has a version, too.</param>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 using Quorleans.KeyValue;
 
@@ -20,6 +21,7 @@ namespace Quorleans.Clerk;
 /// <para>A slow consumer never delays the others. If too many events wait for it, its watch leaves the common cursor. Later it catches up from the cluster's
 /// window of recent changes.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class WatchHub : IChangeReceiver
 {
     private const int JoinAfterMs = 20;

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
 
 /// <summary>One watch in a <see cref="WatchHub"/>. Its events wait here for their consumer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchMember
 {
     private readonly Queue<WatchBatch> _batches = new();

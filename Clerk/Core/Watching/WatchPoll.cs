@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>
 /// A request for changes to one node, which answers when there are changes. The adapter sends it and reports its outcome to the
 /// <see cref="WatchHub"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchPoll
 {
     internal WatchPoll(WatchCursor cursor, string node, byte[] request, List<ShardCursor> shards, int waitMs, long sentMs) =>

@@ -27,7 +27,7 @@ public sealed record WatchRequest
     /// <summary>The end, exclusive; empty for no upper bound.</summary>
     public ReadOnlyMemory<byte> To { get; init; }
 
-    /// <summary>The position at which to begin. Ignored with a <see cref="Continuation"/>.</summary>
+    /// <summary>The position at which to begin. Ignored with a <see cref="Continuation"/>. Default: <see cref="WatchStart.Now"/>.</summary>
     public WatchStart Start { get; init; }
 
     /// <summary>

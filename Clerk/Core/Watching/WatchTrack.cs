@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>
 /// A consumer's position in a watch. It returns the events one by one, and computes the token after the last one. Used only by the consumer.
 /// </summary>
 /// <param name="member">The watch.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchTrack(WatchMember member)
 {
     private WatchBatch? _batch;

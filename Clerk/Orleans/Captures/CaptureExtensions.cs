@@ -6,8 +6,6 @@ public static class CaptureExtensions
     private const int AtOnce = 1_000;
 
     /// <summary>Captures a consistent snapshot of all keys of all shards. New writes wait for some milliseconds meanwhile.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The capture. Dispose it after use, because the nodes keep old values for it.</returns>
     /// <exception cref="TimeoutException">A group has no leader, or a shard changes hands all the time.</exception>
     /// <exception cref="ShardControllerException">The shard controller does not answer.</exception>
@@ -23,8 +21,6 @@ public static class CaptureExtensions
     /// Removes all keys of a range that exist when it is called, however many. Other operations continue meanwhile, and may see a part of the keys removed. A key that is written at the
     /// same time may remain or not. After a failure, call it again.
     /// </summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="range">The keys.</param>
     /// <param name="cancellationToken">Stops it; some keys are removed then.</param>
     /// <returns>The number of keys that were removed.</returns>
     /// <exception cref="ClerkException">The keys could not be read, or a removal failed. <see cref="ClerkException.Outcome"/> is unknown if some keys may have been removed.</exception>
@@ -48,7 +44,6 @@ public static class CaptureExtensions
     }
 
     /// <summary>Removes keys, a thousand at a time.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="items">The keys, such as a capture returns them.</param>
     /// <param name="cancellationToken">Stops it; some keys are removed then.</param>
     /// <returns>The number of keys that were removed.</returns>

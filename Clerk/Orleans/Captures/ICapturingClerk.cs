@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>A Clerk that can capture consistent snapshots of all keys.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ICapturingClerk
 {
     /// <summary>Captures a consistent snapshot of all keys of all shards.</summary>

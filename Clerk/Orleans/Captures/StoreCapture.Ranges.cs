@@ -11,8 +11,6 @@ public sealed partial class StoreCapture
     private static readonly KeyRange SystemRange = new("$a"u8.ToArray(), "${"u8.ToArray());
 
     /// <summary>Reads a key from the capture.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The value and its version, or not found (version 0).</returns>
     /// <exception cref="InvalidOperationException">The capture was dropped; see <see cref="ScanAsync"/>.</exception>
     public async Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
@@ -24,7 +22,6 @@ public sealed partial class StoreCapture
 
     /// <summary>Reads keys of all shards from the capture, in byte order.</summary>
     /// <param name="scan">The keys; null for all.</param>
-    /// <param name="cancellationToken">Cancels the scan.</param>
     /// <exception cref="InvalidOperationException">The node that held the capture was restarted, or nothing was read for a minute: capture the store again.</exception>
     public async IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan? scan = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -35,7 +32,6 @@ public sealed partial class StoreCapture
 
     /// <summary>Counts keys of the capture. Only numbers are transferred.</summary>
     /// <param name="scan">The keys; null for all.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="InvalidOperationException">The capture was dropped; see <see cref="ScanAsync"/>.</exception>
     public async Task<long> CountAsync(CaptureScan? scan = null, CancellationToken cancellationToken = default)
     {

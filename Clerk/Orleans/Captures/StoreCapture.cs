@@ -38,7 +38,6 @@ public sealed partial class StoreCapture : IAsyncDisposable
     /// <param name="gateways">Connections to single nodes, if the client has some.</param>
     /// <param name="timeout">How long it is tried: groups without a leader and shards that change hands must be waited for.</param>
     /// <param name="time">The clock; null for the system's.</param>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="TimeoutException">A group has no leader, or a shard changes hands all the time; the message says which.</exception>
     /// <exception cref="ShardControllerException">The shard controller does not answer.</exception>
     public static async Task<StoreCapture> OpenAsync(
@@ -60,7 +59,6 @@ public sealed partial class StoreCapture : IAsyncDisposable
 
     /// <summary>Reads a shard in key order.</summary>
     /// <param name="shard">One of <see cref="Shards"/>.</param>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="InvalidOperationException">The node that held the capture was restarted or does not answer, or nothing was read for a minute: capture the store again.</exception>
     public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, CancellationToken cancellationToken = default) => ReadAsync(shard, [], cancellationToken);
 

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 
 namespace Quorleans.Clerk;
@@ -9,6 +10,7 @@ namespace Quorleans.Clerk;
 /// <param name="own">The client's own connections, or a silo's grain factory.</param>
 /// <param name="gateways">Connections to single nodes; null if there are none, which leaves one route.</param>
 /// <param name="time">The clock; null for the system's.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HedgedCalls(IGrainFactory own, INodeGateways? gateways, TimeProvider? time = null)
 {
     /// <summary>The time without an answer after which a query is repeated over another route: 250 ms. It is answered within a second even if three of four routes are dead.</summary>

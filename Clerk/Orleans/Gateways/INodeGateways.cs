@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Clerk;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.Clerk;
 /// is paused or disconnected, these calls hang although the grain's silo is alive, until Orleans evicts the paused silo. With separate connections, a client calls each node through
 /// the node's own gateway, and through another one if that is silent.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeGateways
 {
     /// <summary>The connected gateways. The list only grows, because broken connections are restored.</summary>
@@ -15,4 +18,5 @@ public interface INodeGateways
 /// <param name="Node">The node.</param>
 /// <param name="Grains">Creates grain references whose calls use the connection.</param>
 /// <param name="Connections">Counts its interruptions.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeGateway(string Node, IGrainFactory Grains, ConnectionWatch Connections);

@@ -15,7 +15,7 @@ public interface IJobs
 
     /// <summary>The newest jobs, running and ended.</summary>
     /// <param name="most">The maximum number of jobs.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
     Task<IReadOnlyList<JobView>> ListAsync(int most, CancellationToken cancellationToken = default);
 
     /// <summary>Cancels a job, and waits until it certainly publishes nothing, or has published already.</summary>
@@ -23,8 +23,6 @@ public interface IJobs
     Task<JobView> CancelAsync(string job, CancellationToken cancellationToken = default);
 
     /// <summary>The logs of a job's attempts as text, oldest first: their output, their errors, and how they ended.</summary>
-    /// <param name="job">The job's id.</param>
     /// <param name="task">One task, such as <c>map-3</c>; null: all.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     Task<string> ReadLogAsync(string job, string? task, CancellationToken cancellationToken = default);
 }

@@ -7,7 +7,6 @@ namespace Quorleans.Clerk;
 public static class JobIds
 {
     /// <summary>Creates an id from the time and a random number, such as <c>20261125-221530-7f3a9c01</c>.</summary>
-    /// <param name="time">The clock.</param>
     public static string Create(TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(time);

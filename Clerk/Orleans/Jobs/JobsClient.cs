@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Quorleans.GrainInterfaces;
 using Quorleans.MapReduce.Jobs;
@@ -8,6 +9,7 @@ namespace Quorleans.Clerk;
 /// <param name="grains">A connected Orleans client, or a silo's grain factory.</param>
 /// <param name="time">The clock, for pauses.</param>
 /// <param name="gateways">Connections to single nodes, if the client has any, as further routes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JobsClient(IGrainFactory grains, TimeProvider time, INodeGateways? gateways = null) : IJobs
 {
     private readonly HedgedCalls _calls = new(grains, gateways, time);

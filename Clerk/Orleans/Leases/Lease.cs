@@ -38,9 +38,6 @@ public sealed class Lease : IAsyncDisposable
     public CancellationToken Ended { get; }
 
     /// <summary>Sets a key that lives as long as the lease.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The value's new version.</returns>
     /// <exception cref="ClerkException">The operation failed: <see cref="ClerkError.LeaseNotFound"/> if the lease has ended.</exception>
     public async Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
@@ -51,7 +48,6 @@ public sealed class Lease : IAsyncDisposable
 
     /// <summary>Begins the lease in a key's shard. Afterwards transactions may contain <see cref="Do.Put(string, string, long)"/> with the lease's number for keys of this shard.</summary>
     /// <param name="key">The key, which does not change.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClerkException">The operation failed: <see cref="ClerkError.LeaseNotFound"/> if the lease has ended.</exception>
     public async Task ReachAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
     {

@@ -4,12 +4,15 @@ using Quorleans.KeyValue;
 namespace Quorleans.Clerk;
 
 /// <summary>Leases: keys that exist as long as their lease is renewed.</summary>
+/// <remarks>
+/// A cancelled token ends the wait with <see cref="OperationCanceledException"/>. The outcome of a write is then unknown.
+/// </remarks>
 public static class LeaseExtensions
 {
     /// <summary>Begins a lease that renews itself until it is disposed.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="timeToLive">The lease ends after this time without a renewal, for example because its process has crashed. A second to a day.</param>
     /// <param name="time">The clock for the renewals; null for the system's.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The time to live is below a second or above a day.</exception>
     public static Lease StartLease(this IClerk clerk, TimeSpan timeToLive, TimeProvider? time = null)
     {
         ArgumentNullException.ThrowIfNull(clerk);
@@ -19,9 +22,7 @@ public static class LeaseExtensions
     }
 
     /// <summary>Grants a lease in all shards, for any key and any client. The caller renews it with <see cref="RenewLeaseAsync"/>.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="timeToLive">The lease ends after this time without a renewal.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lease's number, for <see cref="Do.Put(string, string, long)"/>.</returns>
     /// <exception cref="ClerkException">An operation failed.</exception>
     public static async Task<long> GrantLeaseAsync(this IClerk clerk, TimeSpan timeToLive, CancellationToken cancellationToken = default)
@@ -32,18 +33,12 @@ public static class LeaseExtensions
     }
 
     /// <summary>Renews a lease in all shards.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="lease">The lease's number.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>False if it has ended in a shard.</returns>
     /// <exception cref="ClerkException">An operation failed.</exception>
     public static async Task<bool> RenewLeaseAsync(this IClerk clerk, long lease, CancellationToken cancellationToken = default) =>
         Array.TrueForAll(await EverywhereAsync(clerk, key => new TransactionStep(OperationKind.RenewLease, key, default) { Number = lease }, cancellationToken).ConfigureAwait(false), static found => found);
 
     /// <summary>Ends a lease in all shards. Its keys have no value from then on.</summary>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="lease">The lease's number.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Whether it existed.</returns>
     /// <exception cref="ClerkException">An operation failed.</exception>
     public static async Task<bool> RevokeLeaseAsync(this IClerk clerk, long lease, CancellationToken cancellationToken = default) =>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Clerk;
@@ -7,6 +8,7 @@ namespace Quorleans.Clerk;
 /// <param name="nodes">The nodes to ask first for the group's leader. Others are learned from the answers.</param>
 /// <param name="time">For pauses; null for the system's clock.</param>
 /// <param name="gateways">Connections to single nodes, if the client has any, as further routes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<string> nodes, TimeProvider? time = null, INodeGateways? gateways = null) : IGroupAdministrator
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);

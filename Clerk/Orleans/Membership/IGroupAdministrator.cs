@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Clerk;
@@ -6,6 +7,7 @@ namespace Quorleans.Clerk;
 /// Changes the nodes on which a group has its replicas, while it serves. Each call names the desired result and continues from the current state. If it is interrupted because the
 /// caller or the leader fails, the group still works, at most with one learner too many. The same call again completes the change.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IGroupAdministrator
 {
     /// <summary>The group as its leader sees it, with all <see cref="ReplicaStatus.Members"/>.</summary>
@@ -44,6 +46,7 @@ public interface IGroupAdministrator
 }
 
 /// <summary>Options for a change of a group's members.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipOptions
 {
     /// <summary>Whether to continue even if the group then has no live quorum, or if a learner is behind. The cost is reported as a warning.</summary>
@@ -65,6 +68,7 @@ public sealed record MembershipOptions
 }
 
 /// <summary>The steps of a change of members.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembershipStep
 {
     /// <summary>A learner is added.</summary>
@@ -92,10 +96,12 @@ public enum MembershipStep
 /// <param name="Match">The number of entries that the learner has.</param>
 /// <param name="Last">The number of entries in the log.</param>
 /// <param name="SnapshotBytes">The bytes of a snapshot that the learner has received so far; -1 if none is being sent.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipProgress(MembershipStep Step, string Text, long Match = 0, long Last = 0, long SnapshotBytes = -1);
 
 /// <summary>A change of members was refused or made no progress.</summary>
 [GenerateSerializer, Alias("Quorleans.MembershipException")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -17,9 +17,9 @@ public sealed class DistributedCounter
     private readonly string[] _keys;
 
     /// <summary>Names a counter.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="name">The counter's name. Its keys are <c>NAME/0</c>, <c>NAME/1</c>…</param>
-    /// <param name="parts">The number of keys. All users of a counter must name the same.</param>
+    /// <param name="parts">The number of keys, the same for all users of a counter. Default: 16.</param>
+    /// <exception cref="ArgumentException">The name is empty, or there are no parts.</exception>
     public DistributedCounter(IClerk clerk, string name, int parts = 16)
     {
         ArgumentNullException.ThrowIfNull(clerk);
@@ -31,13 +31,11 @@ public sealed class DistributedCounter
 
     /// <summary>Adds to the counter, exactly once.</summary>
     /// <param name="amount">The number to add; negative to subtract.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClerkException">The addition failed.</exception>
     public Task AddAsync(long amount = 1, CancellationToken cancellationToken = default) =>
         _clerk.IncrementAsync(_keys[Random.Shared.Next(_keys.Length)], amount, cancellationToken);
 
     /// <summary>Reads the count. It has every addition that ended before the read began, and may have some of those that run at the same time.</summary>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClerkException">A part could not be read.</exception>
     public async Task<long> ReadAsync(CancellationToken cancellationToken = default)
     {

@@ -11,7 +11,6 @@ namespace Quorleans.Clerk;
 /// await WriteReportAsync(held.Token, held.Lost);
 /// </code>
 /// </summary>
-/// <param name="clerk">The Clerk.</param>
 /// <param name="name">The lock's name. Its keys begin with <c>{NAME}/lock/</c>.</param>
 /// <param name="timeToLive">The lock is free this long after its holder has died. At least a second.</param>
 /// <param name="time">The clock for renewals; null for the system's.</param>
@@ -19,6 +18,7 @@ namespace Quorleans.Clerk;
 /// Each caller puts a key of its own, which lives as long as its lease. The key with the lowest version holds the lock, and every other caller watches the key before its own. So a release wakes one
 /// caller, however many wait.
 /// </remarks>
+/// <exception cref="ArgumentException">The name is empty, or begins with <c>}</c>.</exception>
 public sealed class DistributedLock(IClerk clerk, string name, TimeSpan timeToLive, TimeProvider? time = null)
 {
     private readonly byte[] _prefix = ClerkText.Encode(RecipeKeys.Prefix(name) + "lock/", nameof(name));
@@ -31,14 +31,12 @@ public sealed class DistributedLock(IClerk clerk, string name, TimeSpan timeToLi
 
     /// <summary>Waits for the lock.</summary>
     /// <param name="owner">Any text that says who has the lock: the value of the caller's key.</param>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <returns>The lock. Dispose it to release it.</returns>
     /// <exception cref="ClerkException">The store did not answer, or the caller lost its place, because its lease ended (<see cref="ClerkError.LeaseNotFound"/>).</exception>
     public async Task<HeldLock> AcquireAsync(string owner = "", CancellationToken cancellationToken = default) => (await EnterAsync(owner, waits: true, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock if it is free.</summary>
     /// <param name="owner">Any text that says who has the lock.</param>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <returns>The lock, or null if another caller has it or waits for it.</returns>
     /// <exception cref="ClerkException">The store did not answer.</exception>
     public async Task<HeldLock?> TryAcquireAsync(string owner = "", CancellationToken cancellationToken = default)

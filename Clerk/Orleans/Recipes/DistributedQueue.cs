@@ -15,7 +15,6 @@ namespace Quorleans.Clerk;
 /// await mail.CompleteAsync();
 /// </code>
 /// </summary>
-/// <param name="clerk">The Clerk.</param>
 /// <param name="name">The queue's name. Its keys begin with <c>{NAME}/</c>, and are in one shard.</param>
 /// <param name="timeToLive">Items return to the queue this long after their consumer has died. At least a second.</param>
 /// <param name="time">The clock for renewals; null for the system's.</param>
@@ -23,6 +22,7 @@ namespace Quorleans.Clerk;
 /// Item 7 has the keys <c>{NAME}/items/…7</c>, which is empty, and <c>{NAME}/values/…7</c>. While a consumer has it, <c>{NAME}/claims/…7</c> exists, with the consumer's lease. A search for the next item
 /// reads claims and items alone, without values.
 /// </remarks>
+/// <exception cref="ArgumentException">The name is empty, or begins with <c>}</c>.</exception>
 #pragma warning disable CA1711 // The name is right: it is a queue.
 public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToLive, TimeProvider? time = null) : IAsyncDisposable
 #pragma warning restore CA1711
@@ -35,7 +35,6 @@ public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToL
     private bool _isDisposed;
 
     /// <summary>Adds an item at the end.</summary>
-    /// <param name="value">The item.</param>
     /// <param name="cancellationToken">Cancels the wait; the item may be added or not.</param>
     /// <exception cref="ClerkException">The item was not added, or <see cref="ClerkException.Outcome"/> is unknown.</exception>
     public async Task AddAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
@@ -49,14 +48,12 @@ public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToL
     public Task AddAsync(string value, CancellationToken cancellationToken = default) => AddAsync(ClerkText.Encode(value, nameof(value)), cancellationToken);
 
     /// <summary>Takes the first item that no consumer has, and waits for one if there is none.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <returns>The item. Complete it after its work, or dispose it to give it back.</returns>
     /// <exception cref="ClerkException">The store did not answer.</exception>
     /// <exception cref="ObjectDisposedException">The queue was disposed.</exception>
     public Task<QueueItem> TakeAsync(CancellationToken cancellationToken = default) => UntilDisposedAsync(WaitAsync, cancellationToken);
 
     /// <summary>Takes the first item that no consumer has.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <returns>The item, or null if there is none.</returns>
     /// <exception cref="ClerkException">The store did not answer.</exception>
     /// <exception cref="ObjectDisposedException">The queue was disposed.</exception>

@@ -22,10 +22,9 @@ public sealed class DistributedRateLimiter
     private readonly Txn _take;
 
     /// <summary>Names a limit.</summary>
-    /// <param name="clerk">The Clerk.</param>
     /// <param name="name">The key that counts the permits. It expires with the period.</param>
     /// <param name="permits">The number of permits in a period.</param>
-    /// <param name="period">The length of a period.</param>
+    /// <exception cref="ArgumentException">The name is empty, or the permits or the period are not above zero.</exception>
     public DistributedRateLimiter(IClerk clerk, string name, int permits, TimeSpan period)
     {
         ArgumentNullException.ThrowIfNull(clerk);
@@ -48,7 +47,6 @@ public sealed class DistributedRateLimiter
     }
 
     /// <summary>Takes a permit, and waits for the next period if this one has none left.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="ClerkException">The store did not answer.</exception>
     public async Task AcquireAsync(CancellationToken cancellationToken = default)
     {

@@ -9,10 +9,10 @@ namespace Quorleans.Clerk;
 /// await scheduler.RunAsync(Environment.MachineName, (term, stop) => ScheduleAsync(term.Token, stop), stoppingToken);
 /// </code>
 /// </summary>
-/// <param name="clerk">The Clerk.</param>
 /// <param name="name">The election's name. Its keys are those of the <see cref="DistributedLock"/> with this name.</param>
 /// <param name="timeToLive">Another candidate leads this long after the leader has died. At least a second.</param>
 /// <param name="time">The clock for renewals; null for the system's.</param>
+/// <exception cref="ArgumentException">The name is empty, or begins with <c>}</c>.</exception>
 public sealed class LeaderElection(IClerk clerk, string name, TimeSpan timeToLive, TimeProvider? time = null)
 {
     private readonly DistributedLock _lock = new(clerk, name, timeToLive, time);
@@ -63,7 +63,6 @@ public sealed class LeaderElection(IClerk clerk, string name, TimeSpan timeToLiv
     }
 
     /// <summary>Returns the leader, and then each change of it.</summary>
-    /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <returns>The candidate's name; null while there is no leader.</returns>
     public async IAsyncEnumerable<string?> WatchLeaderAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

@@ -25,7 +25,6 @@ public sealed class QueueItem : IAsyncDisposable
     public CancellationToken Lost => _lease.Ended;
 
     /// <summary>Removes the item from the queue, because its work is done.</summary>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>
     /// False if this process does not have the item any more. After a call with an unknown outcome, that call may have completed it; otherwise another consumer processes it again.
     /// </returns>

@@ -4,8 +4,6 @@ using System.Text;
 namespace Quorleans.Hosting;
 
 /// <summary>A user's name and password, which a client sends to nodes.</summary>
-/// <param name="User">The name.</param>
-/// <param name="Password">The password.</param>
 public sealed record ClusterCredentials(string User, string Password)
 {
     /// <summary>The environment variables that a client reads.</summary>

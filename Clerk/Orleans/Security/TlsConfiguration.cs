@@ -15,7 +15,6 @@ public sealed record TlsConfiguration
     public required string Key { get; init; }
 
     /// <summary>The files of a node's process.</summary>
-    /// <param name="node">The node.</param>
     public TlsConfiguration For(string node) => this with
     {
         Certificate = Certificate.Replace(Name, node, StringComparison.Ordinal), Key = Key.Replace(Name, node, StringComparison.Ordinal),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
@@ -7,6 +8,7 @@ namespace Quorleans.Clerk;
 /// The shard controller: the groups, their nodes, and the target owner of each shard. A command is complete when it returns. The moves that follow from
 /// it run in the background, while shards are served; <see cref="GetMapAsync"/> shows them.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IShardController
 {
     /// <summary>Adds groups and distributes the shards evenly, with as few moves as possible.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Security.Cryptography;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
@@ -10,6 +11,7 @@ namespace Quorleans.Clerk;
 /// <param name="grains">A connected Orleans client, or a silo's grain factory.</param>
 /// <param name="gateways">Connections to single nodes, if the client has any, as further routes.</param>
 /// <param name="time">The clock; null for the system's.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardController(IGrainFactory grains, INodeGateways? gateways = null, TimeProvider? time = null) : IShardController, IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10), Pause = TimeSpan.FromMilliseconds(200);

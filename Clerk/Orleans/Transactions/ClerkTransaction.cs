@@ -3,7 +3,10 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Clerk;
 
-/// <summary>The keys for the code of <see cref="TransactionExtensions.TransactAsync(IClerk, Func{ClerkTransaction, Task}, CancellationToken)"/> sees them. Not thread-safe.</summary>
+/// <summary>
+/// The reads and writes of the code in
+/// <see cref="TransactionExtensions.TransactAsync(IClerk, Func{ClerkTransaction, Task}, CancellationToken)"/>. Not thread-safe.
+/// </summary>
 public sealed class ClerkTransaction
 {
     private readonly IClerk _clerk;
@@ -15,7 +18,6 @@ public sealed class ClerkTransaction
     internal ClerkTransaction(IClerk clerk, CancellationToken cancellationToken) => (_clerk, _cancellationToken) = (clerk, cancellationToken);
 
     /// <summary>Reads a key, with the transaction's own writes. A repeated read returns the same.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The value and its version, or not found. A value that the transaction has written has version 0.</returns>
     /// <exception cref="ClerkException">The read failed.</exception>
     public async Task<GetResult> GetAsync(ReadOnlyMemory<byte> key)
@@ -29,7 +31,6 @@ public sealed class ClerkTransaction
     }
 
     /// <summary>Reads a key's value as text.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The value, or null if there is none.</returns>
     /// <exception cref="ClerkException">The read failed, or the value is not UTF-8.</exception>
     public async Task<string?> GetStringAsync(string key)
@@ -39,13 +40,11 @@ public sealed class ClerkTransaction
     }
 
     /// <summary>Reads a number, which is the key's value as decimal text. A missing key counts as 0.</summary>
-    /// <param name="key">The key.</param>
     /// <exception cref="ClerkException">The read failed.</exception>
     /// <exception cref="FormatException">The value is not a number.</exception>
     public async Task<long> GetNumberAsync(string key) => await GetStringAsync(key).ConfigureAwait(false) is { } text ? long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : 0;
 
     /// <summary>Sets a key at the end of the transaction.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="value">The value. Must not change until the transaction has ended.</param>
     public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => _written[key] = Do.Put(key, value);
 
@@ -53,18 +52,13 @@ public sealed class ClerkTransaction
     public void Put(string key, string value) => Put(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)));
 
     /// <summary>Sets a key to a number, as decimal text.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The number.</param>
     public void Put(string key, long value) => Put(key, value.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Sets a key that expires, at the end of the transaction.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
     /// <param name="timeToLive">The key is removed after this time: 1 ms to ten years.</param>
     public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan timeToLive) => _written[key] = Do.Put(key, value, timeToLive);
 
     /// <summary>Removes a key at the end of the transaction.</summary>
-    /// <param name="key">The key.</param>
     public void Delete(ReadOnlyMemory<byte> key) => _written[key] = Do.Delete(key);
 
     /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>

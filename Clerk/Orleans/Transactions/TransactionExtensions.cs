@@ -19,8 +19,6 @@ public static class TransactionExtensions
     /// </code>
     /// The code may run several times, so it must have no effects of its own. While it runs, the values that it has read may be inconsistent; then it runs again, even if it has thrown an exception.
     /// </remarks>
-    /// <param name="clerk">The Clerk.</param>
-    /// <param name="body">The code.</param>
     /// <param name="cancellationToken">Stops the repetition, and cancels the wait. If the writes were sent, they may have happened.</param>
     /// <exception cref="ClerkException">An operation failed. Its outcome says whether the writes may have happened.</exception>
     public static Task TransactAsync(this IClerk clerk, Func<ClerkTransaction, Task> body, CancellationToken cancellationToken = default)

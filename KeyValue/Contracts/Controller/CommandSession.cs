@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -8,6 +10,7 @@ namespace Quorleans.KeyValue;
 /// <param name="Sequence">The client's number for the command, from 1 on, the same in every retry.</param>
 /// <param name="Floor">All commands of the client up to this number are acknowledged. Below <paramref name="Sequence"/>.</param>
 /// <param name="DeadlineMs">The last log time of the controller's group, in milliseconds, at which it may be applied, the same in every retry. 0: none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CommandSession(ClientId Client, long Sequence, long Floor = 0, long DeadlineMs = 0)
 {
     /// <summary>Whether there is no session.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -32,6 +33,7 @@ namespace Quorleans.KeyValue;
 /// groups   = u count (u gid  u incarnation  phase(1 byte)  u version  u count node*)*
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class ControllerCodec
 {
     /// <summary>The format that this program writes, and the newest that it reads.</summary>

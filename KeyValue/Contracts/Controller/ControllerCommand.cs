@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
 /// <summary>A command of the shard controller.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ControllerCommand
 {
     private protected ControllerCommand()
@@ -35,6 +37,7 @@ public abstract record ControllerCommand
 
 /// <summary>Adds groups and redistributes the shards.</summary>
 /// <param name="Groups">The groups, by ascending gid.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JoinCommand(ImmutableArray<JoiningGroup> Groups) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -43,6 +46,7 @@ public sealed record JoinCommand(ImmutableArray<JoiningGroup> Groups) : Controll
 
 /// <summary>Removes groups and redistributes the shards.</summary>
 /// <param name="Gids">The groups, ascending.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaveCommand(ImmutableArray<int> Gids) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -52,6 +56,7 @@ public sealed record LeaveCommand(ImmutableArray<int> Gids) : ControllerCommand
 /// <summary>Moves one shard to a group. The next redistribution may move it again.</summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="Gid">The group.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MoveCommand(ShardId Shard, int Gid) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -59,6 +64,7 @@ public sealed record MoveCommand(ShardId Shard, int Gid) : ControllerCommand
 }
 
 /// <summary>Redistributes the shards over the existing groups.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RebalanceCommand : ControllerCommand
 {
     /// <inheritdoc/>
@@ -70,6 +76,7 @@ public sealed record RebalanceCommand : ControllerCommand
 /// old one.
 /// </summary>
 /// <param name="Node">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RegisterNodeCommand(ControllerNode Node) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -78,6 +85,7 @@ public sealed record RegisterNodeCommand(ControllerNode Node) : ControllerComman
 
 /// <summary>Removes a node. Refused while the node hosts a group.</summary>
 /// <param name="Name">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveNodeCommand(string Name) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -91,6 +99,7 @@ public sealed record RemoveNodeCommand(string Name) : ControllerCommand
 /// <param name="Shard">The shard.</param>
 /// <param name="Move">The move's id.</param>
 /// <param name="IsCommitted">Whether it was committed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MoveOverCommand(ShardId Shard, long Move, bool IsCommitted) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -100,6 +109,7 @@ public sealed record MoveOverCommand(ShardId Shard, long Move, bool IsCommitted)
 /// <summary>A group has its first leader.</summary>
 /// <param name="Gid">The group.</param>
 /// <param name="Incarnation">Its incarnation.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GroupActiveCommand(int Gid, long Incarnation) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -111,6 +121,7 @@ public sealed record GroupActiveCommand(int Gid, long Incarnation) : ControllerC
 /// <param name="Incarnation">Its incarnation.</param>
 /// <param name="Version">The index of that membership in the group's log; an older one than the known one has no effect.</param>
 /// <param name="Nodes">Its nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembersChangedCommand(int Gid, long Incarnation, long Version, ImmutableArray<ControllerNode> Nodes) : ControllerCommand
 {
     /// <inheritdoc/>
@@ -121,6 +132,7 @@ public sealed record MembersChangedCommand(int Gid, long Incarnation, long Versi
 /// <param name="Gid">The group.</param>
 /// <param name="Incarnation">Its incarnation.</param>
 /// <param name="Node">The node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GroupCleanedCommand(int Gid, long Incarnation, string Node) : ControllerCommand
 {
     /// <inheritdoc/>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The limits of a shard controller. They never change, because all replicas must accept and refuse the same commands.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ControllerLimits
 {
     /// <summary>The maximum length of a node's name in bytes.</summary>

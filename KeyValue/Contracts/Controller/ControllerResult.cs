@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The result of a command.</summary>
 /// <param name="Status">The outcome.</param>
 /// <param name="Number">The number of the newest configuration after it.</param>
 /// <param name="Subject">The gid, shard or node's name that caused a refusal; empty if the status suffices.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ControllerResult(ControllerStatus Status, long Number, string Subject = "")
 {
     /// <summary>Describes the outcome and the remedy.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// The outcome of a command or a query of the shard controller. The numbers are part of messages and snapshots. A refused command changes nothing.
 /// <see cref="DeadlinePassed"/>, <see cref="Stale"/> and <see cref="Busy"/> do not consume the sequence number. All others do, and every retry gets the same answer.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ControllerStatus : byte
 {
     /// <summary>No answer; never encoded.</summary>

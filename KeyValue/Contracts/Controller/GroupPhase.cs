@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The phase of a replica group's incarnation. The numbers are part of messages and snapshots.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum GroupPhase : byte
 {
     /// <summary>No phase; never encoded.</summary>

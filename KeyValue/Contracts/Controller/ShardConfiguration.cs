@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -9,6 +10,7 @@ namespace Quorleans.KeyValue;
 /// <param name="Number">0, 1, 2…; 0 has no groups.</param>
 /// <param name="Shards">The gid for each shard; 0 for none.</param>
 /// <param name="Groups">The groups, by ascending gid.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardConfiguration(long Number, ImmutableArray<int> Shards, ImmutableArray<ConfigurationGroup> Groups)
 {
     /// <summary>Its size as <see cref="ControllerLimits.MaxHistoryCells"/> counts it.</summary>
@@ -57,4 +59,5 @@ public sealed record ShardConfiguration(long Number, ImmutableArray<int> Shards,
 /// <param name="Gid">Its number.</param>
 /// <param name="Incarnation">The index of the controller's entry that created it.</param>
 /// <param name="Nodes">The names of its nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ConfigurationGroup(int Gid, long Incarnation, ImmutableArray<string> Nodes);

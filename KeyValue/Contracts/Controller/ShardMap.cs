@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -12,6 +13,7 @@ namespace Quorleans.KeyValue;
 /// <param name="Groups">The existing groups, by ascending gid: Joining, Active and Leaving.</param>
 /// <param name="Gone">The removed groups, with the nodes that still have data of them, oldest first.</param>
 /// <param name="Nodes">The registered nodes, by name (ordinal).</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardMap(
     long Revision, long Number, ImmutableArray<ShardPlace> Shards, ImmutableArray<GroupPlace> Groups, ImmutableArray<GroupPlace> Gone,
     ImmutableArray<ControllerNode> Nodes)
@@ -63,6 +65,7 @@ public sealed record ShardMap(
 /// identify a move. It increases <paramref name="Epoch"/> by one.
 /// </param>
 /// <param name="MoveTo">The gid of the move's destination, or 0. The source is <paramref name="Owner"/>; if that is 0, the destination starts with an empty shard.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardPlace(int Owner, long Epoch, int Target, long Move, int MoveTo)
 {
     /// <summary>Whether a move is in progress.</summary>
@@ -78,6 +81,7 @@ public readonly record struct ShardPlace(int Owner, long Epoch, int Target, long
 /// <param name="Phase">Its phase.</param>
 /// <param name="Version">The index, in the group's log, of the membership in <paramref name="Nodes"/>; 0: the first one.</param>
 /// <param name="Nodes">Its nodes; for a removed group, those that still have data of it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct GroupPlace(int Gid, long Incarnation, GroupPhase Phase, long Version, ImmutableArray<ControllerNode> Nodes)
 {
     /// <summary>Whether the group is in the newest configuration.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -16,6 +17,7 @@ namespace Quorleans.KeyValue;
 /// </code>
 /// Only the store interprets the contents. A span of deltas <c>from..to</c> counts the shard's operations since the copy's start.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct HandoffCommand
 {
     /// <summary>The kind of step.</summary>

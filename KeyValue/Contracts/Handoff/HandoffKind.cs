@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>A step of a hand-off. The numbers are part of the log's format. The steps up to <see cref="Release"/> belong to the source, the others to the destination.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum HandoffKind : byte
 {
     /// <summary>No step; never encoded.</summary>
@@ -38,6 +41,7 @@ public enum HandoffKind : byte
 }
 
 /// <summary>The outcome of a step when it was applied. The numbers are part of messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum HandoffOutcome : byte
 {
     /// <summary>No answer; never encoded.</summary>

@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// The size of a hand-off's steps, and the condition for the freeze. They do not affect results, so replicas and groups may use different ones.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HandoffLimits
 {
     /// <summary>The defaults.</summary>

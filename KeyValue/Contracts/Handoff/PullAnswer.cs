@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
 /// <summary>The kinds of a source's answer to a <see cref="PullRequest"/>. The numbers are part of messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PullKind : byte
 {
     /// <summary>No answer; never encoded.</summary>
@@ -47,6 +49,7 @@ public enum PullKind : byte
 ///        | nothing                                                                others
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PullAnswer
 {
     /// <summary>The kind of answer.</summary>

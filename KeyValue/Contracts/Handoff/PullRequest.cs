@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>A destination's progress with a move. The numbers are part of the message format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ImportStage : byte
 {
     /// <summary>The destination has no data of it.</summary>
@@ -23,6 +26,7 @@ public enum ImportStage : byte
 /// request = 0x12  version(1 byte)  move  stage(1 byte)  u attempt  u start  u next  bytes position
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PullRequest
 {
     /// <summary>The move.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace Quorleans.KeyValue;
 /// <param name="From">The current owner; none: the destination starts with an empty shard.</param>
 /// <param name="To">The new owner.</param>
 /// <param name="Epoch">The shard's epoch at the destination: one more than at the source; 1 for the first owner.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardMove(long Id, ShardId Shard, GroupRef From, GroupRef To, long Epoch)
 {
     /// <inheritdoc/>
@@ -21,10 +24,12 @@ public readonly record struct ShardMove(long Id, ShardId Shard, GroupRef From, G
 /// <param name="AbortWanted">
 /// Whether to abort it if the source has not frozen the shard yet. The source's log decides: either the abort or the freeze comes first.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MoveOrder(ShardMove Move, bool AbortWanted = false);
 
 /// <summary>The part of the controller's newest configuration that drivers of moves need.</summary>
 /// <param name="Index">The index in the controller's log. The view with the higher index is newer.</param>
 /// <param name="Moves">The moves in progress, of this group or of all, in any order.</param>
 /// <param name="Epochs">Each shard's committed epoch, by shard number; 0: it never had an owner.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ControllerView(long Index, IReadOnlyList<MoveOrder> Moves, IReadOnlyList<long> Epochs);

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The state of a shard in one replica group. The numbers are part of snapshots and messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShardPhase : byte
 {
     /// <summary>The group serves the shard, and no move of it has begun here.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>One replica's state of a shard and its move. The driver's decisions depend on it, and the command <c>shards</c> shows it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ShardStatus
 {
     /// <summary>The shard.</summary>

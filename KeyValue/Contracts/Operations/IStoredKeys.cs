@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// The keys that operations read and change. The store's shards implement it. <see cref="OperationTable.Execute"/> is written against it, so an operation is defined once.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStoredKeys
 {
     /// <summary>Reads a key.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>Describes an operation on a key: an entry of <see cref="OperationTable"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OperationInfo
 {
     /// <summary>The kind.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The result of an operation.</summary>
 /// <param name="status">The outcome.</param>
 /// <param name="version">The version, or 0.</param>
 /// <param name="value">The value that it returns.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct OperationReply(OperationStatus status, long version, ReadOnlySpan<byte> value = default)
 {
     /// <summary>The outcome.</summary>

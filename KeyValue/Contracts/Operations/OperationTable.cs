@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.KeyValue;
@@ -73,6 +74,7 @@ public enum OperationKind : byte
 /// All operations on keys. Codecs, validation, the store, transactions, the Clerk and the console read this table. A new operation therefore needs a number
 /// above and two entries here: its description and its execution. The compiler reports a missing one. CONTRIBUTING.md lists the other steps.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OperationTable
 {
     /// <summary>The longest time to live: ten years.</summary>

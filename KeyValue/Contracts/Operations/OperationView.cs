@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>An operation on a key as it is read from a batch or a transaction; key and value are slices of that.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct OperationView
 {
     /// <summary>The kind of operation.</summary>

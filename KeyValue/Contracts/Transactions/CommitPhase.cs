@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -10,6 +12,7 @@ namespace Quorleans.KeyValue;
 /// </code>
 /// A client that waits too long for a lock asks the primary with <see cref="Resolve"/>, which records "aborted" if there is no decision yet.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommitPhase : byte
 {
     /// <summary>No step; never encoded.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace Quorleans.KeyValue;
 /// </code>
 /// The transaction (<see cref="TransactionCodec"/>) has the comparisons and operations of one shard, and no second list. The operation's key only selects the shard.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct CommitStep
 {
     /// <summary>The step.</summary>

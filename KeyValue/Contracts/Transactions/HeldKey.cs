@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace Quorleans.KeyValue;
 /// <param name="Transaction">The transaction.</param>
 /// <param name="Primary">The shard that decides whether it is committed.</param>
 /// <param name="Shard">The shard of the key.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HeldKey(TransactionId Transaction, ShardId Primary, ShardId Shard)
 {
     /// <summary>Encodes it.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// <see cref="OperationKind.Get"/> of its key.
 /// </summary>
 /// <param name="body">The encoded transaction.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct TransactionAccesses(ReadOnlySpan<byte> body)
 {
     private TransactionReader _reader = new(body);

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -10,6 +12,7 @@ namespace Quorleans.KeyValue;
 /// The operation that carries it has the first key that it names as its own key, which decides the shard; all other keys must be of the same shard. Its
 /// result's body is a batch of results, one for each step of the branch that ran.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransactionCodec
 {
     /// <summary>Encodes a transaction.</summary>

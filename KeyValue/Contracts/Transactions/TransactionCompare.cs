@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The property of a key that a transaction compares. The numbers are part of logs and messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CompareTarget : byte
 {
     /// <summary>No comparison; never encoded.</summary>
@@ -33,9 +36,7 @@ public enum CompareOperator : byte
 }
 
 /// <summary>One comparison of a transaction, as the Clerk sends it.</summary>
-/// <param name="Key">The key.</param>
 /// <param name="Target">The compared property of the key.</param>
-/// <param name="Operator">The comparison operator.</param>
 /// <param name="Version">The number to compare a version with.</param>
 /// <param name="Value">The bytes to compare a value with.</param>
 public readonly record struct TransactionCompare(
@@ -43,12 +44,12 @@ public readonly record struct TransactionCompare(
 {
     /// <summary>Whether it is true.</summary>
     /// <param name="version">The key's version; 0 when it is missing.</param>
-    /// <param name="value">The key's value.</param>
     public bool Holds(long version, ReadOnlySpan<byte> value) =>
         new TransactionCompareView { Target = Target, Operator = Operator, Version = Version, Value = Value.Span }.Holds(version, value);
 }
 
 /// <summary>One comparison as it is read; its bytes are slices of the transaction.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct TransactionCompareView
 {
     /// <summary>The key.</summary>

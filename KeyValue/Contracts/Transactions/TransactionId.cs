@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -8,6 +9,7 @@ namespace Quorleans.KeyValue;
 /// <param name="DeadlineMs">The last log time of the primary shard at which the attempt may be committed. Without a decision it is aborted afterwards.</param>
 /// <param name="Client">The client that coordinates it.</param>
 /// <param name="Number">The client's number for the attempt, never used again.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TransactionId(long DeadlineMs, ClientId Client, long Number)
 {
     /// <summary>Bytes of the encoding.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Quorleans.KeyValue;
 /// </summary>
 /// <param name="body">The encoded transaction.</param>
 /// <param name="start">The start position: a <see cref="Position"/> of another reader of the same body.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct TransactionReader(ReadOnlySpan<byte> body, int start = 0)
 {
     /// <summary>The number of parts.</summary>

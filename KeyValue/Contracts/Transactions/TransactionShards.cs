@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.KeyValue;
 
 /// <summary>Checks that all keys of a transaction are in one shard: one group's log decides it, in one entry.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransactionShards
 {
     private const int ShownKeys = 8;

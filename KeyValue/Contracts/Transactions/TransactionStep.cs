@@ -2,7 +2,6 @@ namespace Quorleans.KeyValue;
 
 /// <summary>One operation of a transaction's branch, as the Clerk sends it.</summary>
 /// <param name="Kind">The kind: one that transactions may contain (<see cref="OperationInfo.IsStep"/>).</param>
-/// <param name="Key">The key.</param>
 /// <param name="Value">The operation's bytes, such as the value to set.</param>
 public readonly record struct TransactionStep(OperationKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
 {

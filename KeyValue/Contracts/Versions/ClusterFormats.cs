@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace Quorleans.KeyValue;
 
@@ -18,6 +19,7 @@ namespace Quorleans.KeyValue;
 /// <para>A state machine that changes its behaviour without a new format compares its version with a constant of this class, as the shard controller does with
 /// <see cref="SessionsEnd"/>. Then all replicas change at the same entry.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterFormats
 {
     /// <summary>The version of clusters that were created before there were cluster versions.</summary>

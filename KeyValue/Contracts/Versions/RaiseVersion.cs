@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
 /// The entry that raises a group's cluster version: <c>0x7e  u version</c>, the same for all state machines. Only a group's leader proposes it, and only after every node has
 /// reported that it supports the version (<see cref="VersionWatch"/>).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RaiseVersion
 {
     /// <summary>The first byte of the entry. No other command of any state machine begins with it.</summary>
@@ -42,6 +45,7 @@ public static class RaiseVersion
 }
 
 /// <summary>A state machine whose replicated state holds the cluster version.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IVersionedMachine
 {
     /// <summary>The group's cluster version, as far as this replica has applied. Any thread may read it.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.KeyValue;
 /// previous program after the last node was upgraded. Deterministic; not safe for several threads at once.
 /// </summary>
 /// <param name="settleMs">For how long, in milliseconds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VersionWatch(long settleMs)
 {
     private int _next;

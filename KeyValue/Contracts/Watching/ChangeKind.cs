@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The kinds of changes that a watch delivers. The numbers are part of messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ChangeKind : byte
 {
     /// <summary>No change; it ends a list.</summary>

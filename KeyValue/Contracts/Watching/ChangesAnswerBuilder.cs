@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The status of a shard in an answer. The numbers are part of messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ChangesStatus : byte
 {
     /// <summary>All wanted changes up to the named revision are in the answer.</summary>
@@ -27,6 +30,7 @@ public enum ChangesStatus : byte
 ///          0x20 with Elsewhere: a transaction has locked a wanted key, so the watch cannot begin yet
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangesAnswerBuilder
 {
     internal const byte Format = 1, HasHead = 0x04, HasNode = 0x08, HasMore = 0x10, IsLocked = 0x20, StatusMask = 0x03;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.KeyValue;
@@ -7,6 +8,7 @@ namespace Quorleans.KeyValue;
 /// <param name="Revision">The shard's revision after it; of a State, the key's version.</param>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value, or the bytes that were appended.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardChange(ChangeKind Kind, long Revision, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
 
 /// <summary>The end of a shard's part; see <see cref="ChangesAnswerBuilder.EndPart"/>.</summary>
@@ -15,6 +17,7 @@ public readonly record struct ShardChange(ChangeKind Kind, long Revision, ReadOn
 /// <param name="Head">The shard's revision at a linearizable read; -1 if there was none.</param>
 /// <param name="Node">The node that is to be asked next; null: the same.</param>
 /// <param name="HasMore">Whether more of the state follows.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ChangesEnd(ChangesStatus Status, long To, long Head, string? Node, bool HasMore)
 {
     /// <summary>With <see cref="ChangesStatus.Elsewhere"/>: the node serves the shard, but a transaction has locked a wanted key.</summary>
@@ -22,6 +25,7 @@ public readonly record struct ChangesEnd(ChangesStatus Status, long To, long Hea
 }
 
 /// <summary>Reads the answer to a <see cref="ChangesRequest"/> without copying. For each part call <see cref="TryReadChange"/> until it returns false, then <see cref="End"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ChangesAnswerReader
 {
     private readonly ReadOnlyMemory<byte> _payload;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>
@@ -10,6 +12,7 @@ namespace Quorleans.KeyValue;
 ///   kind: 0 After, 1 Begin, 2 Now, 3 State; 0x10 is added for any replica
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangesRequest
 {
     /// <summary>The format.</summary>

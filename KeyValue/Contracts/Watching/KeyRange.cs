@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The keys from one key up to another, in byte order.</summary>
 /// <param name="from">The first key, inclusive; empty for no lower bound. Not copied.</param>
 /// <param name="to">The end, exclusive; empty for no upper bound. Not copied.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct KeyRange(ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> to)
 {
     /// <summary>All keys.</summary>

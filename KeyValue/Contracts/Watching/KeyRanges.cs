@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>A set of keys as a few ranges, in order and without overlaps. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyRanges
 {
     /// <summary>The maximum number of ranges in a request.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue;
 
 /// <summary>The kinds of positions in a shard's history. The numbers are part of messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PositionKind : byte
 {
     /// <summary>All changes up to a revision are known; later ones are wanted.</summary>
@@ -20,6 +23,7 @@ public enum PositionKind : byte
 /// <param name="Shard">The shard.</param>
 /// <param name="Kind">The kind.</param>
 /// <param name="Revision">The shard's revision up to which the changes are known.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardPosition(ShardId Shard, PositionKind Kind, long Revision)
 {
     /// <summary>Whether followers answer, too. They receive changes a little later.</summary>

@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
 /// A snapshot of the keys and values of all shards that a group serves, for backups. Later changes of the store do not affect it. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ItemCapture
 {
     private readonly StoreState _state;

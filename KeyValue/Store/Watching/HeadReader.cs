@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace Quorleans.KeyValue.Store;
 /// </summary>
 /// <param name="request">The request of the watch.</param>
 /// <param name="withState">Whether the heads include the keys.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HeadReader(ChangesRequest request, bool withState)
 {
     // The transactions that were prepared when a shard was first seen. Later ones were not acknowledged before the watch began.

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>A snapshot of the revisions of one replica's shards, and optionally of their keys. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardHeads
 {
     private const long Locked = -2;

@@ -1,8 +1,11 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
 /// The changes that a replica made when it applied one entry. Immutable and thread-safe. Keys and values are slices of the entry where possible.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoreChanges
 {
     /// <summary>Not a change: the replica serves the shard from this revision on.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>A request that waits for changes. Identical requests share an instance.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WaitingRequest
 {
     internal WaitingRequest(ChangesRequest request, ShardPosition[] positions) => (Request, Positions) = (request, positions);

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
@@ -13,6 +15,7 @@ namespace Quorleans.KeyValue.Store;
 /// changes begin at the start of the copy, because it applies all later operations itself. A watcher that is slightly behind therefore needs no
 /// changes from the old owner.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WatchDesk
 {
     private const int MaxKnownAnswers = 16;

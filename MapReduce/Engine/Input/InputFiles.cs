@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Finds input files.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InputFiles
 {
     /// <summary>Names standard input.</summary>

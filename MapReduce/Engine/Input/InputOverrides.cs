@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Applies a job's settings for input files, which override those of the application.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InputOverrides
 {
     private const string FixedSize = "fixed:";

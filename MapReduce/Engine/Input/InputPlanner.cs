@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Cuts input files into splits.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InputPlanner
 {
     private const long SmallestSplit = 4 << 20;

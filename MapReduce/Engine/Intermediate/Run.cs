@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Quorleans.MapReduce.Engine;
 /// </summary>
 /// <param name="Path">The file.</param>
 /// <param name="Segments">One for each partition.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Run(string Path, IReadOnlyList<RunSegment> Segments)
 {
     /// <summary>CRC-32C and length, 4 bytes each.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The folder of a job's temporary files and unpublished output. Tests replace it with a failing disk.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public class WorkFiles
 {
     private const int ErrorNoSpace = 28;

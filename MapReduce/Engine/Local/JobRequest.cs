@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>A run of an application on files in this process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JobRequest : JobSettings
 {
     /// <summary>Creates a request.</summary>

@@ -13,7 +13,6 @@ namespace Quorleans.MapReduce;
 public static class JobRunner
 {
     /// <summary>Runs an application with one reduce task, so that the output is in the order of keys.</summary>
-    /// <param name="application">The application.</param>
     /// <param name="input">The lines of its input file.</param>
     /// <param name="arguments">The arguments that a user would give by <c>--arg NAME=VALUE</c>.</param>
     /// <exception cref="JobArgumentException">An argument is missing or wrong.</exception>

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Runs jobs in this process, without a cluster.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? workFiles = null)
 {
     private static readonly TimeSpan StopGrace = TimeSpan.FromSeconds(1);

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Records that are malformed or that user code failed on, over all tasks of a job. Safe for several threads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BadRecords
 {
     private const int MostRemembered = 100;

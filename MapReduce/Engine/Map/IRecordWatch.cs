@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>
 /// Called for each record before the mapper gets it. If user code ends its process, others learn from it at which record. The
 /// attempt's thread calls it once for each record, so it must be very fast. An attempt without calls for a long time makes no progress.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRecordWatch
 {
     /// <summary>The records of a file follow.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Samples the input to find ranges of keys with about the same number of records.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeySampler
 {
     private const int Places = 64;

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Runs one attempt of a map task: reads its split, calls the mapper, leaves sorted runs.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgress progress)
 {
     private const int RecordsPerReport = 1024;

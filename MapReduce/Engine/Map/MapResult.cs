@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The result of a map task's attempt.</summary>
@@ -5,4 +7,5 @@ namespace Quorleans.MapReduce.Engine;
 /// <param name="Records">The number of records read, without skipped ones.</param>
 /// <param name="Pairs">The number of pairs that the mapper emitted.</param>
 /// <param name="Counters">The counters of user code.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MapResult(IReadOnlyList<Run> Runs, long Records, long Pairs, IReadOnlyDictionary<string, long> Counters);

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The common settings of all attempts of a job's map tasks.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MapSettings
 {
     /// <summary>The job's definition.</summary>

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Partitions that are ranges of keys, so that the outputs, one after the other, are in order as a whole.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RangePartitioner : IPartitioner
 {
     private readonly byte[][] _bounds;

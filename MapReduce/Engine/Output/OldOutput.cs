@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
@@ -7,6 +8,7 @@ namespace Quorleans.MapReduce.Engine;
 /// Decides whether a new output may replace a folder. It may only replace the unchanged output of an earlier job, without other
 /// files: everything in such a folder can be computed again.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class OldOutput
 {
     /// <summary>The file that a job writes last into its output.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>How output files are compressed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OutputCompression
 {
     /// <summary>Not compressed.</summary>
@@ -14,6 +17,7 @@ public enum OutputCompression
 }
 
 /// <summary>The names of compressions in <see cref="JobSettings.Compression"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OutputCompressions
 {
     private static readonly Dictionary<string, OutputCompression> All = new(StringComparer.OrdinalIgnoreCase) { ["gzip"] = OutputCompression.GZip, ["zstd"] = OutputCompression.Zstandard };

@@ -8,6 +8,7 @@ namespace Quorleans.MapReduce.Engine;
 /// Builds a job's output in a hidden folder beside the target. One rename publishes the output. Disposing removes
 /// everything that was not published.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class OutputFolder : IDisposable
 {
     private const string LockName = "lock";

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.MapReduce.Engine;
@@ -6,6 +7,7 @@ namespace Quorleans.MapReduce.Engine;
 /// The names of output files. Up to ten are <c>mr-out-0</c> to <c>mr-out-9</c>, as in the lab. With more files, the numbers have leading zeros, so that a shell
 /// lists the names in the order of the output.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OutputNames
 {
     /// <summary>Every name begins with it.</summary>

@@ -1,10 +1,12 @@
 using System.Buffers.Text;
+using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Runs one attempt of a reduce task: merges its partition of all runs, calls the reducer, and writes an output file.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReduceAttempt(ReduceSettings settings, WorkFiles files, JobProgress progress)
 {
     private const int GroupsPerReport = 4096;

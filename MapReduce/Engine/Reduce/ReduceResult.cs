@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The result of a reduce task's attempt.</summary>
@@ -6,4 +8,5 @@ namespace Quorleans.MapReduce.Engine;
 /// <param name="Records">The number of records written.</param>
 /// <param name="Bytes">The output's size.</param>
 /// <param name="Counters">The counters of user code.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReduceResult(string Path, long Groups, long Records, long Bytes, IReadOnlyDictionary<string, long> Counters);

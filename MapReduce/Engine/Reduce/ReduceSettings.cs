@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>The common settings of all attempts of a job's reduce tasks.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReduceSettings
 {
     /// <summary>The job's definition.</summary>

@@ -30,7 +30,6 @@ public sealed class Row
     public string this[int index] => Encoding.UTF8.GetString(Utf8(index));
 
     /// <summary>A field's text.</summary>
-    /// <param name="name">Its name.</param>
     /// <exception cref="KeyNotFoundException">The record has no such field.</exception>
     /// <exception cref="FormatException">Several fields have the name.</exception>
     public string this[string name] => IndexOf(name) is >= 0 and int index

@@ -6,7 +6,6 @@ namespace Quorleans.MapReduce;
 /// Turns values into bytes and back. A key's codec should keep the order: keys are sorted by their bytes, and equal keys must have equal ones.
 /// Called by many threads.
 /// </summary>
-/// <typeparam name="T">The values.</typeparam>
 public interface ICodec<T>
 {
     /// <summary>Appends a value.</summary>

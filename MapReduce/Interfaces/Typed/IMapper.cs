@@ -2,8 +2,6 @@ namespace Quorleans.MapReduce;
 
 /// <summary>Turns a record into pairs. One instance serves one attempt of a task.</summary>
 /// <typeparam name="TInput">The record: <see cref="string"/> (a line as text), <c>byte[]</c>, a <see cref="Row"/>, a type whose constructor takes fields by name, or what a codec reads.</typeparam>
-/// <typeparam name="TKey">The keys.</typeparam>
-/// <typeparam name="TValue">The values.</typeparam>
 public interface IMapper<in TInput, out TKey, out TValue>
 {
     /// <summary>Maps a record.</summary>
@@ -27,8 +25,6 @@ public interface IAsyncMapper<in TInput, out TKey, out TValue>
 }
 
 /// <summary>Takes pairs.</summary>
-/// <typeparam name="TKey">The keys.</typeparam>
-/// <typeparam name="TValue">The values.</typeparam>
 public interface IMapContext<in TKey, in TValue> : IMapTaskContext
 {
     /// <summary>Emits a pair.</summary>

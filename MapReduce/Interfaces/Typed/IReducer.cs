@@ -1,14 +1,10 @@
 namespace Quorleans.MapReduce;
 
 /// <summary>Turns a key and all its values into output. One instance serves one attempt of a task; keys come in sort order.</summary>
-/// <typeparam name="TKey">The keys.</typeparam>
-/// <typeparam name="TValue">The values.</typeparam>
 public interface IReducer<TKey, in TValue>
 {
     /// <summary>Reduces a group.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="values">The values, streamed. They can be read once, because they may exceed the memory.</param>
-    /// <param name="context">Takes the output.</param>
     void Reduce(TKey key, IEnumerable<TValue> values, IReduceContext context);
 
     /// <summary>Called once after the task's last group. It may write further output; by default it does nothing.</summary>
@@ -18,8 +14,6 @@ public interface IReducer<TKey, in TValue>
 }
 
 /// <summary>Shrinks the values of a key before they leave a map task; the result must not depend on whether and how often that happens.</summary>
-/// <typeparam name="TKey">The keys.</typeparam>
-/// <typeparam name="TValue">The values.</typeparam>
 public interface ICombiner<TKey, TValue>
 {
     /// <summary>Combines some of the key's values into one.</summary>

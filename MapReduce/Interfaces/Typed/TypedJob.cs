@@ -1,9 +1,6 @@
 namespace Quorleans.MapReduce;
 
 /// <summary>A job on typed records, keys and values; <see cref="Define"/> turns it into what the engine runs.</summary>
-/// <typeparam name="TInput">The records.</typeparam>
-/// <typeparam name="TKey">The keys.</typeparam>
-/// <typeparam name="TValue">The values.</typeparam>
 public sealed record TypedJob<TInput, TKey, TValue>
 {
     /// <summary>Its name, for display.</summary>
@@ -33,10 +30,10 @@ public sealed record TypedJob<TInput, TKey, TValue>
     /// <summary>Reads records; null: <typeparamref name="TInput"/> is text, bytes, a <see cref="Row"/>, or has a constructor whose parameters are named like fields.</summary>
     public ICodec<TInput>? InputCodec { get; init; }
 
-    /// <summary>Writes and reads keys.</summary>
+    /// <summary>Writes and reads keys. Default: null, which means <see cref="Codecs.For{T}"/>.</summary>
     public ICodec<TKey>? KeyCodec { get; init; }
 
-    /// <summary>Writes and reads values.</summary>
+    /// <summary>Writes and reads values. Default: null, which means <see cref="Codecs.For{T}"/>.</summary>
     public ICodec<TValue>? ValueCodec { get; init; }
 
     /// <summary>The job for the engine.</summary>

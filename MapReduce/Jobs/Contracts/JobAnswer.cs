@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The coordinator's answer to a client.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JobAnswer
 {
     /// <summary>The reason for a refusal, and the remedy; otherwise null.</summary>

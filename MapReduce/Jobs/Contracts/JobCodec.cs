@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.IO.Compression;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -10,6 +11,7 @@ namespace Quorleans.MapReduce.Jobs;
 /// The encoding of all messages and records: JSON, in the store's journal, in grain calls and in a worker's pipe. A new field needs a
 /// default value, so that older records remain readable. Long content is compressed: the descriptions of 10,000 map outputs take megabytes and differ in few bytes.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JobCodec
 {
     private const byte Compressed = 1;

@@ -7,6 +7,7 @@ namespace Quorleans.MapReduce.Jobs;
 /// The files of a running job: in a hidden folder beside its output, on the file system that all silos share. Every name contains the
 /// attempt or the generation that writes it, so no writer can change files that another one publishes.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JobPaths
 {
     /// <summary>The job's folder.</summary>

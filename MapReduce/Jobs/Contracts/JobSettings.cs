@@ -11,42 +11,48 @@ public abstract record JobSettings
     /// <summary>The separator of CSV fields: a character, or <c>tab</c>. Null: it is detected from each file's header.</summary>
     public string? Separator { get; init; }
 
-    /// <summary>The number of the record with the names of the columns in CSV and TSV files, from 1; 0 if there is none.</summary>
+    /// <summary>
+    /// The number of the record with the names of the columns in CSV and TSV files, from 1; 0 if there is none. Default: 1.
+    /// </summary>
     public int Header { get; init; } = 1;
 
     /// <summary>The encoding of text that has no byte-order mark and is not valid UTF-8; null: there is no such text.</summary>
     public string? Encoding { get; init; }
 
-    /// <summary>Whether to count bytes that are invalid in their encoding and continue, even if the application refuses them.</summary>
+    /// <summary>
+    /// Whether to count bytes that are invalid in their encoding and continue, even if the application refuses them. Default: false.
+    /// </summary>
     public bool KeepInvalid { get; init; }
 
     /// <summary>The folder that will hold the output.</summary>
     public required string Output { get; init; }
 
-    /// <summary>Whether the output may replace that of an earlier job. Any other folder is refused.</summary>
+    /// <summary>Whether the output may replace that of an earlier job. Any other folder is refused. Default: false.</summary>
     public bool Overwrite { get; init; }
 
-    /// <summary>The number of reduce tasks and output files, unless the application fixes it.</summary>
+    /// <summary>The number of reduce tasks and output files, unless the application fixes it. Default: 10.</summary>
     public int Reducers { get; init; } = 10;
 
-    /// <summary>Whether the names of more than ten output files have no leading zeros.</summary>
+    /// <summary>Whether the names of more than ten output files have no leading zeros. Default: false.</summary>
     public bool PlainNames { get; init; }
 
-    /// <summary>How output files are compressed: <c>gzip</c>, <c>zstd</c>, or null.</summary>
+    /// <summary>How output files are compressed: <c>gzip</c>, <c>zstd</c>, or null. Default: null, no compression.</summary>
     public string? Compression { get; init; }
 
-    /// <summary>The memory of a task's pairs in bytes; more go to the disk.</summary>
+    /// <summary>The memory of a task's pairs in bytes; more go to the disk. Default: 128 MiB.</summary>
     public long MemoryBytes { get; init; } = 128L << 20;
 
-    /// <summary>The size of a split in bytes; 0: chosen by the input's size.</summary>
+    /// <summary>The size of a split in bytes; 0: chosen by the input's size. Default: 0.</summary>
     public long SplitBytes { get; init; }
 
-    /// <summary>The longest record in bytes.</summary>
+    /// <summary>The longest record in bytes. Default: 64 MiB.</summary>
     public int MaxRecordBytes { get; init; } = 64 << 20;
 
-    /// <summary>The maximum number of malformed records and records on which the job's mappers fail. They are skipped.</summary>
+    /// <summary>
+    /// The maximum number of malformed records and records on which the job's mappers fail. They are skipped. Default: 0.
+    /// </summary>
     public long MaxBadRecords { get; init; }
 
-    /// <summary>Whether the output is durable before it appears.</summary>
+    /// <summary>Whether the output is durable before it appears. Default: true.</summary>
     public bool Durable { get; init; } = true;
 }

@@ -14,24 +14,29 @@ public sealed record JobSpec : JobSettings
     /// <summary>The name of an application that is built in, or the path of an assembly, with <c>:Type</c> behind it when there are several in it.</summary>
     public required string Application { get; init; }
 
-    /// <summary>The application's arguments.</summary>
+    /// <summary>The application's arguments. Default: none.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Arguments { get; init; } = [];
 
     /// <summary>Files, folders and patterns; or <c>kv:PREFIX</c> for keys of the store; or <c>grains:TYPE</c> for grain states.</summary>
     public required IReadOnlyList<string> Inputs { get; init; }
 
-    /// <summary>Whether a folder among the inputs stands for all files below it; otherwise for those directly in it.</summary>
+    /// <summary>
+    /// Whether a folder among the inputs stands for all files below it; otherwise for those directly in it. Default: false.
+    /// </summary>
     public bool Recursive { get; init; }
 
-    /// <summary>The number of failures of a task after which the job fails. Attempts that were lost with their tracker or stopped do not count.</summary>
+    /// <summary>
+    /// The number of failures of a task after which the job fails. Attempts that were lost with their tracker or stopped do not count.
+    /// Default: 4.
+    /// </summary>
     [JsonPropertyOrder(1)]
     public int MaxAttempts { get; init; } = 4;
 
-    /// <summary>The time without progress in seconds after which an attempt is stopped and counts as failed.</summary>
+    /// <summary>The time without progress in seconds after which an attempt is stopped and counts as failed. Default: 600.</summary>
     [JsonPropertyOrder(1)]
     public int TaskTimeoutSeconds { get; init; } = 600;
 
-    /// <summary>Whether tasks that are much slower than their siblings get a second attempt beside the first.</summary>
+    /// <summary>Whether tasks that are much slower than their siblings get a second attempt beside the first. Default: true.</summary>
     [JsonPropertyOrder(1)]
     public bool Backups { get; init; } = true;
 

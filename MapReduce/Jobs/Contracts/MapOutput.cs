@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The runs of a map task.</summary>
@@ -9,4 +11,5 @@ namespace Quorleans.MapReduce.Jobs;
 /// <param name="Endpoint">The address for other machines, such as <c>http://10.0.0.1:8081</c>; empty if only the same machine can read them.</param>
 /// <param name="Index">The path of the runs' index on the tracker's machine.</param>
 /// <param name="Bytes">The size of the runs.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MapOutput(int Map, AttemptId Attempt, string Tracker, string Incarnation, string Machine, string Endpoint, string Index, long Bytes);

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The failure of an attempt.</summary>
@@ -5,9 +7,11 @@ namespace Quorleans.MapReduce.Jobs;
 /// <param name="Message">The cause and the remedy.</param>
 /// <param name="Record">The record at which the attempt's process ended, if it did and the record is known.</param>
 /// <param name="LostMaps">The map tasks whose outputs are not available.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TaskFailure(TaskFailureKind Kind, string Message, RecordPlace? Record = null, IReadOnlyList<MapOutput>? LostMaps = null);
 
 /// <summary>The kind of an attempt's failure, which determines the reaction.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TaskFailureKind
 {
     /// <summary>Another attempt may succeed, best elsewhere; counts against the task.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>A task of a job.</summary>
 /// <param name="Step">The job's step, from 0.</param>
 /// <param name="Kind">The kind of task.</param>
 /// <param name="Index">Its index among the tasks of its kind, from 0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TaskId(int Step, TaskKind Kind, int Index)
 {
     /// <summary>Such as <c>map-3</c>, or <c>2.map-3</c> in the second job of a chain.</summary>
@@ -11,6 +14,7 @@ public readonly record struct TaskId(int Step, TaskKind Kind, int Index)
 }
 
 /// <summary>The kind of a task.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TaskKind
 {
     /// <summary>Finds the inputs, cuts them into splits, samples them when outputs are to be in order. One for each step: it needs the application's code.</summary>

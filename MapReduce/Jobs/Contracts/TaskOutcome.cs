@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The outcome of an attempt: a failure, or the result for its kind of task.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TaskOutcome
 {
     /// <summary>The attempt.</summary>
@@ -37,6 +40,7 @@ public sealed record TaskOutcome
 /// <param name="InputFiles">The number of files read.</param>
 /// <param name="InputBytes">Their size.</param>
 /// <param name="Skipped">The skipped files and folders; null if there are none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlanOutcome(string File, int Steps, string Name, int Maps, int Reducers, int InputFiles, long InputBytes, IReadOnlyList<SkippedInput>? Skipped = null);
 
 /// <summary>The result of a map task.</summary>
@@ -47,6 +51,7 @@ public sealed record PlanOutcome(string File, int Steps, string Name, int Maps, 
 /// <param name="SpilledBytes">The size of its runs.</param>
 /// <param name="BadRecords">The number of records skipped.</param>
 /// <param name="BadRecordPlaces">The positions and errors of the first of them.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MapOutcome(string Index, long InputBytes, long Records, long Pairs, long SpilledBytes, long BadRecords, IReadOnlyList<string> BadRecordPlaces);
 
 /// <summary>The result of a reduce task.</summary>
@@ -56,4 +61,5 @@ public sealed record MapOutcome(string Index, long InputBytes, long Records, lon
 /// <param name="Bytes">The file's size.</param>
 /// <param name="SpilledBytes">The bytes written by merges in several passes.</param>
 /// <param name="Pairs">The number of pairs reduced.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReduceOutcome(string File, long Groups, long Records, long Bytes, long SpilledBytes, long Pairs = 0);

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The state of a task, for clients.</summary>
@@ -6,4 +8,5 @@ namespace Quorleans.MapReduce.Jobs;
 /// <param name="Milliseconds">Its duration so far in milliseconds.</param>
 /// <param name="IsRunning">Whether it still runs.</param>
 /// <param name="Fraction">Its progress, from 0 to 1.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TaskView(string Task, string Node, long Milliseconds, bool IsRunning, double Fraction);

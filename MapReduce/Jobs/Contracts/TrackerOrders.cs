@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The coordinator's answer to a heartbeat.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrackerOrders
 {
     /// <summary>Attempts to begin.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>A tracker's heartbeat. It describes the tracker, its running attempts and the ended ones, and renews the leases of its attempts.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrackerReport
 {
     /// <summary>The node's name.</summary>
@@ -40,4 +43,5 @@ public sealed record TrackerReport
 /// <param name="Records">Map: records mapped. Reduce: pairs reduced.</param>
 /// <param name="Fraction">The estimated progress, from 0 to 1.</param>
 /// <param name="Status">The last status of user code.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AttemptProgress(AttemptKey Key, long Bytes, long Records, double Fraction, string Status);

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>
@@ -16,6 +18,7 @@ namespace Quorleans.MapReduce.Jobs;
 /// </para>
 /// <para>Time is in milliseconds since 1970 and must never go back, because leases depend on it.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class CoordinatorCore
 {
     private readonly CoordinatorOptions _options;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The coordinator's options.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CoordinatorOptions
 {
     /// <summary>The lease of attempts in milliseconds, which each answer to their tracker's heartbeat renews. Default 5 s.</summary>

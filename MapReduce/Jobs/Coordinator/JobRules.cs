@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>Checks jobs before they are accepted.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JobRules
 {
     /// <summary>The prefix of inputs that are keys of the store.</summary>

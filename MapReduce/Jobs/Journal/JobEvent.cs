@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>
 /// An event in a job's journal. The events in their order determine the job's state. The coordinator that writes them and one that takes the job over
 /// use the same code to apply them (<see cref="JobState"/>).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JobEvent
 {
     /// <summary>The kind of event.</summary>
@@ -38,6 +41,7 @@ public sealed record JobEvent
 }
 
 /// <summary>The kind of an event in a job's journal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum JobEventKind
 {
     /// <summary>It exists.</summary>
@@ -77,4 +81,5 @@ public enum JobEventKind
 /// <summary>A map output that is gone.</summary>
 /// <param name="Map">The map task's index.</param>
 /// <param name="Attempt">The attempt whose output is lost. Outputs of later attempts are not affected.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LostMap(int Map, AttemptId Attempt);

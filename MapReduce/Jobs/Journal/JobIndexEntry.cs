@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>The summary of a job that can be read without its journal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JobIndexEntry
 {
     /// <summary>The job as it was submitted, and after its end as it ended.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.MapReduce.Jobs;
@@ -5,6 +6,7 @@ namespace Quorleans.MapReduce.Jobs;
 /// <summary>
 /// The keys of jobs in the store. All keys of a job have its id as their tag. So they are in one shard, and a transaction can change them in one step.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JobKeys
 {
     /// <summary>The common prefix of all keys of the jobs' index.</summary>

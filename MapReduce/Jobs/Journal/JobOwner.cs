@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>
@@ -7,4 +9,5 @@ namespace Quorleans.MapReduce.Jobs;
 /// <param name="Generation">Counts the job's coordinators, from 1.</param>
 /// <param name="Writer">The unique name of the coordinator's activation.</param>
 /// <param name="Records">The number of records in the journal.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JobOwner(int Generation, string Writer, long Records);

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>An application was not found, or cannot be loaded.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ApplicationLoadException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using Quorleans.MapReduce.Applications;
 using Quorleans.MapReduce.Engine;
@@ -5,6 +6,7 @@ using Quorleans.MapReduce.Engine;
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Loads the application of a job.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ApplicationLoader
 {
     private const string Suffix = ".dll";

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
@@ -7,6 +8,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// Gives users' code the cultures that a plain .NET program has. They come from the ICU libraries of the system, without which .NET ends the process at the
 /// first use of a culture.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class UserCulture
 {
     private const int NewestLibrary = 130;

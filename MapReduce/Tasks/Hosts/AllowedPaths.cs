@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Engine;
 
 namespace Quorleans.MapReduce.Tasks;
@@ -6,6 +7,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// <param name="Inputs">Folders to read from.</param>
 /// <param name="Outputs">Folders to write to.</param>
 /// <param name="Assemblies">Folders that hold users' assemblies.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AllowedPaths(IReadOnlyList<string> Inputs, IReadOnlyList<string> Outputs, IReadOnlyList<string> Assemblies)
 {
     /// <summary>Allows every folder that the silo's user may use.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>The tracker's settings that an attempt needs. Sent to a worker process as JSON.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AttemptEnvironment
 {
     /// <summary>The existing folder for the attempt's own files, on this machine. The outputs of a map task stay there until the tracker forgets the job.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Tasks;
@@ -5,6 +6,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// <summary>Runs built-in applications with one host and users' assemblies with another.</summary>
 /// <param name="builtIn">The host for built-in applications.</param>
 /// <param name="users">Creates the host for users' assemblies at the first use; null: they are refused.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AttemptHosts(IAttemptHost builtIn, Func<IAttemptHost>? users) : IAttemptHost
 {
     private readonly Lazy<IAttemptHost>? _users = users is null ? null : new Lazy<IAttemptHost>(users);

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Runs attempts, in this process or in a worker process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IAttemptHost
 {
     /// <summary>Runs an attempt on another thread. The caller runs as many at a time as there are slots.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Quorleans.MapReduce.Jobs;
 
@@ -9,6 +10,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// </summary>
 /// <param name="runner">Runs the tasks.</param>
 /// <param name="time">The clock.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InProcessHost(TaskRunner runner, TimeProvider time) : IAttemptHost
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>The progress of an attempt. One thread sets it, others read it.</summary>
 /// <param name="key">The attempt.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TaskProgress(AttemptKey key)
 {
     private volatile AttemptProgress _current = new(key, 0, 0, 0, "");

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Quorleans.MapReduce.Tasks;
@@ -6,6 +7,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// The log of an attempt: lines with their time, in a file of limited size. If the log cannot be written, the attempt continues.
 /// Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AttemptLog : IDisposable
 {
     /// <summary>The maximum length of a file.</summary>

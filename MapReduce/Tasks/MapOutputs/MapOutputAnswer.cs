@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
@@ -7,6 +8,7 @@ using Quorleans.MapReduce.Engine;
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>The answer to a request for map outputs.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MapOutputAnswer
 {
     private const int ChunkBytes = 256 * 1024;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -6,6 +7,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// <summary>A reduce task's request to a tracker: one partition of many map outputs, in one answer. Separate requests would cost more than the transfer of small blocks.</summary>
 /// <param name="Partition">The partition.</param>
 /// <param name="Indexes">The indexes of the map outputs, as paths on the tracker's machine.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MapOutputRequest(int Partition, IReadOnlyList<string> Indexes)
 {
     /// <summary>The maximum number of outputs in a request.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -8,6 +9,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// <summary>Answers requests of reduce tasks on other machines. Independent of the web server.</summary>
 /// <param name="root">The tracker's folder, with one for each job. The server never opens a file outside of it.</param>
 /// <param name="secretOf">Returns a job's secret, which the job's orders contain (<see cref="Jobs.TaskOrder.Secret"/>), and without which a request is refused. Null: the job is unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MapOutputServer(string root, Func<string, string?> secretOf)
 {
     private readonly string _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root)) + Path.DirectorySeparatorChar;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Quorleans.MapReduce.Jobs;
 
@@ -7,6 +8,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// Runs any programs as mapper and reducer, as Hadoop Streaming does. Both get lines and write lines of the form <c>key TAB value</c>; a line without a TAB is a
 /// key alone. The reducer gets its lines in the order of their keys.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ProgramApplication : IMapReduceApplication
 {
     /// <summary>The application's name in jobs that run programs. It cannot be confused with a file, because those have absolute paths.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Microsoft.Win32.SafeHandles;
 using Quorleans.MapReduce.Engine;
@@ -14,6 +15,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// The output itself does not show whether a generation has published, because another job may have replaced it. The staging folder does. A mark in it says
 /// that the generation's folder was complete and about to be renamed. If the folder is then neither in its place nor among the removed ones, it was published.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JobOutput
 {
     private const int MostTries = 1000;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>The outcome of an attempt to publish a job's output.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum JobPublication
 {
     /// <summary>The output is published.</summary>

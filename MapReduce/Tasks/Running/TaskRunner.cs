@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Jobs;
@@ -5,6 +6,7 @@ using Quorleans.MapReduce.Jobs;
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Runs attempts of tasks on the calling thread. Several threads may call it at a time. The outcome includes all errors.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TaskRunner : IDisposable
 {
     private readonly JobCodeCache _codes = new();

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Reads the store for jobs whose inputs are keys or grain states.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStoreScanner
 {
     /// <summary>

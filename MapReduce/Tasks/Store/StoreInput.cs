@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Inputs that are keys of the store, <c>kv:PREFIX</c>, or grain states, <c>grains:TYPE</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StoreInput
 {
     /// <summary>Whether a job reads keys of the store.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// stops, the others get its share.
 /// </summary>
 /// <param name="slots">The number of slots.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotPool(int slots)
 {
     private readonly Lock _lock = new();

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Quorleans.MapReduce.Engine;
@@ -9,6 +10,7 @@ namespace Quorleans.MapReduce.Tasks;
 /// A node's task tracker. Its heartbeats ask the coordinator for work and report outcomes until they are acknowledged. Its attempts run on
 /// a lease, which each answer extends. Without an answer they stop one second before the coordinator may reassign them.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class Tracker : IAsyncDisposable
 {
     private static readonly TimeSpan LeaseMargin = TimeSpan.FromSeconds(1);

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Options of a tracker.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrackerOptions
 {
     /// <summary>The node's name.</summary>

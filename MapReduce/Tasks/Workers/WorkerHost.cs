@@ -7,6 +7,7 @@ namespace Quorleans.MapReduce.Tasks.Workers;
 /// Runs attempts in worker processes, so that user code cannot end or damage this one. A process is reused for the next attempt of the
 /// same job as long as attempts succeed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WorkerHost : IAttemptHost, IAsyncDisposable
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);

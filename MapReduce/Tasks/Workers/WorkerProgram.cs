@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace Quorleans.MapReduce.Tasks.Workers;
@@ -5,6 +6,7 @@ namespace Quorleans.MapReduce.Tasks.Workers;
 /// <summary>The worker's program.</summary>
 /// <param name="File">The executable.</param>
 /// <param name="Arguments">The arguments before the worker's own.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WorkerProgram(string File, IReadOnlyList<string> Arguments)
 {
     private const string Name = "Quorleans.MapReduce.Worker";

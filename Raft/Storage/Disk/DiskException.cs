@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>A disk operation failed. The state of the file is unknown, and the operation is never retried.</summary>
@@ -16,7 +18,6 @@ public class DiskException : IOException
     /// <param name="operation">The failed operation, such as <c>fdatasync</c>.</param>
     /// <param name="path">The file or directory.</param>
     /// <param name="errno">The system's error number, 0 if unknown.</param>
-    /// <param name="inner">The exception that caused it.</param>
     public DiskException(string operation, string path, int errno, Exception? inner = null)
         : base($"{operation} of '{path}' failed: {Describe(errno, inner)}.", inner)
     {
@@ -40,6 +41,7 @@ public class DiskException : IOException
 }
 
 /// <summary>No space or quota is left. Nothing is damaged. The operation may be retried when there is space.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiskFullException : DiskException
 {
     /// <summary>Creates the exception.</summary>

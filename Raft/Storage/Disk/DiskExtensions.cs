@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>Operations on files of a data directory.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskExtensions
 {
     /// <summary>Writes a small file durably and atomically. After a crash, the file has either the old content or the new one.</summary>

@@ -37,13 +37,11 @@ public interface IDisk
     /// writes and syncs inside it change no metadata.
     /// </summary>
     /// <param name="name">A plain file name that does not exist yet.</param>
-    /// <param name="bytes">Its size.</param>
+    /// <param name="bytes">Its size in bytes.</param>
     /// <exception cref="DiskFullException">There is not enough space. No file remains.</exception>
     IDiskFile Allocate(string name, long bytes);
 
     /// <summary>Renames a file atomically. Replaces an existing one with the new name.</summary>
-    /// <param name="from">The old name.</param>
-    /// <param name="to">The new name.</param>
     void Rename(string from, string to);
 
     /// <summary>Deletes a file, if it exists. Open handles remain usable.</summary>

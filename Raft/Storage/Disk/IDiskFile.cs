@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>An open file. Positioned reads and writes may run concurrently. Methods throw <see cref="DiskException"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDiskFile : IDisposable
 {
     /// <summary>The name under which the file was opened.</summary>

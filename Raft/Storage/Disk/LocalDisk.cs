@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorleans.Raft.Storage;
 
 /// <summary>A directory on a real disk of Linux, macOS or Windows.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LocalDisk : IDisk
 {
     private static readonly byte[] Zeros = new byte[64 << 10];

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>The earlier name of <see cref="LocalDisk"/>.</summary>
 /// <param name="path">The directory.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PosixDisk(string path) : IDisk
 {
     private readonly LocalDisk _disk = new(path);

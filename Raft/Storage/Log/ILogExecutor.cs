@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>
 /// Executes the log's I/O. For each unit of work it calls <see cref="LogWork.Run"/> and then <see cref="LogWork.Complete"/> once. Production uses
 /// <see cref="LogThread"/>. A simulator lets virtual time pass between the two calls.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILogExecutor
 {
     /// <summary>Writes and syncs a batch. There is at most one at a time.</summary>
@@ -16,6 +19,7 @@ public interface ILogExecutor
 }
 
 /// <summary>A unit of the log's I/O. Objects are reused: do not keep a reference after <see cref="Complete"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class LogWork
 {
     private protected LogWork() { }

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>Counts durations in buckets that are about 19 % wide. One thread adds durations; any thread may read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LatencyHistogram
 {
     private static readonly LogLinearBuckets Buckets = new(bits: 2);

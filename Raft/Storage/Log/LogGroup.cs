@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Numerics;
 
 namespace Quorleans.Raft.Storage;
@@ -6,6 +7,7 @@ namespace Quorleans.Raft.Storage;
 /// A group's index into a node's log, including the batch that is being built: the batch and size of each entry, but not the entries themselves. Used
 /// only on the loop of the log's owner.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogGroup
 {
     private Mark[] _marks = [];

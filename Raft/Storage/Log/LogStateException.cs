@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>The state of a log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LogState
 {
     /// <summary>It accepts records.</summary>
@@ -20,6 +23,7 @@ public enum LogState
 }
 
 /// <summary>The log failed, is corrupt or closed, and accepts no records.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogStateException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>Counters and latencies of a log since it was opened. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogStatistics
 {
     private readonly TimeProvider _time;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>The executor for production: a thread for batches, and another one that exists only while segments are prepared or deleted.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogThread : ILogExecutor, IDisposable
 {
     private readonly Thread _thread;

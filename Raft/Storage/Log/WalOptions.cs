@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>Options of a node's write-ahead log.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WalOptions
 {
     /// <summary>

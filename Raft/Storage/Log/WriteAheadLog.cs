@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace Quorleans.Raft.Storage;
 /// <see cref="Completed"/> it releases everything up to <see cref="DurableSequence"/> and calls <see cref="TryFlush"/> again.
 /// </para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class WriteAheadLog : IDisposable
 {
     /// <summary>The directory, for error messages.</summary>

@@ -31,7 +31,6 @@ public sealed class NodeDirectory : IDisposable
     public bool IsNew { get; }
 
     /// <summary>Reads a directory's identity, without locking or changing the directory.</summary>
-    /// <param name="path">The directory.</param>
     /// <returns>Null if the directory does not exist or has no identity yet.</returns>
     /// <exception cref="NodeDirectoryException">Its <c>node.json</c> is malformed, unreadable, or has a newer format.</exception>
     public static NodeIdentity? Peek(string path)
@@ -48,7 +47,6 @@ public sealed class NodeDirectory : IDisposable
     }
 
     /// <summary>Opens and locks a data directory. Creates the directory and its identity if they do not exist.</summary>
-    /// <param name="path">The directory.</param>
     /// <param name="node">The node's name. An existing directory must have the same.</param>
     /// <param name="clusterId">The cluster's id. An existing directory must have the same.</param>
     /// <exception cref="NodeDirectoryException">The directory was refused. The message contains the reason and the remedy.</exception>

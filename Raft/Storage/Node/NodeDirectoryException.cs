@@ -47,7 +47,6 @@ public sealed class NodeDirectoryException : Exception
     /// <param name="error">The reason for the refusal.</param>
     /// <param name="path">The data directory.</param>
     /// <param name="message">The cause and the remedy.</param>
-    /// <param name="inner">The exception that caused it.</param>
     public NodeDirectoryException(NodeDirectoryError error, string path, string message, Exception? inner = null) : base(message, inner)
     {
         Error = error;

@@ -5,7 +5,6 @@ namespace Quorleans.Raft.Storage;
 
 /// <summary>The identity of a data directory, from its <c>node.json</c>.</summary>
 /// <param name="FormatVersion">The format of the whole directory.</param>
-/// <param name="ClusterId">The cluster.</param>
 /// <param name="Node">The node's name, such as <c>n1</c>.</param>
 /// <param name="NodeId">The disk id: a random id that distinguishes this disk from others under the same name.</param>
 public sealed record NodeIdentity(

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -12,6 +13,7 @@ namespace Quorleans.Raft.Storage;
 /// <param name="Member">The member's id in it.</param>
 /// <param name="Removed">Whether the group has removed it. If not, and there is no log, the log was lost.</param>
 /// <param name="Others">For a removed member: the nodes of the group's other members, separated by blanks, to which clients are sent.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LedgerEntry(
     [property: JsonRequired] string Group, [property: JsonRequired] long Incarnation, [property: JsonRequired] int Member, bool Removed, string? Others = null);
 
@@ -20,6 +22,7 @@ public sealed record LedgerEntry(
 /// and has no log any more has lost its votes, and must never start again. Only a member with a higher id may. The ledger is written before a replica
 /// answers any request. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicaLedger
 {
     /// <summary>The name of the file.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>A snapshot is damaged, incomplete, of another group or of a newer format. It must not be used.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotCorruptException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>An open snapshot. It remains readable if its file is replaced or deleted.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotReader : IDisposable
 {
     private readonly IDiskFile _file;

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>
 /// A snapshot that is being received in chunks. Chunks may be repeated or arrive in any order. Only the next one is accepted, so the sender resumes
 /// at <see cref="NextOffset"/>. <see cref="Dispose"/> without <see cref="Commit"/> discards the snapshot.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotReceiver : IDisposable
 {
     private readonly SnapshotDraft _draft;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Quorleans.Raft.Storage;
@@ -7,6 +8,7 @@ namespace Quorleans.Raft.Storage;
 /// (<see cref="WriteAheadLog.SnapshotTaken"/>), so the log never refers to a missing snapshot. Thread-safe, except that a writer, reader or receiver
 /// is for one thread at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotStore
 {
     /// <summary>The newest snapshot format that this program supports, and the one that it writes.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Quorleans.Raft.Storage;
 
 /// <summary>A snapshot that is being written. <see cref="Dispose"/> without <see cref="Commit"/> deletes it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotWriter : IDisposable
 {
     private const int WholeBytes = SnapshotFormat.BlockHeadBytes + SnapshotFormat.BlockBytes;

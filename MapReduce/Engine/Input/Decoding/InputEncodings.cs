@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>Finds the encodings of texts.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InputEncodings
 {
     private static readonly Dictionary<string, string> OtherNames = new(StringComparer.OrdinalIgnoreCase)
