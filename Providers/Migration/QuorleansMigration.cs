@@ -35,7 +35,6 @@ public static partial class QuorleansMigration
     /// Writes the states of a grain type to the provider that <c>MigrateFrom</c> names, and clears the cleared and expired ones there.
     /// It can be repeated, also while the application runs. The log shows its progress.
     /// </summary>
-    /// <typeparam name="T">The state's class.</typeparam>
     /// <param name="services">The services of a running silo.</param>
     /// <param name="grainType">The grain type, such as <c>cart</c> for the class <c>CartGrain</c>.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
