@@ -85,7 +85,7 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
             return;
         }
 
-        _metrics = new NodeMetrics(Node, Raft, Path);
+        _metrics = new NodeMetrics(Node, Raft, Engine!, Path);
         foreach (string group in (string[])[GroupNames.Members, GroupNames.Controller, NodeService.StoreGroup])
             if (_refusal is null && !Raft.HasGroup(group)) await BootstrapAsync(Raft, group).ConfigureAwait(false);
         if (_refusal is not null) return;

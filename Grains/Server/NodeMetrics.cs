@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Quorleans.KeyValue.Engine;
 using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
 
@@ -26,6 +27,7 @@ internal sealed class NodeMetrics : IDisposable
         });
     private readonly KeyValuePair<string, object?> _name;
     private readonly RaftNode _raft;
+    private readonly StorageEngine _engine;
     private readonly string _path;
     private long _leaderChanges;
 
@@ -55,11 +57,25 @@ internal sealed class NodeMetrics : IDisposable
         OfReplicas("quorleans.raft.lag", "Committed entries that the replica has not applied or, on a leader, that a member lacks.", LagOf);
         OfDisks("quorleans.disk.free", "The free space on the disk of the data directory.", static space => space.Free);
         OfDisks("quorleans.disk.size", "The size of that disk.", static space => space.Size);
+        Size("quorleans.cache.size", "The memory of cached and changed items, and of indexes.", static memory => memory.CacheBytes);
+        OfEngine("quorleans.cache.hits", null, "Checks of a batch that found all its keys in memory.", static work => work.Hits);
+        OfEngine("quorleans.cache.misses", null, "Checks of a batch that needed the disk.", static work => work.Misses);
+        OfEngine("quorleans.cache.cold_keys", null, "The keys of the batches that needed the disk.", static work => work.ColdKeys);
+        Count("quorleans.storage.reads", null, "Reads of run files.", static node => node._engine.Runs.Handles.Reads);
+        Count("quorleans.storage.read_bytes", "By", "Bytes read from run files.", static node => node._engine.Runs.Handles.BytesRead);
+        Count("quorleans.storage.written_bytes", "By", "Bytes written to run files.", static node => node._engine.Runs.BytesWritten);
+        OfEngine("quorleans.storage.checkpoints", null, "Completed checkpoints.", static work => work.Checkpoints);
+        OfEngine("quorleans.storage.merges", null, "Completed merges.", static work => work.Merges);
+        OfEngine("quorleans.storage.merged_bytes", "By", "Bytes written by merges.", static work => work.MergedBytes);
+        OfEngine("quorleans.storage.received_bytes", "By", "Bytes of runs received from leaders.", static work => work.ReceivedBytes);
+        OfEngine("quorleans.storage.damaged_reads", null, "Reads that met a damaged block.", static work => work.DamagedReads);
+        OfEngine("quorleans.scrub.bytes", "By", "Bytes checked by the scrub.", static work => work.ScrubbedBytes);
+        OfEngine("quorleans.scrub.shards", null, "Shards that have passed the scrub.", static work => work.ScrubbedShards);
     }
 
-    internal NodeMetrics(string node, RaftNode raft, string path)
+    internal NodeMetrics(string node, RaftNode raft, StorageEngine engine, string path)
     {
-        (_name, _raft, _path) = (new("node", node), raft, path);
+        (_name, _raft, _engine, _path) = (new("node", node), raft, engine, path);
         raft.RoleChanged = _ => Interlocked.Increment(ref _leaderChanges);
         s_nodes[this] = true;
     }
@@ -86,6 +102,9 @@ internal sealed class NodeMetrics : IDisposable
               from state in node.ReadReplicas()
               select new Measurement<long>(read(state), node._name, new KeyValuePair<string, object?>("group", state.Group.Name)),
         description: description);
+
+    private static void OfEngine(string name, string? unit, string description, Func<EngineCounters, EngineCounters.Counter> read) =>
+        Count(name, unit, description, node => read(node._engine.Counters).Value);
 
     private static void OfDisks(string name, string description, Func<(long Free, long Size), long> read) => s_meter.CreateObservableGauge(
         name, () => Measure(node => read(NodeReports.Space(node._path))).Where(static bytes => bytes.Value >= 0), "By", description);

@@ -37,7 +37,7 @@ internal sealed class ReplicaReports(LocalReplicas replicas, StateMachines machi
             Node = replicas.Node,
             MemberId = state.Self.Value,
             State = ConditionOf(state).ToString(),
-            Detail = state.Failure,
+            Detail = state.Failure ?? state.Damage,
             Role = state.Membership.IsVoter(state.Self) ? state.Role.ToString() : ReplicaStatus.Learner,
             Term = state.Term.Value,
             Leader = state.Leader,

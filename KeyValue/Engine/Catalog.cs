@@ -12,6 +12,7 @@ internal sealed class Catalog : ISnapshotFiles
     private readonly StoreFiles _files;
     private volatile Run? _verified;
     private int _references = 1;
+    private long? _mergeReserve;
 
     /// <summary>Creates a catalog with one reference, and adds a reference to each run.</summary>
     /// <param name="files">The store's files.</param>
@@ -44,6 +45,9 @@ internal sealed class Catalog : ISnapshotFiles
 
     /// <summary>The highest number of runs in a shard.</summary>
     public int MostRuns { get; }
+
+    /// <summary>See <see cref="DiskUse.MergeReserve"/>. Only the loop uses it.</summary>
+    public long MergeReserve => _mergeReserve ??= DiskSpace.ReserveFor(Sets, _files.Engine.FileBytes);
 
     /// <inheritdoc/>
     public long Length { get; }

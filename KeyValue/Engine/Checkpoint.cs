@@ -60,7 +60,10 @@ internal sealed class Checkpoint : ICheckpoint
 
                 byte[] highest = last.AsSpan().SequenceCompareTo(old.HighestKey) > 0 ? last : old.HighestKey;
                 _parts[i].Run = output.Durable[next++];
-                sets[i] = new RunSet(_files, [_parts[i].Run!, .. old.Runs], old.BaseIndex, state.DataOf(i).Bytes, highest);
+                sets[i] = new RunSet(_files, [_parts[i].Run!, .. old.Runs], old.BaseIndex, state.DataOf(i).Bytes, highest)
+                {
+                    Sums = ItemSums.Of(state.DataOf(i)),
+                };
             }
 
             _written = new Catalog(_files, sets, _index);
@@ -88,7 +91,7 @@ internal sealed class Checkpoint : ICheckpoint
             if (_parts[i].Continues && current!.Sets[i] is var merged && merged != _before!.Sets[i])
             {
                 Run[] runs = _parts[i].Run is { } run ? [run, .. merged.Runs] : merged.Runs;
-                sets[i] = new RunSet(_files, runs, merged.BaseIndex, sets[i].LiveBytes, sets[i].HighestKey);
+                sets[i] = new RunSet(_files, runs, merged.BaseIndex, sets[i].LiveBytes, sets[i].HighestKey) { Sums = sets[i].Sums };
             }
 
             _parts[i].Shard.CompleteCheckpoint(sets[i]);
@@ -98,6 +101,7 @@ internal sealed class Checkpoint : ICheckpoint
         using (_backlogs) _backlogs.Complete();
         _files.Cache.OnEvictable();
         _files.Checkpoints++;
+        _files.Engine.Counters.Checkpoints.Add(1);
         _before?.Dispose();
         return written;
     }

@@ -66,6 +66,7 @@ internal sealed class IncomingRuns : IIncomingFiles
         bytes = bytes[..(int)Math.Min(bytes.Length, run.Length - _received)];
         _writer.AppendCopy(bytes);
         _files.ReceivedBytes += bytes.Length;
+        _files.Engine.Counters.ReceivedBytes.Add(bytes.Length);
         if ((_received += bytes.Length) < run.Length) return;
         _writer.EndCopy();
         (_writer, _received, _complete) = (null, 0, _complete + 1);

@@ -26,6 +26,9 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
     /// <summary>The bytes of the shard's keys and values.</summary>
     public long LiveBytes => liveBytes;
 
+    /// <summary>The sums that the runs' live items must have. Set before the shard uses the set.</summary>
+    public ItemSums Sums { get; set; }
+
     /// <inheritdoc/>
     public override byte[] HighestKey => highestKey;
 

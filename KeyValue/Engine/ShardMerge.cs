@@ -57,11 +57,13 @@ internal sealed class ShardMerge : IMerge
         Run[] runs = [.. old.Runs[..start], .. merged, .. old.Runs[(start + _inputs.Length)..]];
         long baseIndex = _isWhole ? Math.Max(old.BaseIndex, output.Info.LastRevision) : old.BaseIndex;
         RunSet[] sets = [.. current.Sets];
-        sets[_shard] = new RunSet(_files, runs, baseIndex, old.LiveBytes, old.HighestKey);
+        sets[_shard] = new RunSet(_files, runs, baseIndex, old.LiveBytes, old.HighestKey) { Sums = old.Sums };
         Shard shard = _files.Store.State.DataOf(_shard);
         if (shard.Stored == old) shard.Stored = sets[_shard];
         _files.Replace(new Catalog(_files, sets, current.Index) { MergedBytes = current.MergedBytes + InputBytes });
         (_files.Merges, _files.MergedBytes) = (_files.Merges + 1, _files.MergedBytes + output.Info.Length);
+        _files.Engine.Counters.Merges.Add(1);
+        _files.Engine.Counters.MergedBytes.Add(output.Info.Length);
     }
 
     /// <inheritdoc/>

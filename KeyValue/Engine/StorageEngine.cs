@@ -18,6 +18,9 @@ internal sealed class StorageEngine(IDisk disk, RunOptions options, ulong seed) 
     /// <summary>The run files of all stores, with their counters of reads and writes.</summary>
     public RunStore Runs { get; } = new(disk, options, StrongHash.OfItem, seed);
 
+    /// <summary>The work of all stores.</summary>
+    public EngineCounters Counters { get; } = new();
+
     /// <summary>The size in bytes at which a checkpoint or a transfer begins another file, so that files die with their runs.</summary>
     public long FileBytes { get; init; } = 64 << 20;
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorleans.KeyValue.Runs;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
@@ -9,6 +10,7 @@ namespace Quorleans.KeyValue.Engine;
 internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine store) : IStoreFiles
 {
     private readonly List<ShardMerge> _merges = [];
+    private readonly ConcurrentDictionary<string, bool> _damagedFiles = new(StringComparer.Ordinal);
     private volatile IDiskHost? _host;
     private int _isDeleting;
 
@@ -43,6 +45,9 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     public bool IsActive => store.UsesFiles;
 
     /// <inheritdoc/>
+    public int ScrubParts => store.State.Shards.Length;
+
+    /// <inheritdoc/>
     public void Start(IDiskHost host) => _host = host;
 
     /// <inheritdoc/>
@@ -69,11 +74,26 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
             cached, unwritten, changed, keys, engine.Runs.Cache.Bytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
         {
             BufferFill = store.BacklogFill,
+            MergeReserve = files?.MergeReserve ?? 0,
         };
     }
 
     /// <inheritdoc/>
-    public IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose) => Cache.Prefetch(store.State, payload.Span, purpose);
+    public IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose)
+    {
+        IFetch? fetch = Cache.Prefetch(store.State, payload.Span, purpose);
+        if (fetch is not null)
+        {
+            engine.Counters.Misses.Add(1);
+            engine.Counters.ColdKeys.Add(fetch.Keys);
+        }
+        else if (purpose != FetchPurpose.Ahead)
+        {
+            engine.Counters.Hits.Add(1);
+        }
+
+        return fetch;
+    }
 
     /// <inheritdoc/>
     public IFetch? Preload(long roomBytes) => StoreCache.Preload(store.State, roomBytes);
@@ -89,13 +109,13 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     public ICheckpoint BeginCheckpoint(LogIndex index) => new Checkpoint(this, index.Value);
 
     /// <inheritdoc/>
-    public IMerge? BeginMerge(long roomBytes, bool isSending)
+    public IMerge? BeginMerge(long roomBytes, bool isSending, bool isShortOfSpace = false)
     {
         DeleteUnused();
         if (Current is not { } catalog) return null;
         foreach (ShardMerge running in _merges) roomBytes -= running.InputBytes;
-        (int Shard, MergePlan Plan)? best = null;
-        for (int i = 0; i < catalog.Sets.Length; i++)
+        (int Shard, MergePlan Plan)? best = isShortOfSpace ? PlanForSpace(catalog, roomBytes) : null;
+        for (int i = 0, count = best is null ? catalog.Sets.Length : 0; i < count; i++)
         {
             RunSet set = catalog.Sets[i];
             if (best is { Shard: var other } && catalog.Sets[other].Runs.Length >= set.Runs.Length) continue;
@@ -106,6 +126,9 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         _merges.Add(new ShardMerge(this, chosen.Shard, catalog.Sets[chosen.Shard], chosen.Plan));
         return _merges[^1];
     }
+
+    /// <inheritdoc/>
+    public IScrub? BeginScrub(int part) => Current?.Sets[part] is { Runs.Length: > 0 } set ? new ShardScrub(this, part, set) : null;
 
     /// <inheritdoc/>
     public ISnapshotFiles? RetainFiles() => Current?.Retain();
@@ -145,6 +168,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         state.Files = catalog;
         for (int i = 0; i < state.Shards.Length; i++)
         {
+            catalog.Sets[i].Sums = ItemSums.Of(state.DataOf(i));
             state.DataOf(i).Open(catalog.Sets[i]);
             state.IsPartial |= state.DataOf(i).IsPartial;
         }
@@ -172,13 +196,37 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         });
     }
 
-    /// <summary>Stops the replica, whichever thread has found the damage.</summary>
-    internal void OnDamaged(RunDamagedException reason) => _host?.OnDamaged(reason);
+    /// <summary>Tells the replica about damage, whichever thread has found it.</summary>
+    internal void OnDamaged(RunDamagedException reason)
+    {
+        _damagedFiles[reason.File] = true;
+        engine.Counters.DamagedReads.Add(1);
+        _host?.OnDamaged(reason);
+    }
+
+    private bool CannotMerge(Run run) => _damagedFiles.ContainsKey(run.Info.File) || _merges.Exists(merge => merge.Uses(run));
+
+    /// <summary>Chooses the whole merge that frees the most space.</summary>
+    private (int Shard, MergePlan Plan)? PlanForSpace(Catalog catalog, long roomBytes)
+    {
+        (int Shard, MergePlan Plan)? best = null;
+        long most = 0;
+        for (int i = 0; i < catalog.Sets.Length; i++)
+        {
+            RunSet set = catalog.Sets[i];
+            long gain = DiskSpace.GainOf(set), length = set.Runs.Sum(static run => run.Info.Length);
+            if (gain <= most || store.State.DataOf(i).Stored != set || Array.Exists(set.Runs, CannotMerge)) continue;
+            if (Math.Min(length, set.EstimateLiveLength()) > roomBytes || (length > engine.LongMergeBytes && engine.HasLongMerge)) continue;
+            (best, most) = ((i, new MergePlan(0, set.Runs.Length, IsWhole: true)), gain);
+        }
+
+        return best;
+    }
 
     private MergePlan? Plan(RunSet set, long roomBytes, bool isSending)
     {
-        // The runs that are newer than a merge in progress can be merged among themselves. The policy spares the oldest run that it sees.
-        int busy = Array.FindIndex(set.Runs, run => _merges.Exists(merge => merge.Uses(run)));
+        // Runs above a damaged one, or above a merge in progress, are merged among themselves. The policy spares the oldest that it sees.
+        int busy = Array.FindIndex(set.Runs, CannotMerge);
         if (busy >= 0)
         {
             MergePlan? newer = MergePolicy.Choose(set.Runs.AsSpan(0, busy + 1), set.LiveBytes, allowsWhole: false);

@@ -16,6 +16,29 @@ internal sealed partial class NodeLoop
     /// <summary>The number of merges in progress.</summary>
     internal int MergesUnderWay { get; set; }
 
+    /// <summary>Whether the node has files to merge, and the disk had less than the reserve at the last check.</summary>
+    internal bool LacksReserve =>
+        Log.AvailableBytes < Log.KeptFree && Array.Exists(_replicas, static replica => replica.DiskUse.MergeReserve > 0);
+
+    /// <summary>Whether checkpoints and merges should free whatever space they can.</summary>
+    internal bool IsShortOfSpace => Log.State == Storage.LogState.Full || LacksReserve;
+
+    /// <summary>Updates the free space and the reserve, because files have changed.</summary>
+    internal void MeasureSpace()
+    {
+        Log.MeasureSpace();
+        Log.KeptFree = LargestReserve();
+    }
+
+    /// <summary>The space for the largest next checkpoint of a replica with files.</summary>
+    internal long LargestCheckpoint()
+    {
+        long bytes = 0;
+        foreach (Replica replica in _replicas)
+            if (replica.DiskUse.MostRuns > 0) bytes = Math.Max(bytes, replica.NextSnapshotBytes);
+        return bytes;
+    }
+
     /// <summary>Posts an event from any thread.</summary>
     internal void Post(NodeEvent next) => _inbox.Post(next);
 
@@ -50,7 +73,9 @@ internal sealed partial class NodeLoop
     {
         if (!_looksForMerges) return;
         _looksForMerges = false;
-        while (MergesUnderWay < MaximumMergesAtOnce)
+
+        // The reserve suffices for one merge.
+        while (MergesUnderWay < (Log.AvailableBytes < 2 * Log.KeptFree ? 1 : MaximumMergesAtOnce))
         {
             Replica? next = null;
             foreach (Replica replica in _replicas)

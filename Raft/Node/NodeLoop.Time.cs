@@ -66,10 +66,11 @@ internal sealed partial class NodeLoop
     {
         bool stalled = IsDiskStalled(ticks);
         // From time to time, and while the disk has a problem, all replicas are due.
-        bool all = stalled || Log.State == LogState.Full || Ticks >= _nextLook;
-        if (all) _nextLook = Ticks + LookTicks;
+        bool looks = Ticks >= _nextLook, all = stalled || Log.State == LogState.Full || looks;
+        if (looks) _nextLook = Ticks + LookTicks;
         if (all) LookForMerges();
-        if (all || HasLittleSpace) Log.KeptFree = LargestSnapshot();
+        if (all || HasLittleSpace) Log.KeptFree = LargestReserve();
+        if (looks) Scrub();
         _fullTicks = Log.State == LogState.Full ? _fullTicks + ticks : 0;
         // Each deletion causes a snapshot, which may fail or free no space. While clients delete, MakesSpace alone would delay the transfer forever.
         bool full = Log.State == LogState.Full && (!MakesSpace || _fullTicks > ElectionsWithoutSpace * Options.Raft.ElectionTicks);
@@ -107,10 +108,10 @@ internal sealed partial class NodeLoop
 
     private bool HasLittleSpace => Log.AvailableBytes < (4 * Log.KeptFree) + (16L * Options.LogSegmentBytes);
 
-    private long LargestSnapshot()
+    private long LargestReserve()
     {
         long bytes = 0;
-        foreach (Replica replica in _replicas) bytes = Math.Max(bytes, replica.NextSnapshotBytes);
+        foreach (Replica replica in _replicas) bytes = Math.Max(bytes, replica.ReservedBytes);
         return bytes;
     }
 

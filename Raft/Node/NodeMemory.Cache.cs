@@ -7,7 +7,7 @@ public sealed partial class NodeMemory
     private long _cache, _unwritten, _changed, _indexes, _cachePinned;
 
     /// <summary>The memory of cached and changed items, and of the files' indexes, in bytes.</summary>
-    internal long CacheBytes => Volatile.Read(ref _cache) + Volatile.Read(ref _indexes);
+    public long CacheBytes => Volatile.Read(ref _cache) + Volatile.Read(ref _indexes);
 
     /// <summary>
     /// The memory that items may use. Evicted items that a backup pins count against it, but evicting more of them frees nothing. So the

@@ -66,6 +66,11 @@ public sealed record RaftNodeOptions
     /// <summary>The memory for the items of state machines with files, in bytes; null for their part of the memory budget.</summary>
     internal long? CacheBytes { get; init; }
 
+    /// <summary>The time in which the scrub checks all files. It is no multiple of a day, so that each shard's hour varies.</summary>
+    internal TimeSpan ScrubPeriod { get; init; } = DefaultScrubPeriod;
+
+    internal static TimeSpan DefaultScrubPeriod => TimeSpan.FromHours(125);
+
     /// <summary>The maximum size of a snapshot's chunk in one message, in bytes; at most 1 MiB. Default: 512 KiB.</summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;
 

@@ -40,6 +40,12 @@ internal sealed partial class Replica : IDiskHost
     /// <summary>Whether it is time to look for a merge.</summary>
     internal bool MayMerge => Failure is null && _diskUse.MostRuns > 0 && _node.Ticks >= _nextMergeTick;
 
+    /// <summary>Whether a merge runs, or may be due.</summary>
+    private bool ExpectsMerge => _merges > 0 || (!_hasNoMergeDue && MergeFailure is null && _diskUse.MostRuns > 0);
+
+    /// <summary>Whether clients' writes would take the space that merges need. A log that reuses its segments would never notice.</summary>
+    private bool LacksReserve => _diskUse.MergeReserve > 0 && _node.LacksReserve && _node.Log.MeasureSpace() < _node.Log.KeptFree;
+
     private bool UsesFiles => _disk is { IsActive: true };
 
     /// <summary>Whether the changes or the obsolete files call for a checkpoint, however short the log is.</summary>
@@ -57,7 +63,7 @@ internal sealed partial class Replica : IDiskHost
             if (_diskUse.ObsoleteBytes == 0 || _snapshots.Count > 1) return false;
 
             // A checkpoint without changes adds no run, so it cannot cause further merges and checkpoints.
-            bool isCheap = _diskUse.ChangedKeys == 0 || _node.Log.State == Storage.LogState.Full;
+            bool isCheap = _diskUse.ChangedKeys == 0 || _node.IsShortOfSpace;
             return (isCheap && _merges == 0 && (_hasNoMergeDue || MergeFailure is not null || _diskUse.MostRuns == 0))
                 || _diskUse.ObsoleteBytes > Math.Max(manifest, Math.Max(2 * limit, _diskUse.FileBytes / 8));
         }
@@ -69,8 +75,6 @@ internal sealed partial class Replica : IDiskHost
         && (_diskUse.BufferFill > 1 || (_node.Memory.IsCacheFarOverrun && _diskUse.ChangedBytes > _node.Memory.CacheLimit / 8));
 
     void IDiskHost.DeleteAside(Action delete) => _node.DeleteAside(delete);
-
-    void IDiskHost.OnDamaged(Exception reason) => _node.Post(new DiskDamaged(this, reason));
 
     /// <summary>Drops items from the cache.</summary>
     internal void Evict(long bytes)
@@ -85,8 +89,9 @@ internal sealed partial class Replica : IDiskHost
     /// <summary>Begins the most urgent merge on another thread, if one is due.</summary>
     internal void BeginMerge()
     {
-        long room = _node.Log.AvailableBytes - Math.Min(_node.Log.KeptFree, _node.Log.AvailableBytes / 2);
-        IMerge? merge = _disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null);
+        // A merge frees its inputs only with the next checkpoint, which must fit beside it.
+        long room = _node.Log.MeasureSpace() - _node.LargestCheckpoint();
+        IMerge? merge = _disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null, _node.IsShortOfSpace);
         _hasNoMergeDue = merge is null;
         if (merge is null)
         {
@@ -107,7 +112,7 @@ internal sealed partial class Replica : IDiskHost
     }
 
     // Without merges, writes must go on: deletions may be all that can free a full disk.
-    private bool HasMoreRunsThan(int limit) => _diskUse.MostRuns > limit && (_merges > 0 || (!_hasNoMergeDue && MergeFailure is null));
+    private bool HasMoreRunsThan(int limit) => _diskUse.MostRuns > limit && ExpectsMerge;
 
     private void MeasureDisk()
     {
@@ -129,6 +134,7 @@ internal sealed partial class Replica : IDiskHost
         (_isDiskChanged, _hasNoMergeDue) = (true, false);
         if (MergeFailure is null) _nextMergeTick = 0;
         MeasureDisk();
+        _node.MeasureSpace();
         _node.LookForMerges();
     }
 
@@ -142,7 +148,7 @@ internal sealed partial class Replica : IDiskHost
 
     private void OnMergeFailed(Exception reason)
     {
-        if (reason is not (Storage.DiskException or OperationCanceledException)) ExceptionDispatchInfo.Throw(reason);
+        if (reason is not (Storage.DiskException or OperationCanceledException) && !IsKnownDamage(reason)) ExceptionDispatchInfo.Throw(reason);
         MergeFailure = reason;
         _nextMergeTick = _node.Ticks + (_retryMergeMs / _node.Options.Raft.TickMilliseconds);
         _retryMergeMs = Math.Min(2 * _retryMergeMs, LastRetryMs);
@@ -174,16 +180,6 @@ internal sealed partial class Replica : IDiskHost
         }
 
         internal override void Abandon(Replica replica, string reason) => replica.EndMerge(merge);
-
-        internal override void Abandon(string reason)
-        {
-        }
-    }
-
-    /// <summary>A block cannot be read. The replica stops, because it does not know that block's items any more.</summary>
-    private sealed class DiskDamaged(Replica owner, Exception damage) : ReplicaEvent(owner)
-    {
-        internal override void Run(Replica replica) => ExceptionDispatchInfo.Throw(damage);
 
         internal override void Abandon(string reason)
         {

@@ -84,7 +84,7 @@ internal sealed partial class Replica
     /// <summary>Loads a state that fits into the cache, part by part, so that it is as fast after a start as it was before.</summary>
     private void Preload(IDiskState disk)
     {
-        if (!_diskUse.IsPartial || _preload is not null || _node.Ticks < _nextFetchTick) return;
+        if (!_diskUse.IsPartial || _preload is not null || _damage is not null || _node.Ticks < _nextFetchTick) return;
         long room = _node.Memory.PreloadRoom;
         if (room > 0 && disk.Preload(room) is { } fetch) _preload = new PendingFetch(this, fetch).Start();
     }
@@ -109,19 +109,20 @@ internal sealed partial class Replica
     private void OnFetched(PendingFetch fetch, Exception? failure)
     {
         _isDiskChanged = true;
-        if (failure is not null) _nextFetchTick = _node.Ticks + (FirstRetryMs / _node.Options.Raft.TickMilliseconds);
+        if (failure is FileUnavailableException) _nextFetchTick = _node.Ticks + (FirstRetryMs / _node.Options.Raft.TickMilliseconds);
         if (fetch == _preload)
         {
             _preload = null;
             fetch.Release();
         }
 
+        if (fetch.Proposal is { } proposal) OnProbed(fetch, proposal, failure);
         if (fetch.Query is not { } query) return;
         _fetchingReads.Remove(query);
         try
         {
             if (failure is null) Answer(query);
-            else query.SetResult(FailedRead(failure));
+            else query.SetResult(FailedRead(Explain(failure)));
         }
         finally
         {
@@ -152,6 +153,9 @@ internal sealed partial class Replica
         /// <summary>The read that needs it, or null.</summary>
         internal Query? Query { get; init; }
 
+        /// <summary>The write that waits for it outside of the log, or null.</summary>
+        internal Proposal? Proposal { get; init; }
+
         internal int Keys { get; } = fetch.Keys;
 
         internal bool IsDone { get; private set; }
@@ -177,10 +181,12 @@ internal sealed partial class Replica
         internal override void Run(Replica replica)
         {
             // A lack of file handles passes. Any other failure means that the replica cannot know the item.
-            if (_isReleased || _failure is not (null or FileUnavailableException))
+            bool isFatal = _failure is not (null or FileUnavailableException) && (this == replica._due || !replica.IsKnownDamage(_failure));
+            if (_isReleased || isFatal)
             {
                 End();
-                if (_failure is not (null or FileUnavailableException)) ExceptionDispatchInfo.Throw(_failure);
+                if (_failure is not null) Proposal?.Abandon(_failure.Message);
+                if (isFatal) ExceptionDispatchInfo.Throw(replica.Explain(_failure!));
                 return;
             }
 
@@ -189,11 +195,13 @@ internal sealed partial class Replica
             replica.OnFetched(this, _failure);
         }
 
-        internal override void Abandon(Replica replica, string reason) => End();
-
-        internal override void Abandon(string reason)
+        internal override void Abandon(Replica replica, string reason)
         {
+            End();
+            Abandon(reason);
         }
+
+        internal override void Abandon(string reason) => Proposal?.Abandon(reason);
 
         private void End()
         {

@@ -42,10 +42,14 @@ internal sealed partial class Replica
     private string WhyLogIsTooLong => _snapshotFailure is null ? SnapshotIsSlow : $"The log is too long, because {_node.Options.Node} cannot write a snapshot of {Group}: {_snapshotFailure.Message}";
 
     /// <summary>An upper limit for the size of the next snapshot: deleted and overwritten values in the log count, too.</summary>
-    internal long NextSnapshotBytes => Failure is null ? _snapshotBytes + LogGroup.LiveBytes : 0;
+    internal long NextSnapshotBytes => Failure is null ? _snapshotBytes + Math.Max(LogGroup.LiveBytes, _diskUse.ChangedBytes) : 0;
 
-    /// <summary>Whether a snapshot may soon free space on the disk.</summary>
-    internal bool MakesSpace => Failure is null && (_snapshotBusy || _snapshots.Count > 1 || ((_snapshotFailure is null || _hasDeleted) && NeedsSnapshot));
+    /// <summary>The disk space that must stay free, so that deletions can free more: for the next snapshot, and for merges.</summary>
+    internal long ReservedBytes => Failure is null ? NextSnapshotBytes + _diskUse.MergeReserve : 0;
+
+    /// <summary>Whether a snapshot or a merge may soon free space on the disk.</summary>
+    internal bool MakesSpace =>
+        Failure is null && (_snapshotBusy || _snapshots.Count > 1 || ExpectsMerge || ((_snapshotFailure is null || _hasDeleted) && NeedsSnapshot));
 
     /// <summary>Whether the last snapshot found no space, and the next one runs or begins soon because of a deletion.</summary>
     internal bool RetriesSnapshot => Failure is null && _snapshotFailure is DiskFullException && (_snapshotBusy || (_hasDeleted && NeedsSnapshot));
@@ -64,7 +68,7 @@ internal sealed partial class Replica
             if (_snapshots.Count > 1) return false; // the last snapshot has not freed its space yet
             if (spare > 0 && bytes > Math.Max(_node.Options.LogSegmentBytes, spare / 2)) return true;
             // Overwritten data is worth a snapshot only if there is much of it. After deletions the snapshot itself becomes smaller.
-            return _node.Log.State == LogState.Full && (_hasDeleted || bytes > Math.Max(_node.Options.LogSegmentBytes, _snapshotBytes) / 16);
+            return _node.IsShortOfSpace && (_hasDeleted || bytes > Math.Max(_node.Options.LogSegmentBytes, _snapshotBytes) / 16);
         }
     }
 
@@ -156,7 +160,7 @@ internal sealed partial class Replica
     private void OnTaken(SnapshotMetadata snapshot, string file, long bytes)
     {
         // On a full disk each deletion may request a snapshot. Snapshots must not use all of the disk's time.
-        long pause = _node.Log.State == LogState.Full ? 4 * (_node.Ticks - _snapshotBegan) : 0;
+        long pause = _node.IsShortOfSpace ? 4 * (_node.Ticks - _snapshotBegan) : 0;
         (_snapshotFailure, _retrySnapshotMs, _nextSnapshotTick) = (null, FirstRetryMs, _node.Ticks + pause);
         if (Core.Snapshot is { } newer && newer.Index > snapshot.Index)
         {

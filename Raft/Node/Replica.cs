@@ -68,6 +68,14 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
+        if (!isUrgent && LacksReserve)
+        {
+            if (_node.MakesSpace) RefuseAsBusy(proposal, Writes, $"{_node.DiskFullMessage} Merges are freeing space; try again soon.");
+            else proposal.SetResult(Answer(OutcomeStatus.DiskFull, error: _node.DiskFullMessage));
+            return;
+        }
+
+        if (TryProbe(proposal)) return;
         if (!TryAdmit(proposal, isUrgent, out long claim)) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
@@ -191,7 +199,7 @@ internal sealed partial class Replica : ReplicaPort
         LastWrote = _node.Log.PendingSequence;
         _tokens.Enqueue((LastWrote, token));
         // An estimate until the next tick sets the exact value.
-        _node.Log.KeptFree = Math.Max(_node.Log.KeptFree, NextSnapshotBytes);
+        _node.Log.KeptFree = Math.Max(_node.Log.KeptFree, ReservedBytes);
     }
 
     /// <summary>Writes entries from an old segment to the log again. Entries that the core has dropped are not repeated.</summary>
@@ -335,13 +343,15 @@ internal sealed partial class Replica : ReplicaPort
         _tokens.Clear();
     }
 
-    private bool HasRoom(int bytes) => _node.Log.State is not (LogState.Open or LogState.Full) || _node.Log.HasRoom(bytes);
+    private bool HasRoom(int bytes) =>
+        _node.Log.State is not (LogState.Open or LogState.Full) || (_node.Log.HasRoom(bytes) && (!LacksReserve || _node.MakesSpace));
 
     internal ReplicaState Describe() => new()
     {
         Group = Core.Group,
         Self = Core.Self,
         Failure = Failure,
+        Damage = Damage,
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.
         DiskFull = !HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead),
         DiskExhausted = !HasRoom(LogEntry.Overhead),

@@ -2,6 +2,7 @@ using System.Text;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Engine;
+using Quorleans.KeyValue.Runs;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
 using Quorleans.Tests.Shared;
@@ -128,12 +129,148 @@ public sealed class EngineTests
     }
 
     [Fact]
+    public void Scrub_FindsDamageThatNobodyReads_AlthoughTheNodeRestartsOften()
+    {
+        Start(scrubSeconds: 16);
+        Write(0, 1000);
+        Settle();
+        SimulatedNode node = Follower;
+        Damage(node, shard: 3);
+
+        // No life is long enough for two shards.
+        for (int lives = 0; node.Failure("g1") is null; lives++)
+        {
+            Assert.InRange(lives, 0, 12);
+            node.Crash(UnsyncedFate.Kept);
+            Assert.True(_cluster.Start(node));
+            _world.RunFor(TimeSpan.FromSeconds(6.5));
+        }
+
+        Assert.Contains("is damaged at offset", node.Failure("g1"), StringComparison.Ordinal);
+        Assert.Equal(0, node.Engine!.Counters.Misses.Value);
+        ReadAll();
+    }
+
+    [Fact]
+    public void Scrub_ChecksEachShardOnceInAPeriod()
+    {
+        Start(nodes: 1, scrubSeconds: 20);
+        Write(0, 1000);
+        _world.RunFor(TimeSpan.FromSeconds(12.5));
+        long before = Leader.Engine!.Counters.ScrubbedShards.Value;
+        _world.RunFor(TimeSpan.FromSeconds(40));
+        Assert.Equal(8, Leader.Engine.Counters.ScrubbedShards.Value - before);
+    }
+
+    [Fact]
+    public void Scrub_FindsRunsThatDifferFromTheSums()
+    {
+        Start(scrubSeconds: 4);
+        Write(0, 1000);
+        Settle();
+        SimulatedNode node = Follower;
+        RunSet set = FilesOf(node).Current!.Sets[1];
+        set.Sums = set.Sums with { Hash = set.Sums.Hash + 1 };
+        Assert.True(_world.RunUntil(() => node.Failure("g1") is not null, Limit));
+        Assert.Matches(@"shard 1 have \d+ keys .* but the manifest has", node.Failure("g1"));
+    }
+
+    [Fact]
+    public void DamagedRun_DoesNotSpreadToAFollower()
+    {
+        Start();
+        Assert.True(_world.RunUntil(() => _cluster.Nodes.All(static node => node.Core("g1") is not null), Limit));
+        (SimulatedNode damaged, SimulatedNode late) = (Leader, Follower);
+        late.Crash(UnsyncedFate.Lost);
+        Write(0, 1000);
+        _world.RunFor(TimeSpan.FromSeconds(5));
+        Damage(damaged, shard: 2);
+        Assert.True(_cluster.Start(late));
+        Assert.True(_world.RunUntil(() => damaged.Failure("g1") is not null, Limit));
+        ReadAll();
+        foreach (RunSet set in FilesOf(late).Current!.Sets) Assert.All(set.Runs, RunScrub.Verify);
+    }
+
+    [Fact]
+    public void OnlyReplica_KeepsServingItsUndamagedKeys_AndNamesTheWayOut()
+    {
+        Start(nodes: 1, scrubSeconds: 4, timeoutSeconds: 1);
+        Write(0, 400);
+        Settle();
+        SimulatedNode node = Leader;
+        Damage(node, shard: 0);
+        Assert.True(_world.RunUntil(() => node.ReplicaOf("g1")!.Damage is not null, Limit));
+        Assert.Contains("Restore a backup", node.ReplicaOf("g1")!.Describe().Damage, StringComparison.Ordinal);
+
+        List<string> lost = [];
+        foreach ((string key, string value) in _values)
+        {
+            ClerkOperation get = Try(new(OperationKind.Get, Encoding.ASCII.GetBytes(key)));
+            if (get.ErrorMessage is null) Assert.Equal(value, Encoding.ASCII.GetString(get.ResultValue.Span));
+            else lost.Add(key);
+        }
+
+        Assert.InRange(lost.Count, 1, 10);
+        ClerkOperation put = Try(new(OperationKind.Put, Encoding.ASCII.GetBytes(lost[0]), "new"u8.ToArray()));
+        Assert.Contains("Restore a backup", put.ErrorMessage, StringComparison.Ordinal);
+        lost.ForEach(key => _values.Remove(key));
+        Write(1000, 1000);
+        ReadAll();
+        Assert.Null(node.Failure("g1"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void DiskThatIsMostlyData_RefusesWrites_AndTakesThemAgainAfterDeletions(int nodes)
+    {
+        const long capacity = 3_000_000;
+        Start(nodes, shards: 16);
+        foreach (SimulatedNode node in _cluster.Nodes) node.Disk.Capacity = capacity;
+        int count = 0;
+        for (; ; count++)
+        {
+            Assert.InRange(count, 0, capacity / (4 * ValueBytes));
+            string value = $"{count}".PadRight(4 * ValueBytes);
+            ClerkOperation put = Try(new(OperationKind.Put, Encoding.ASCII.GetBytes($"k{count}"), Encoding.ASCII.GetBytes(value)));
+            if (put.ErrorMessage is { } refusal)
+            {
+                Assert.Contains("no space left", refusal, StringComparison.Ordinal);
+                break;
+            }
+
+            _values[$"k{count}"] = value;
+        }
+
+        Assert.InRange(count * 4 * ValueBytes, capacity * 55 / 100, capacity);
+        foreach (SimulatedNode node in _cluster.Nodes) node.Crash(UnsyncedFate.Random);
+        _cluster.Start();
+
+        // Too few for the usual rule, which merges a shard when a third of it is dead.
+        for (int i = 0; i < count; i += 6)
+        {
+            Run([new ClerkOperation(OperationKind.Delete, Encoding.ASCII.GetBytes($"k{i}"))]);
+            _values.Remove($"k{i}");
+        }
+
+        _world.RunFor(TimeSpan.FromSeconds(10));
+        Write(count, count / 4);
+        ReadAll();
+    }
+
+    [Fact]
     public void BelowVersion4_NoRunIsWritten_AndTheMigrationSurvivesAPowerFailureAtAnyOperation()
     {
         for (int crashAt = 0; Migrate(crashAt); crashAt += Depth.IsThorough ? 1 : 3) Assert.InRange(crashAt, 0, 2000);
     }
 
     private static StoreFiles FilesOf(SimulatedNode node) => (StoreFiles)node.Machine("g1")!.Disk!;
+
+    private static void Damage(SimulatedNode node, int shard)
+    {
+        RunInfo oldest = FilesOf(node).Current!.Sets[shard].Runs[^1].Info;
+        node.Disk.Corrupt(oldest.File, oldest.Offset + 100, 4);
+    }
 
     private static string[] RunFiles(SimulatedNode node) =>
         [.. node.Disk.List().Where(static name => name.StartsWith("run-", StringComparison.Ordinal))];
@@ -174,18 +311,27 @@ public sealed class EngineTests
         return hasCrashed;
     }
 
-    private void Start(int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1)
+    private void Start(
+        int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1, int shards = 4, int? scrubSeconds = null,
+        int timeoutSeconds = 60)
     {
         _world = new World(seed);
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
         {
-            Machines = (_, _) => new KeyValueStateMachine(ShardFunction.HashTag(4), KeyValueLimits.Default) { ClusterVersion = version },
+            Machines = (_, _) => new KeyValueStateMachine(ShardFunction.HashTag(shards), KeyValueLimits.Default)
+            {
+                ClusterVersion = version,
+            },
             SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000,
-            Engine = new EngineSizes(CacheBytes, FileBytes: 30_000),
+            Engine = new EngineSizes(CacheBytes, FileBytes: 30_000)
+            {
+                ScrubPeriod = scrubSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
+            },
         });
         _cluster.Start();
         string[] names = [.. _cluster.Nodes.Select(static node => node.Name)];
-        _clerk = new SimulatedClerk(_world, _cluster.Network, "c1", new ClerkOptions { Nodes = names, OperationTimeout = Limit });
+        ClerkOptions options = new() { Nodes = names, OperationTimeout = TimeSpan.FromSeconds(timeoutSeconds) };
+        _clerk = new SimulatedClerk(_world, _cluster.Network, "c1", options);
         Assert.True(_world.RunUntil(() => _cluster.Leader is not null, Limit));
     }
 
@@ -210,6 +356,14 @@ public sealed class EngineTests
     private void ReadAll()
     {
         foreach ((string key, string value) in _values) Assert.Equal(value, Get(key));
+    }
+
+    private ClerkOperation Try(ClerkOperation operation)
+    {
+        bool isDone = false;
+        _clerk.Submit(operation, _ => isDone = true);
+        Assert.True(_world.RunUntil(() => isDone, 2 * Limit));
+        return operation;
     }
 
     private void Run(ClerkOperation[] operations)

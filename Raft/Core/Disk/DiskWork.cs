@@ -43,6 +43,14 @@ internal interface IMerge : IDisposable
     void Complete();
 }
 
+/// <summary>A check of a part of the files. It keeps them on disk until it is disposed. For one thread at a time.</summary>
+internal interface IScrub : IDisposable
+{
+    /// <summary>Checks about this many more bytes, on another thread. Damage is reported to the <see cref="IDiskHost"/>, too.</summary>
+    /// <returns>Whether all of the part has passed.</returns>
+    bool Check(long bytes);
+}
+
 /// <summary>
 /// The files that a manifest names, as one sequence of bytes. Each reference is disposed once. A file is deleted when no reference to it
 /// is left. Thread-safe.

@@ -36,7 +36,14 @@ internal interface IDiskState
     /// <summary>Chooses the most urgent merge of files; null if none is due or possible.</summary>
     /// <param name="roomBytes">The disk space that it may use.</param>
     /// <param name="isSending">Whether a follower is catching up. It must receive again whatever is merged with older data.</param>
-    IMerge? BeginMerge(long roomBytes, bool isSending);
+    /// <param name="isShortOfSpace">Whether to merge for small gains of space, too.</param>
+    IMerge? BeginMerge(long roomBytes, bool isSending, bool isShortOfSpace = false);
+
+    /// <summary>The number of parts that are scrubbed separately; at least 1.</summary>
+    int ScrubParts { get; }
+
+    /// <summary>Begins to check a part of the files; null if it has none.</summary>
+    IScrub? BeginScrub(int part);
 
     /// <summary>Adds a reference to the files of the current state; null if it has none.</summary>
     ISnapshotFiles? RetainFiles();
@@ -60,7 +67,7 @@ internal interface IDiskHost
     /// <summary>Runs a deletion of files on another thread.</summary>
     void DeleteAside(Action delete);
 
-    /// <summary>Stops the replica, because a block of its files cannot be read.</summary>
+    /// <summary>Reports that a block of the replica's files cannot be read. Call it before the read throws.</summary>
     void OnDamaged(Exception reason);
 }
 
@@ -93,4 +100,7 @@ internal readonly record struct DiskUse(
 {
     /// <summary>The used share of the fullest buffer that a checkpoint empties, apart from the cache. It may exceed 1.</summary>
     public double BufferFill { get; init; }
+
+    /// <summary>The free disk space in bytes that merges need to free the space of any deleted items.</summary>
+    public long MergeReserve { get; init; }
 }

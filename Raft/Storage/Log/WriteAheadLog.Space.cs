@@ -233,6 +233,14 @@ public sealed partial class WriteAheadLog
         if (_isFull || !_free.Exists(free => free.Size >= _options.SegmentBytes)) Prepare(_options.SegmentBytes, isNeeded: _free.Count == 0);
     }
 
+    /// <summary>Updates <see cref="AvailableBytes"/>, because other files have changed.</summary>
+    internal long MeasureSpace()
+    {
+        long available = _disk.AvailableBytes;
+        Volatile.Write(ref _available, available);
+        return available;
+    }
+
     /// <summary>Returns the free space on the disk. The value is read again after a while, because other programs free space, too.</summary>
     private long LookAtSpace()
     {

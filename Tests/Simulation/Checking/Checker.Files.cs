@@ -9,12 +9,15 @@ internal sealed partial class Checker
 {
     private readonly Dictionary<StoreFiles, Work> _work = [];
 
+    /// <summary>The run files that were damaged at rest.</summary>
+    internal HashSet<string> DamagedRuns { get; } = [];
+
     /// <summary>Describes a run file that no replica names, or one that is named and missing; null if there is none.</summary>
     internal static string? FindStrayFile(IEnumerable<SimulatedNode> nodes)
     {
         foreach (SimulatedNode node in nodes)
         {
-            if (node.Raft is not { } raft) continue;
+            if (node.Raft is not { } raft || node.HasStopped) continue;
             SortedSet<string> files = new(StringComparer.Ordinal);
             foreach (Replica replica in raft.Groups.Select(group => node.ReplicaOf(group.Name)).OfType<Replica>())
             {
@@ -28,6 +31,16 @@ internal sealed partial class Checker
         }
 
         return null;
+    }
+
+    /// <summary>Whether a replica has stopped for a file that was really damaged. Damage in any other file is a violation.</summary>
+    private bool AcceptsDamage(SimulatedNode node, Exception reason)
+    {
+        if ((reason as RunDamagedException ?? reason.InnerException as RunDamagedException) is not { } damage) return false;
+        if (!DamagedRuns.Contains(damage.File) || !GoneDisks.Contains(node.NodeId)) return false;
+        marks.Reached("files: a damaged run stops its replica");
+        Lost.Add(node);
+        return true;
     }
 
     private void MarkFiles(Replica replica)

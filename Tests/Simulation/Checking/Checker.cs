@@ -240,7 +240,7 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
     internal void OnFailed(SimulatedNode node, Exception reason)
     {
         // A node must stop when its disk reports an error.
-        if (reason is DiskException or LogStateException) return;
+        if (reason is DiskException or LogStateException || AcceptsDamage(node, reason)) return;
         Fail("no replica stops by itself", $"{node.Name}: {reason.Message}");
     }
 }

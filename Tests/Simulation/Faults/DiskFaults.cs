@@ -67,9 +67,8 @@ internal static class DiskFaults
         if (node.Log is not { IsInFlight: false, HasPending: false, NeedsSeal: false, DurableSequence: > 1 }) return false;
         node.Crash(UnsyncedFate.Kept);
 
-        // A start does not read the runs, so it cannot find their damage.
-        List<string> files =
-            [.. node.Disk.List().Where(name => node.Disk.LengthOf(name) > 0 && !name.StartsWith("run-", StringComparison.Ordinal))];
+        // A start does not read the runs. A fetch, a merge, a transfer or the scrub finds their damage later.
+        List<string> files = [.. node.Disk.List().Where(name => node.Disk.LengthOf(name) > 0)];
         if (files.Count > 0)
         {
             string file = f.Random.Of(files);
@@ -77,7 +76,8 @@ internal static class DiskFaults
             long offset = f.Random.Between(0, f.Random.OneIn(4) ? node.Disk.LengthOf(file) : Math.Min(32 << 10, node.Disk.LengthOf(file)));
             node.Disk.Corrupt(file, offset, (byte)(1 << f.Random.Below(8)));
             f.World.Trace?.Line($"{node.Name}: a bit rots in {file} at {offset}");
-            f.Checker.Damaged.Add(node);
+            if (file.StartsWith("run-", StringComparison.Ordinal)) f.Checker.DamagedRuns.Add(file);
+            else f.Checker.Damaged.Add(node);
             f.Checker.GoneDisks.Add(node.NodeId);
         }
 

@@ -181,7 +181,7 @@ internal sealed record Swarm
         {
             engines[i] = new EngineSizes(
                 random.Of([100, 400, 400, 1_200, 1 << 20]), random.Of([32, 100, 4096]), random.Of([0, 500, 1 << 20]),
-                random.Of([100, 1 << 20]));
+                random.Of([100, 1 << 20])) { ScrubPeriod = TimeSpan.FromSeconds(1) };
         }
 
         return engines;
