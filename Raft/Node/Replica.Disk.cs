@@ -148,7 +148,8 @@ internal sealed partial class Replica : IDiskHost
 
     private void OnMergeFailed(Exception reason)
     {
-        if (reason is not (Storage.DiskException or OperationCanceledException) && !IsKnownDamage(reason)) ExceptionDispatchInfo.Throw(reason);
+        if (reason is not (Storage.DiskException or OperationCanceledException) && !IsKnownDamage(reason))
+            ExceptionDispatchInfo.Throw(reason);
         MergeFailure = reason;
         _nextMergeTick = _node.Ticks + (_retryMergeMs / _node.Options.Raft.TickMilliseconds);
         _retryMergeMs = Math.Min(2 * _retryMergeMs, LastRetryMs);

@@ -14,17 +14,19 @@ internal sealed class CrashCommand
     private int _only = -1;
     private bool _isQuiet;
     private bool _faults;
+    private bool _store;
 
     internal static int Run(string[] args)
     {
         CrashCommand command = new();
         if (!command.Parse(args))
         {
-            Console.Error.WriteLine("crash points: [faults] [--seed 42] [--steps 600] [--workers N] [--stride 1] [--point P] [--quiet]");
+            Console.Error.WriteLine(
+                "crash points: [faults | store] [--seed 42] [--steps 600] [--workers N] [--stride 1] [--point P] [--quiet]");
             return 2;
         }
 
-        return command._faults ? command.Faults() : command.Sweep();
+        return command._faults ? command.Faults() : command._store ? command.Store() : command.Sweep();
     }
 
     private bool Parse(string[] args)
@@ -32,6 +34,7 @@ internal sealed class CrashCommand
         for (int i = 0; i < args.Length; i++)
         {
             if (i == 0 && args[0] == "faults") _faults = true;
+            else if (i == 0 && args[0] == "store") _store = true;
             else if (args[i] == "--quiet") _isQuiet = true;
             else if (i + 1 == args.Length || !int.TryParse(args[i + 1], NumberStyles.None, CultureInfo.InvariantCulture, out int value) || !Set(args[i++], value)) return false;
         }
@@ -62,6 +65,19 @@ internal sealed class CrashCommand
         Line($"The workload: {what}.");
         Line($"{operations} disk operations, {points.Length} points: before, torn, after × all lost, two random subsets lost, process killed. Each with a second cut while it recovers.");
         return All(points, point => sweep.Try(point), "");
+    }
+
+    private int Store()
+    {
+        List<(int Nodes, CrashPoint Point)> points = [];
+        foreach (int nodes in (int[])[1, 3])
+        {
+            long operations = new StoreSweep(_seed, nodes).CountOperations(out string what);
+            Line($"{operations} disk operations: {what}.");
+            points.AddRange(CrashSweep.Points(operations).Select(point => (nodes, point)));
+        }
+
+        return All([.. points], one => new StoreSweep(_seed, one.Nodes).Try(one.Point), "store ");
     }
 
     private int Faults()

@@ -214,7 +214,7 @@ public sealed class EngineTests
         ClerkOperation put = Try(new(OperationKind.Put, Encoding.ASCII.GetBytes(lost[0]), "new"u8.ToArray()));
         Assert.Contains("Restore a backup", put.ErrorMessage, StringComparison.Ordinal);
         lost.ForEach(key => _values.Remove(key));
-        Write(1000, 1000);
+        Write(5000, 1000);
         ReadAll();
         Assert.Null(node.Failure("g1"));
     }
@@ -330,7 +330,10 @@ public sealed class EngineTests
         });
         _cluster.Start();
         string[] names = [.. _cluster.Nodes.Select(static node => node.Name)];
-        ClerkOptions options = new() { Nodes = names, OperationTimeout = TimeSpan.FromSeconds(timeoutSeconds) };
+        ClerkOptions options = new()
+        {
+            Nodes = names, OperationTimeout = TimeSpan.FromSeconds(timeoutSeconds), Shards = ShardFunction.HashTag(shards),
+        };
         _clerk = new SimulatedClerk(_world, _cluster.Network, "c1", options);
         Assert.True(_world.RunUntil(() => _cluster.Leader is not null, Limit));
     }

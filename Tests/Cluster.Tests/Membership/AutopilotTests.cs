@@ -52,6 +52,48 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         await UntilAsync(cluster, "it is still on", static status => status.State == AutopilotStatus.On);
     }
 
+    [Fact]
+    public async Task ReplicaWithADamagedRun_RaisesAnAlarm_AndIsRebuilt_WhileClientsReadTheRightValues()
+    {
+        const int keys = 2000;
+        await using RunningCluster cluster = await RunningCluster.StartAsync(static options => options with
+        {
+            MemoryBudgetBytes = 3 * (6 << 20), Autopilot = new AutopilotOptions { TimeUntilDead = Shortest },
+        });
+        IClerk clerk = Service<IClerk>(cluster);
+        foreach (int[] some in Enumerable.Range(0, keys).Chunk(50))
+            await Task.WhenAll(some.Select(i => clerk.PutAsync($"key{i}", ValueOf(i))));
+        ReplicaStatus damaged = ReplicaStatus.FindLeader(await cluster.Cluster.GetReplicasAsync("g1"))!;
+
+        // A merge may replace a file, and a cached key hides its block.
+        await Eventually.Holds("the replica stops", async () =>
+        {
+            foreach (string run in Directory.GetFiles(Path.Combine(cluster.Data, damaged.Node), "run-g1-*")) DamageOneByte(run);
+            await ReadAllAsync();
+            return (await cluster.ReplicaAsync(damaged.Node)).Condition == ReplicaCondition.Failed;
+        });
+        ClusterObserver observer = new(
+            () => cluster.Cluster.GetServices("n1"),
+            () => [.. cluster.Cluster.Nodes.Select(static node => new NodeOverview(node.Node, node.State.ToString(), null, null, null))],
+            static () => "n1", null, TimeProvider.System);
+        await Eventually.Holds("the alarm names the file", async () => (await observer.LookAsync()).Alarms.Any(static alarm =>
+            alarm.Kind == "replica-failed" && alarm.ToString().Contains("is damaged at offset", StringComparison.Ordinal)));
+
+        await SwitchAsync(cluster, isOn: true);
+        await HasVotersAsync(cluster, "n1", "n2", "n3");
+        Assert.NotEqual(damaged.MemberId, (await cluster.ReplicaAsync(damaged.Node)).MemberId);
+        await cluster.SettledAsync(running: 3);
+        await ReadAllAsync();
+
+        static string ValueOf(int key) => $"{key}".PadRight(4000);
+
+        async Task ReadAllAsync()
+        {
+            foreach (int[] some in Enumerable.Range(0, keys).Chunk(200))
+                Assert.Equal(some.Select(ValueOf), await Task.WhenAll(some.Select(i => clerk.GetStringAsync($"key{i}"))));
+        }
+    }
+
     [SlowFact]
     public async Task AddedNode_CarriesData_ADeadOneIsReplacedAndRaisesNoAlarm_AndManualCommandsAreRecorded()
     {
@@ -97,6 +139,13 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         bytes[bytes.AsSpan().IndexOf("xxxxxxxx"u8)] ^= 0x40;
         File.WriteAllBytes(segment, bytes);
         return Path.GetFileName(segment);
+    }
+
+    private static void DamageOneByte(string path)
+    {
+        using FileStream file = new(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        file.Position = file.Length / 2;
+        file.WriteByte(0xA5);
     }
 
     private static T Service<T>(RunningCluster cluster, string node = "n1") => (T)cluster.Cluster.GetServices(node)!.GetService(typeof(T))!;

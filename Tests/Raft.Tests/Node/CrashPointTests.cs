@@ -16,6 +16,17 @@ public sealed class CrashPointTests
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void StoreKeepsItsItems_WhenThePowerGoesInACheckpointAMergeATransferOrTheMigration(int nodes)
+    {
+        StoreSweep sweep = new(seed: 42, nodes);
+        CrashPoint[] points = [.. CrashSweep.Points(sweep.CountOperations(out _), stride: 43)];
+        Assert.InRange(points.Length, 30, 300);
+        foreach (CrashPoint point in points) sweep.Try(point);
+    }
+
+    [Theory]
     [InlineData(nameof(DiskFault.Write))]
     [InlineData(nameof(DiskFault.Sync))]
     [InlineData(nameof(DiskFault.Full))]

@@ -38,7 +38,6 @@ internal sealed partial class Checker
     {
         if ((reason as RunDamagedException ?? reason.InnerException as RunDamagedException) is not { } damage) return false;
         if (!DamagedRuns.Contains(damage.File) || !GoneDisks.Contains(node.NodeId)) return false;
-        marks.Reached("files: a damaged run stops its replica");
         Lost.Add(node);
         return true;
     }
