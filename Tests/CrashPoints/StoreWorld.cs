@@ -25,12 +25,13 @@ internal sealed class StoreWorld
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedClerk _clerk;
     private readonly SimulatedNode _victim;
+    private readonly CrashPoint? _point;
     private string? _failure;
     private int _writes, _cuts;
 
     internal StoreWorld(int seed, int nodes, CrashPoint? point)
     {
-        (_world, _random) = (new World((ulong)seed), new Random(seed));
+        (_world, _random, _point) = (new World((ulong)seed), new Random(seed), point);
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
         {
             Machines = (_, _) => new KeyValueStateMachine(Shards, KeyValueLimits.Default) { ClusterVersion = 3 },
@@ -75,6 +76,9 @@ internal sealed class StoreWorld
         {
             Await("the victim runs", () => _victim.IsUp);
             Crash(UnsyncedFate.Kept);
+
+            // A restart of the disk cancels the planned failure.
+            if (_cuts == 0 && _point is { } cut) _victim.Disk.CrashAt(FirstOperation + cut.Operation, cut.Moment);
             Write(rounds: 5);
             Start();
             Write(rounds: 2);
