@@ -2,13 +2,13 @@ using Quorleans.KeyValue.Runs;
 
 namespace Quorleans.KeyValue.Engine;
 
-/// <summary>The rules for a disk that is nearly full. Only a whole merge frees the space of deleted items, and it needs space first.</summary>
+/// <summary>The rules for a nearly full disk. Only a whole merge frees the space of deleted items, and it needs space first.</summary>
 internal static class DiskSpace
 {
     /// <summary>A shard is rewritten on a full disk if this part of its files is dead. Smaller gains are not worth the writes.</summary>
     private const int LeastDeadPart = 32;
 
-    /// <summary>The space that suffices to rewrite the shards one by one. A file with several runs is freed only with the last one.</summary>
+    /// <summary>The space to rewrite the shards one by one. A file with several runs is freed only with the last one.</summary>
     public static long ReserveFor(RunSet[] sets, long fileBytes)
     {
         long largest = 0, shared = 0;

@@ -33,7 +33,7 @@ internal sealed partial class Replica
     private Exception Explain(Exception failure) =>
         IsKnownDamage(failure) ? new IOException($"{failure.Message} {DamageRemedy}", failure) : failure;
 
-    /// <summary>Reads a write's keys before it enters the log. A committed entry that needs a damaged block would stop the replica.</summary>
+    /// <summary>Reads a write's keys before it enters the log. An entry that needs a damaged block would stop the replica.</summary>
     /// <returns>False if the write can be proposed now.</returns>
     private bool TryProbe(Proposal proposal)
     {

@@ -49,7 +49,8 @@ internal sealed partial class Replica
 
     /// <summary>Whether a snapshot or a merge may soon free space on the disk.</summary>
     internal bool MakesSpace =>
-        Failure is null && (_snapshotBusy || _snapshots.Count > 1 || ExpectsMerge || ((_snapshotFailure is null || _hasDeleted) && NeedsSnapshot));
+        Failure is null
+        && (_snapshotBusy || _snapshots.Count > 1 || ExpectsMerge || ((_snapshotFailure is null || _hasDeleted) && NeedsSnapshot));
 
     /// <summary>Whether the last snapshot found no space, and the next one runs or begins soon because of a deletion.</summary>
     internal bool RetriesSnapshot => Failure is null && _snapshotFailure is DiskFullException && (_snapshotBusy || (_hasDeleted && NeedsSnapshot));
