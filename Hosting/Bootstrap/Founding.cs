@@ -55,6 +55,9 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
         }
     }
 
+    /// <summary>The highest cluster version at which a new cluster may begin; null for the newest.</summary>
+    public Lazy<int>? HighestVersion { get; init; }
+
     /// <summary>Whether a new cluster may have ports without TLS that other machines reach. Default: it may.</summary>
     public bool AllowsInsecure { get; init; } = true;
 
@@ -83,7 +86,8 @@ internal sealed partial class Founding(PeerClient peers, ConfiguredNode self, Ti
             // Only founders search for former folders here. Their disks are bound to the new cluster before any node has its description, so other folders of the same cluster are
             // recognized. Other nodes search in Adopt, when they know the cluster's id.
             string? data = _description is not null ? null : ClusterFile.FindData(self.Data) ?? (_founders.Any(founder => founder.Name == self.Name) ? FindFormer(identity?.ClusterId) : null);
-            return new FoundingReport(self.Name, identity?.NodeId, identity?.ClusterId, _description, data, KeyValue.ClusterFormats.Newest);
+            int version = _description is null && HighestVersion is { } highest ? highest.Value : KeyValue.ClusterFormats.Newest;
+            return new FoundingReport(self.Name, identity?.NodeId, identity?.ClusterId, _description, data, version);
         }
     }
 

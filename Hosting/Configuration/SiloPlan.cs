@@ -74,6 +74,14 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>Changes the node's options, such as Raft's timers.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 
+    /// <summary>The highest cluster version that a node's options allow.</summary>
+    public int HighestVersionOf(ConfiguredNode node)
+    {
+        NodeServiceOptions options = new() { Node = node.Name, DataDirectory = node.Data };
+        int highest = (ConfigureNode?.Invoke(options) ?? options).HighestVersion;
+        return Math.Clamp(highest, KeyValue.ClusterFormats.First, KeyValue.ClusterFormats.Newest);
+    }
+
     /// <summary>Sets up the logging of the peer port's server, and of a <see cref="StandaloneSilo"/>. Default: no logging.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 

@@ -55,7 +55,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             lock (_describing)
             {
                 return _description ??= ClusterFile.CreateAt(
-                    first.Min(HighestVersionOf), Options.DataDirectory, [.. first.Select(static node => node.ToOptions())]);
+                    first.Min(_plan.HighestVersionOf), Options.DataDirectory, [.. first.Select(static node => node.ToOptions())]);
             }
         }
     }
@@ -64,13 +64,6 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     internal ClusterConfiguration Configuration => _plan.Configuration with { IsSilo = false };
 
     private StandaloneSilo? AnyRunning => _nodes.Select(static node => node.Running).FirstOrDefault(static silo => silo is not null);
-
-    private int HighestVersionOf(ConfiguredNode node)
-    {
-        NodeServiceOptions options = new() { Node = node.Name, DataDirectory = node.Data };
-        int highest = (_plan.ConfigureNode?.Invoke(options) ?? options).HighestVersion;
-        return Math.Clamp(highest, KeyValue.ClusterFormats.First, KeyValue.ClusterFormats.Newest);
-    }
 
     private SiloPlan MakePlan(int count)
     {

@@ -171,6 +171,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         Founding founding = _founding = new Founding(Peers, self, TimeProvider.System, _loggers.CreateLogger<Founding>())
         {
             AllowsInsecure = Plan.AllowsInsecure, DataDirectory = Plan.DataDirectory, MayCreate = mayCreate,
+            HighestVersion = new(() => Plan.HighestVersionOf(self)),
             GreetingWait = Plan is { HasApplication: true, Configuration.SendsTls: true } ? GreetingWait : TimeSpan.Zero,
         };
         _responder = new PeerService(Peers, founding)
