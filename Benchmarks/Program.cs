@@ -6,6 +6,7 @@ using Quorleans.Benchmarks.Overload;
 using Quorleans.Benchmarks.Peers;
 using Quorleans.Benchmarks.Processes;
 using Quorleans.Benchmarks.Providers;
+using Quorleans.Benchmarks.Storage;
 using Quorleans.Benchmarks.Waterfall;
 
 return await new RootCommand("Quorleans' measurements: each prints its figures beside the marks that they must meet, and ends with status 1 when one is missed.")
@@ -17,6 +18,7 @@ return await new RootCommand("Quorleans' measurements: each prints its figures b
     new ProcessesCommand(),
     new ProvidersCommand(),
     new PeersCommand(),
+    new CapacityCommand(),
     new WaterfallCommand(),
     new IdleCommand(),
     new ClientsCommand(),

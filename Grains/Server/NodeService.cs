@@ -106,6 +106,9 @@ public sealed class NodeService : IAsyncDisposable
     /// </summary>
     public int ClusterVersion => Math.Max(_machines.HighestVersion, ClusterFormats.First);
 
+    /// <summary>The memory of the cached indexes and filters of the node's runs, in bytes.</summary>
+    internal long IndexCacheBytes => _replicas.Engine?.Runs.Cache.Bytes ?? 0;
+
     /// <summary>Returns the delay for a client's write to a group in milliseconds. Null if writes are never delayed.</summary>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites
     {
