@@ -6,6 +6,7 @@ namespace Quorleans.Chaos;
 /// <summary>The command line.</summary>
 internal sealed class ChaosCommand : RootCommand
 {
+    private const int HeapWithData = 256;
     private readonly Option<double> _minutes = new("--minutes") { Description = "For how long faults are injected.", HelpName = "M", DefaultValueFactory = static _ => 1 };
     private readonly Option<int> _seed = new("--seed") { Description = "What the schedule of faults follows from.", HelpName = "N", DefaultValueFactory = static _ => Random.Shared.Next(1, 1_000_000) };
     private readonly Option<int> _nodes = new("--nodes") { Description = "How many silo processes: 3, 4 or 5.", HelpName = "N", DefaultValueFactory = static _ => 5 };
@@ -14,14 +15,26 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<bool> _keep = new("--keep") { Description = "Keep history and logs although nothing was wrong." };
     private readonly Option<bool> _tls = new("--tls") { Description = "Secure the cluster with a secret." };
 
+    private readonly Option<int> _data = new("--data")
+    {
+        Description = "Load this much cold data first, use it during the faults, and verify all of it at the end.", HelpName = "MB",
+    };
+
+    private readonly Option<int> _heap = new("--heap")
+    {
+        Description = $"The limit of each node's heap [default: {HeapWithData} with --data, otherwise none].", HelpName = "MiB",
+    };
+
     public ChaosCommand()
         : base("Lets silo processes of a real cluster die, hang, lose their network and their disk space under a workload, and checks what clients saw. Exit status 1: a violation; its history and logs are kept.")
     {
-        foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls]) Add(option);
+        foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls, _data, _heap]) Add(option);
         _without.AcceptOnlyFromAmong([.. Enum.GetNames<FaultKind>().Select(static name => name.ToLowerInvariant())]);
         Check(_minutes, static minutes => minutes is > 0 and <= 7 * 24 * 60, "more than 0, and at most a week");
         Check(_nodes, static nodes => nodes is >= 3 and <= 5, "3, 4 or 5");
         Check(_clients, static clients => clients is >= 1 and <= 1000, "1 to 1000");
+        Check(_data, static megabytes => megabytes is >= 1 and <= 100_000, "1 to 100000");
+        Check(_heap, static mebibytes => mebibytes is >= 128 and <= 1 << 20, "128 to 1048576");
         SetAction(RunAsync);
     }
 
@@ -40,6 +53,8 @@ internal sealed class ChaosCommand : RootCommand
             Nodes = parsed.GetRequiredValue(_nodes),
             Clients = parsed.GetRequiredValue(_clients),
             Without = [.. (parsed.GetValue(_without) ?? []).Select(static name => Enum.Parse<FaultKind>(name, ignoreCase: true))],
+            DataMegabytes = parsed.GetValue(_data),
+            HeapMebibytes = parsed.GetValue(_heap) is > 0 and int heap ? heap : parsed.GetValue(_data) > 0 ? HeapWithData : null,
             HasTls = parsed.GetValue(_tls),
             Keep = parsed.GetValue(_keep),
         };

@@ -20,6 +20,12 @@ internal sealed record ChaosOptions
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
+    /// <summary>The size of the cold data in MB; 0 for none.</summary>
+    public int DataMegabytes { get; init; }
+
+    /// <summary>The limit of each node's heap in MiB; null for none.</summary>
+    public int? HeapMebibytes { get; init; }
+
     /// <summary>Whether all connections have TLS.</summary>
     public bool HasTls { get; init; }
 
@@ -34,6 +40,8 @@ internal sealed record ChaosOptions
             string without = Without.Count == 0 ? "" : $" --without {string.Join(' ', Without).ToLowerInvariant()}";
             return string.Create(CultureInfo.InvariantCulture,
                 $"dotnet run -c Release --project Tests/Chaos -- --minutes {Duration.TotalMinutes:0.###} --seed {Seed} --nodes {Nodes} --clients {Clients}{without}")
+                + (DataMegabytes > 0 ? FormattableString.Invariant($" --data {DataMegabytes}") : "")
+                + (HeapMebibytes is { } heap ? FormattableString.Invariant($" --heap {heap}") : "")
                 + (HasTls ? " --tls" : "");
         }
     }

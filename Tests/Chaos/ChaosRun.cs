@@ -20,10 +20,12 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
     private const int Transactions = 10;
     private const int Checker = 1_000_000;
     private static readonly TimeSpan Progress = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan HealTimeout = TimeSpan.FromMinutes(3);
     // Leaves processors to the nodes that start.
     private static readonly TimeSpan BetweenOperations = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
+
+    // Cold data may still have to move, or to reach a new replica.
+    private TimeSpan HealTimeout => TimeSpan.FromMinutes(3 + (options.DataMegabytes / 200));
 
     /// <summary>Runs.</summary>
     /// <returns>The exit status.</returns>
@@ -75,6 +77,14 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         jobs.Prepare();
         Administration admin = new(operators, world.Cluster.Nodes, log);
         Nemesis nemesis = new(world, admin, log);
+        ColdData? cold = options.DataMegabytes > 0 ? new(world, options.DataMegabytes * 1_000_000L, log) : null;
+        if (cold is not null) await cold.LoadAsync(interrupted);
+        ShardMap first = await operators.Shards.GetMapAsync(interrupted);
+
+        // A second group joins at once, so that shards with cold data move during the first faults even of a short round.
+        bool mustMove = cold is not null && !options.Without.Contains(FaultKind.Shards);
+        if (mustMove && await admin.DoAsync(new Step(FaultKind.Shards, TimeSpan.Zero, 0, 0, 0, 0), interrupted))
+            log.Count(Name(FaultKind.Shards));
 
         string path = Path.Combine(world.Folder, "history.jsonl");
         MonotonicClock clock = new(TimeProvider.System);
@@ -89,6 +99,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         Ledger ledger = new(client.Clerk, log);
         Task<WorkloadSummary> work = Task.Run(() => new WorkloadRun(client.Clerk, history, clock, workload).RunAsync(endWork.Token), CancellationToken.None);
         Task book = Task.Run(() => ledger.RunAsync(endWork.Token), CancellationToken.None);
+        Task coldWork = cold?.RunAsync(client.Clerk, endWork.Token) ?? Task.CompletedTask;
 
         endFaults.CancelAfter(options.Duration);
         long begun = Stopwatch.GetTimestamp();
@@ -110,10 +121,16 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         await endWork.CancelAsync();
         WorkloadSummary summary = await work;
         await book;
+        await coldWork;
         await ReadAllAsync(client.Clerk, history, clock, workload);
         await history.FinishAsync();
         await ledger.CheckAsync(CancellationToken.None);
-        ShardVerification replicas = await ShardVerification.RunAsync(operators, await operators.Shards.GetMapAsync(CancellationToken.None), TimeProvider.System, CancellationToken.None);
+        if (cold is not null) await cold.CheckAsync();
+        ShardMap last = await operators.Shards.GetMapAsync(CancellationToken.None);
+        int moved = last.Shards.Where((shard, i) => shard.Epoch != first.Shards[i].Epoch).Count();
+        log.Say($"{moved} shards have moved");
+        if (mustMove && moved == 0 && !interrupted.IsCancellationRequested) log.Violate("no shard with cold data has moved");
+        ShardVerification replicas = await ShardVerification.RunAsync(operators, last, TimeProvider.System, CancellationToken.None);
         foreach (string wrong in replicas.Problems) log.Violate(wrong);
         Check(path);
         log.Say($"faults: {Faults()}");

@@ -1,5 +1,6 @@
 using Quorleans.Client;
 using Quorleans.Tests.Shared;
+using Quorleans.Tests.Shared.Capacity;
 using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Chaos;
@@ -49,8 +50,8 @@ internal sealed class ChaosWorld : IAsyncDisposable
 
         if (!options.Without.Contains(FaultKind.DiskFull))
         {
-            disk = SmallDisk.TryMount(Path.Combine(folder, "disk"), out string? problem);
-            if (problem is not null) log.Say($"no full disk: a small file system needs root, and here it says: {problem}");
+            disk = SmallDisk.TryMount(Path.Combine(folder, "disk"), options.DataMegabytes, out string? problem);
+            if (problem is not null) log.Say($"no full disk: a small file system needs root and memory, and here it says: {problem}");
         }
 
         try
@@ -60,7 +61,11 @@ internal sealed class ChaosWorld : IAsyncDisposable
                 : [.. Enumerable.Range(0, options.Nodes).Select(i => network.Place(i, FormattableString.Invariant($"n{i + 1}")))];
             for (int i = 0; i < places.Length; i++)
                 places[i] = places[i] with { Log = Path.Combine(folder, $"{places[i].Name}.log"), Data = i == places.Length - 1 ? disk?.Data : null };
-            ClusterProcesses cluster = new(folder, places) { Timeout = TimeSpan.FromSeconds(90) };
+            ClusterProcesses cluster = new(folder, places)
+            {
+                Timeout = TimeSpan.FromSeconds(90),
+                Environment = options.HeapMebibytes is { } heap ? _ => ProcessUse.HeapLimit((long)heap << 20) : null,
+            };
             // The schedule moves replicas and shards itself, and must know which nodes it may take down.
             cluster.DisableAutopilot();
             if (options.HasTls) cluster.UseSecret();

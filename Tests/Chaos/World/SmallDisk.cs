@@ -22,12 +22,16 @@ internal sealed class SmallDisk : IDisposable
 
     /// <summary>Mounts one.</summary>
     /// <param name="path">Where; made.</param>
+    /// <param name="dataMegabytes">The size of the cold data. It also needs room for merges, and for copies that move or arrive.</param>
     /// <param name="problem">Why not.</param>
-    public static SmallDisk? TryMount(string path, out string? problem)
+    public static SmallDisk? TryMount(string path, int dataMegabytes, out string? problem)
     {
         Directory.CreateDirectory(path);
         SmallDisk disk = new(path);
-        problem = Tool.Run("mount", "-t", "tmpfs", "-o", FormattableString.Invariant($"size={Mebibytes}m"), "tmpfs", path);
+        long mebibytes = Mebibytes + (3L * dataMegabytes);
+        problem = mebibytes << 20 > GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2
+            ? FormattableString.Invariant($"{mebibytes} MiB are more than half of the memory")
+            : Tool.Run("mount", "-t", "tmpfs", "-o", FormattableString.Invariant($"size={mebibytes}m"), "tmpfs", path);
         if (problem is not null) return null;
         disk._isMounted = true;
         disk._guard = ExitGuard.Add($"umount -l '{path}'");
