@@ -19,6 +19,7 @@ return await new RootCommand("Quorleans' measurements: each prints its figures b
     new ProvidersCommand(),
     new PeersCommand(),
     new CapacityCommand(),
+    new StorageCommand(),
     new WaterfallCommand(),
     new IdleCommand(),
     new ClientsCommand(),

@@ -17,11 +17,11 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
     private const int SampledKeys = 100_000;
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(10), Look = TimeSpan.FromMilliseconds(20);
 
-    // A store that stalls for this long fails the run. It is above the Clerk's default, because other programs may share the machine.
-    private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(30);
-
     private readonly ClusterProcesses _cluster = new(folder, nodes: 1) { Silo = silo, Environment = _ => ProcessUse.HeapLimit(heapBytes) };
     private ICluster? _client;
+
+    /// <summary>A store that stalls for this long fails the run. It exceeds the Clerk's default: others may share the machine.</summary>
+    public TimeSpan OperationTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The most resident memory that any of its processes has had.</summary>
     public long PeakResidentBytes { get; private set; }
@@ -96,6 +96,9 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
         await DisconnectAsync();
     }
 
+    /// <summary>The output of the running process, for the report of a failure.</summary>
+    public override string ToString() => _cluster.Has(Node) ? _cluster[Node].ToString() : "";
+
     private async Task DisconnectAsync()
     {
         if (_client is { } client) await client.DisposeAsync();
@@ -155,9 +158,6 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
     {
         if (_cluster[Node].HasExited) throw new InvalidOperationException($"The silo has ended by itself.\n{_cluster[Node]}");
     }
-
-    /// <summary>The output of the running process, for the report of a failure.</summary>
-    public override string ToString() => _cluster.Has(Node) ? _cluster[Node].ToString() : "";
 
     private ProcessUse Measure()
     {

@@ -30,6 +30,9 @@ internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
     /// <summary>The silo program of the nodes that start next.</summary>
     public string Silo { get; set; } = Programs.Silo;
 
+    /// <summary>More arguments for every node's process.</summary>
+    public IReadOnlyList<string> Arguments { get; init; } = [];
+
     /// <summary>Whether the nodes have the dashboard, as they have it by default.</summary>
     public bool Dashboard { get; init; }
 
@@ -53,7 +56,8 @@ internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
             NodePlace place = Place(node);
             string[] command = [.. place.Wrapper, Silo, "--config", Config, "--node", node, .. IPAddress.IsLoopback(place.Address) ? (string[])[] : ["--insecure"], .. Dashboard ? (string[])[] : ["--no-dashboard"]];
             if (Has(node)) throw new InvalidOperationException($"{node} runs already.");
-            _running[node] = await ChildProcess.StartAsync(command[0], command[1..], log: place.Log, environment: Environment?.Invoke(node));
+            _running[node] = await ChildProcess.StartAsync(
+                command[0], [.. command[1..], .. Arguments], log: place.Log, environment: Environment?.Invoke(node));
         }
     }
 

@@ -1,0 +1,69 @@
+using Microsoft.Extensions.DependencyInjection;
+using Quorleans.Clerk;
+using Quorleans.Grains.Raft;
+using Quorleans.Hosting;
+using Quorleans.Tests.Shared.Capacity;
+
+namespace Quorleans.Benchmarks.Storage;
+
+/// <summary>
+/// The memory for a cold key: the growth of the live heap from one full cache to another with more keys beneath it. The node runs in this
+/// process, which can collect its garbage. Indexes and filters take their room from the cached items, so their growth is added.
+/// </summary>
+internal static class KeyMemoryPart
+{
+    private const int ValueBytes = 100, Samples = 12, WritesOfSample = 5_000;
+    private const long Budget = 64 << 20;
+
+    // The first number overfills the cache. The indexes of the second still fit into their part of the budget.
+    private const int FewKeys = 400_000, ManyKeys = 2_000_000;
+
+    public static Task<IReadOnlyList<Mark>> MeasureAsync(StoragePlan plan, CancellationToken cancellationToken) =>
+        plan.InFolderAsync<IReadOnlyList<Mark>>("memory", async folder =>
+        {
+            await using EmbeddedCluster cluster = new(new EmbeddedClusterOptions
+            {
+                DataDirectory = folder, Nodes = 1, SiloPort = 0, GatewayPort = 0, MemoryBudgetBytes = Budget,
+                ConfigureSilo = static (_, silo) => silo.Services.AddQuorleansClerk(static clerk => clerk.OperationTimeout = TimeSpan.FromMinutes(1)),
+            });
+            await cluster.StartAsync(cancellationToken);
+            IServiceProvider services = cluster.GetServices("n1")!;
+            (long heap, long indexes) = await GrowAsync(services, 0, FewKeys, cancellationToken);
+            (long largerHeap, long largerIndexes) = await GrowAsync(services, FewKeys, ManyKeys, cancellationToken);
+            double held = (largerHeap - heap) / (double)(ManyKeys - FewKeys), cached = (largerIndexes - indexes) / (double)(ManyKeys - FewKeys);
+            return
+            [
+                Mark.Beside($"a cold key with {ValueBytes} bytes: growth of the live heap; of the cached indexes and filters",
+                    $"{Mark.Text(held, "B")}; {Mark.Text(cached, "B")}"),
+                Mark.AtMost("memory for a cold key", Math.Max(0, held) + cached, 8, "B"),
+            ];
+        });
+
+    private static async Task<(long Heap, long Indexes)> GrowAsync(IServiceProvider services, int from, int to, CancellationToken cancellationToken)
+    {
+        IClerk clerk = services.GetRequiredService<IClerk>();
+        byte[] value = new byte[ValueBytes];
+        await ForEachAsync(to - from, i => clerk.PutAsync(KnownData.KeyOf(from + i), value), cancellationToken);
+
+        // The log and the changes rise and fall with the checkpoints, so the smallest heap counts. Random writes read the indexes, too.
+        long heap = long.MaxValue, indexes = 0;
+        for (int sample = 0; sample < Samples; sample++)
+        {
+            await ForEachAsync(WritesOfSample, _ => clerk.PutAsync(KnownData.KeyOf(Random.Shared.Next(to)), value), cancellationToken);
+            heap = Math.Min(heap, GC.GetTotalMemory(forceFullCollection: true));
+            indexes = Math.Max(indexes, services.GetRequiredService<NodeService>().IndexCacheBytes);
+        }
+
+        SizeOptions.Say($"{to} keys: {heap / 1e6:F1} MB of live heap, with {indexes / 1e6:F1} MB of indexes and filters");
+        return (heap, indexes);
+    }
+
+    private static Task ForEachAsync(int count, Func<int, Task> write, CancellationToken cancellationToken)
+    {
+        int next = -1;
+        return Callers.RunAsync(2048, async (_, stop) =>
+        {
+            for (int i; !stop.IsCancellationRequested && (i = Interlocked.Increment(ref next)) < count;) await write(i);
+        }, cancellationToken);
+    }
+}
