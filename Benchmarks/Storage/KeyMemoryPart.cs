@@ -8,7 +8,7 @@ namespace Quorleans.Benchmarks.Storage;
 
 /// <summary>
 /// The memory for a cold key: the growth of the live heap from one full cache to another with more keys beneath it. The node runs in this
-/// process, which can collect its garbage. Indexes and filters take their room from the cached items, so their growth is added.
+/// process, which can collect its garbage. Indexes and filters take their room from the cached items, so they are added.
 /// </summary>
 internal static class KeyMemoryPart
 {
@@ -24,22 +24,24 @@ internal static class KeyMemoryPart
             await using EmbeddedCluster cluster = new(new EmbeddedClusterOptions
             {
                 DataDirectory = folder, Nodes = 1, SiloPort = 0, GatewayPort = 0, MemoryBudgetBytes = Budget,
-                ConfigureSilo = static (_, silo) => silo.Services.AddQuorleansClerk(static clerk => clerk.OperationTimeout = TimeSpan.FromMinutes(1)),
+                ConfigureSilo = static (_, silo) =>
+                    silo.Services.AddQuorleansClerk(static clerk => clerk.OperationTimeout = TimeSpan.FromMinutes(1)),
             });
             await cluster.StartAsync(cancellationToken);
             IServiceProvider services = cluster.GetServices("n1")!;
-            (long heap, long indexes) = await GrowAsync(services, 0, FewKeys, cancellationToken);
-            (long largerHeap, long largerIndexes) = await GrowAsync(services, FewKeys, ManyKeys, cancellationToken);
-            double held = (largerHeap - heap) / (double)(ManyKeys - FewKeys), cached = (largerIndexes - indexes) / (double)(ManyKeys - FewKeys);
+            (long heap, _) = await GrowAsync(services, 0, FewKeys, cancellationToken);
+            (long largerHeap, long indexes) = await GrowAsync(services, FewKeys, ManyKeys, cancellationToken);
+            double held = (largerHeap - heap) / (double)(ManyKeys - FewKeys), cached = indexes / (double)ManyKeys;
             return
             [
-                Mark.Beside($"a cold key with {ValueBytes} bytes: growth of the live heap; of the cached indexes and filters",
+                Mark.Beside($"a cold key with {ValueBytes} bytes: growth of the live heap; cached indexes and filters",
                     $"{Mark.Text(held, "B")}; {Mark.Text(cached, "B")}"),
                 Mark.AtMost("memory for a cold key", Math.Max(0, held) + cached, 8, "B"),
             ];
         });
 
-    private static async Task<(long Heap, long Indexes)> GrowAsync(IServiceProvider services, int from, int to, CancellationToken cancellationToken)
+    private static async Task<(long Heap, long Indexes)> GrowAsync(
+        IServiceProvider services, int from, int to, CancellationToken cancellationToken)
     {
         IClerk clerk = services.GetRequiredService<IClerk>();
         byte[] value = new byte[ValueBytes];

@@ -12,7 +12,7 @@ using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Benchmarks.Storage;
 
-/// <summary>Writes of cold grain states by our provider and by Orleans' ADO.NET provider, in the same silo. It calls them as grains do.</summary>
+/// <summary>Writes of cold grain states by our provider and by Orleans' ADO.NET provider, in the same silo.</summary>
 internal static class PostgresPart
 {
     private const string Postgres = "bench-postgres", StateName = "profile";
@@ -25,7 +25,8 @@ internal static class PostgresPart
             if (OrleansPostgres.Folder is null)
                 return [new Mark("grain states, against PostgreSQL", "not installed: apt-get install postgresql", "≥ 2×", false)];
             string port = Ports.FindRun(1).ToString(CultureInfo.InvariantCulture), password = RandomNumberGenerator.GetHexString(32);
-            string[] command = await OrleansPostgres.CreateAsync(Directory.CreateDirectory(Path.Combine(folder, "server")).FullName, port, password);
+            string files = Directory.CreateDirectory(Path.Combine(folder, "server")).FullName;
+            string[] command = await OrleansPostgres.CreateAsync(files, port, password);
             await using ChildProcess server = await ChildProcess.StartAsync(
                 command[0], [.. command[1..], FormattableString.Invariant($"--shared_buffers={plan.BudgetBytes >> 20}MB")]);
             try

@@ -21,7 +21,8 @@ internal static class RatesPart
     public static Task<IReadOnlyList<Mark>> MeasureColdAsync(StoragePlan plan, CancellationToken cancellationToken) =>
         CompareAsync(plan, plan.ColdBytes, plan.BudgetBytes,
         [
-            ("ten times the budget, puts, nine of ten hot", 0.6, static store => store.PutAsync(store.Any(Random.Shared.Next(10) > 0 ? 100 : 1))),
+            ("ten times the budget, puts, nine of ten hot", 0.6,
+                static store => store.PutAsync(store.Any(Random.Shared.Next(10) > 0 ? 100 : 1))),
             ("ten times the budget, puts, all cold", 0.3, static store => store.PutAsync(store.Any())),
         ], cancellationToken);
 
@@ -64,7 +65,8 @@ internal static class RatesPart
             await Cluster.StartAsync([.. Cluster.Nodes]);
             ConnectOptions options = new() { Gateways = "", Config = Cluster.Config, Timeout = LoadTimeout };
             OrleansConnector connector = new();
-            await using (ICluster bulk = await connector.ConnectAsync(options with { ConfigureClerk = KnownData.UseLargeBatches }, cancellationToken))
+            ConnectOptions inBulk = options with { ConfigureClerk = KnownData.UseLargeBatches };
+            await using (ICluster bulk = await connector.ConnectAsync(inBulk, cancellationToken))
                 await _data.WriteAllAsync(bulk.Clerk, new Tally(), cancellationToken);
             if (Directory.EnumerateFiles(folder, "run-*", SearchOption.AllDirectories).Any() && !usesRuns)
                 throw new InvalidOperationException($"{silo} keeps its data in runs, so it is no baseline.");
@@ -79,7 +81,8 @@ internal static class RatesPart
 
         public async Task GetAsync(byte[] key)
         {
-            if ((await _client!.Clerk.GetAsync(key)).Value.Length != _value.Length) throw new InvalidDataException($"{name} has lost a value.");
+            if ((await _client!.Clerk.GetAsync(key)).Value.Length != _value.Length)
+                throw new InvalidDataException($"{name} has lost a value.");
         }
 
         public TimeSpan Processor() => TimeSpan.FromTicks(Cluster.Nodes.Sum(node => ProcessUse.Of(Cluster[node].Id).Processor.Ticks));

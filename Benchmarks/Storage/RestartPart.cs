@@ -19,7 +19,8 @@ internal static class RestartPart
         string writes = $"bytes written for each byte put, log included, overwriting {much}";
         return
         [
-            Mark.Beside($"restart after kill -9, to the first answer: {little}; {much}", $"{Mark.Text(small, "s")}; {Mark.Text(large, "s")}"),
+            Mark.Beside($"restart after kill -9, to the first answer: {little}; {much}",
+                $"{Mark.Text(small, "s")}; {Mark.Text(large, "s")}"),
             Mark.AtMost($"restart with {much}, against {little}", large / small, 2, "×"),
             written > 0 ? Mark.AtMost(writes, written, 8, "") : new Mark(writes, "the system does not count them here", "≤ 8", false),
         ];

@@ -35,7 +35,8 @@ internal static class Rounds
         }
 
         double[] rates = [.. sums.Select(static sum => sum.Count / sum.Time.TotalSeconds)];
-        List<Mark> marks = [Mark.Beside($"{what}: {ours.Name}; {other.Name}", string.Join("; ", rates.Select(static rate => Mark.Text(rate, "/s"))))];
+        string measured = string.Join("; ", rates.Select(static rate => Mark.Text(rate, "/s")));
+        List<Mark> marks = [Mark.Beside($"{what}: {ours.Name}; {other.Name}", measured)];
         if (ours.Processor is not null)
         {
             marks.Add(Mark.Beside("  processor time of the nodes for each",
@@ -45,7 +46,7 @@ internal static class Rounds
         return [.. marks, Mark.Against($"  against {other.Name}", rates[0], rates[1], times)];
     }
 
-    /// <summary>Waits until the servers have finished their work in the background, which would otherwise slow the other side down.</summary>
+    /// <summary>Waits until the servers have finished their background work, which would slow the other side down.</summary>
     public static async Task RestAsync(Func<TimeSpan> processor, CancellationToken cancellationToken) =>
         await Poll.UntilAsync(async () =>
         {

@@ -34,7 +34,8 @@ internal static class SizeOptions
     public static bool HasRoom(DirectoryInfo folder, double dataBytes)
     {
         double needed = (2.5 * dataBytes / 1e9) + 0.5, free = new DriveInfo(folder.FullName).AvailableFreeSpace / 1e9;
-        if (free < needed) Fail($"{folder.Parent} has {free:F1} GB free, and the run needs {needed:F1} GB. Choose a --folder, or less data.");
+        if (free < needed)
+            Fail($"{folder.Parent} has {free:F1} GB free, and the run needs {needed:F1} GB. Choose a --folder, or less data.");
         return free >= needed;
     }
 

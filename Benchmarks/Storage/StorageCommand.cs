@@ -42,7 +42,8 @@ internal sealed class StorageCommand : Command
         _silo.AcceptExistingOnly();
         _baseline.Validators.Add(static result =>
         {
-            if (SiloIn(result.GetValueOrDefault<DirectoryInfo>()) is { } silo && !File.Exists(silo)) result.AddError($"{silo} does not exist.");
+            if (SiloIn(result.GetValueOrDefault<DirectoryInfo>()) is { } silo && !File.Exists(silo))
+                result.AddError($"{silo} does not exist.");
         });
         foreach (Option option in (Option[])[_gigabytes, _heap, _budget, _rounds, _seconds, _only, _baseline, _silo, _folder]) Add(option);
         SetAction((parsed, _) => RunAsync(parsed));

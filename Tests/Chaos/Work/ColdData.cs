@@ -5,7 +5,7 @@ using Quorleans.Tests.Shared.Capacity;
 
 namespace Quorleans.Chaos;
 
-/// <summary>Data that is larger than the nodes' heaps: loaded before the faults, read and written during them, and verified in full.</summary>
+/// <summary>Data larger than the nodes' heaps: loaded before the faults, read and written during them, and verified in full.</summary>
 /// <param name="world">The processes.</param>
 /// <param name="bytes">The size of all values.</param>
 /// <param name="log">Receives progress and violations.</param>

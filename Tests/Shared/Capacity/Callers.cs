@@ -9,7 +9,8 @@ internal static class Callers
     /// <param name="cancellationToken">Cancels all.</param>
     public static async Task RunAsync(int count, Func<int, CancellationToken, ValueTask> work, CancellationToken cancellationToken)
     {
-        await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = count, CancellationToken = cancellationToken }, work);
+        ParallelOptions options = new() { MaxDegreeOfParallelism = count, CancellationToken = cancellationToken };
+        await Parallel.ForAsync(0, count, options, work);
         cancellationToken.ThrowIfCancellationRequested();
     }
 }

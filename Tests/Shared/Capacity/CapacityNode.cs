@@ -11,7 +11,8 @@ namespace Quorleans.Tests.Shared.Capacity;
 /// <param name="heapBytes">The limit of its heap.</param>
 /// <param name="data">The data.</param>
 /// <param name="say">Receives progress.</param>
-internal sealed class CapacityNode(string folder, string silo, long heapBytes, KnownData data, Action<FormattableString> say) : IAsyncDisposable
+internal sealed class CapacityNode(string folder, string silo, long heapBytes, KnownData data, Action<FormattableString> say)
+    : IAsyncDisposable
 {
     private const string Node = "n1";
     private const int SampledKeys = 100_000;
@@ -40,7 +41,8 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
         await StartAsync(cancellationToken);
         CapacityStep load = await WriteAllAsync("load", cancellationToken), overwrite = await WriteAllAsync("overwrite", cancellationToken);
         TimeSpan restart = await CrashAsync(Math.Min(data.Keys / 10, SampledKeys), cancellationToken);
-        CapacityStep scan = await StepAsync("read back", data.Keys, (tally, stop) => data.ReadAllAsync(Clerk, tally, stop), cancellationToken);
+        CapacityStep scan = await StepAsync(
+            "read back", data.Keys, (tally, stop) => data.ReadAllAsync(Clerk, tally, stop), cancellationToken);
         CapacityStep gets = await SampleAsync(
             "random gets", Math.Min(data.Keys, SampledKeys), number => data.ReadAsync(Clerk, number), cancellationToken);
         return new CapacityResult([load, overwrite, scan, gets], restart);
@@ -71,7 +73,8 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
         Tally tally = new();
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task writing = RepeatAsync(long.MaxValue, tally, number => data.WriteAsync(Clerk, number).AsTask(), end.Token);
-        await Poll.UntilAsync(() => Task.FromResult(tally.Count >= writes || writing.IsCompleted), Look, TimeSpan.MaxValue, cancellationToken);
+        await Poll.UntilAsync(
+            () => Task.FromResult(tally.Count >= writes || writing.IsCompleted), Look, TimeSpan.MaxValue, cancellationToken);
         RequireRunning();
         if (writing.IsCompleted) await writing;
         Measure();
@@ -142,7 +145,8 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
                 TimeSpan time = Stopwatch.GetElapsedTime(start);
                 long disk = DiskBytes(), done = Math.Min(100, 100 * tally.Count / keys);
                 PeakDiskBytes = Math.Max(PeakDiskBytes, disk);
-                say($"{name}: {done} %, {tally.Count / time.TotalSeconds:F0} keys/s, resident {use.ResidentBytes >> 20} MiB, disk {disk / 1e9:F2} GB");
+                double rate = tally.Count / time.TotalSeconds;
+                say($"{name}: {done} %, {rate:F0} keys/s, resident {use.ResidentBytes >> 20} MiB, disk {disk / 1e9:F2} GB");
                 if (!isDone) continue;
                 double written = (use.WrittenBytes - before.WrittenBytes) / ((double)tally.Count * data.ItemBytes);
                 return new CapacityStep(name, tally.Count, time, tally.LongestGap, use.Processor - before.Processor, written);

@@ -94,7 +94,8 @@ internal sealed class KnownData
     public async Task ReadAllAsync(IClerk clerk, Tally progress, CancellationToken cancellationToken)
     {
         long[] counts = new long[Scanners];
-        await Callers.RunAsync(Scanners, async (part, stop) => counts[part] = await ScanAsync(clerk, part, progress, stop), cancellationToken);
+        await Callers.RunAsync(
+            Scanners, async (part, stop) => counts[part] = await ScanAsync(clerk, part, progress, stop), cancellationToken);
         if (counts.Sum() != Keys) throw new InvalidDataException($"Scans have found {counts.Sum()} of {Keys} keys.");
     }
 
@@ -150,7 +151,7 @@ internal sealed class KnownData
                 ReadOnlySpan<byte> key = item.Key.Span;
                 if (key.Length != KeyBytes || !uint.TryParse(key[5..], NumberStyles.HexNumber, CultureInfo.InvariantCulture, out uint place)
                     || place <= last || place >= end || unchecked(place * Gather) >= Keys)
-                    throw new InvalidDataException($"A scan has returned {Encoding.UTF8.GetString(key)}, which is unknown or out of order.");
+                    throw new InvalidDataException($"A scan has an unknown key, or one out of order: {Encoding.UTF8.GetString(key)}.");
                 last = place;
                 Verify((int)unchecked(place * Gather), item.Value.Span);
             }
@@ -169,7 +170,8 @@ internal sealed class KnownData
     private void Verify(int number, ReadOnlySpan<byte> value)
     {
         int expected = _generations[number] & ~Uncertain, found = value.Length == _valueBytes ? value[HeaderBytes - 1] : -1;
-        if (found < 0 || BinaryPrimitives.ReadInt32LittleEndian(value) != number || !value[HeaderBytes..].SequenceEqual(BodyOf(number, found)))
+        if (found < 0 || BinaryPrimitives.ReadInt32LittleEndian(value) != number
+            || !value[HeaderBytes..].SequenceEqual(BodyOf(number, found)))
             throw new InvalidDataException($"The key {NameOf(number)} has a value of {value.Length} bytes that nobody has written to it.");
         if (found == expected + 1 && _generations[number] >= Uncertain) _generations[number] = (byte)found;
         else if (found != expected)

@@ -16,7 +16,9 @@ internal readonly record struct ProcessUse(TimeSpan Processor, long ResidentByte
     {
         using Process process = Process.GetProcessById(id);
         string io = FormattableString.Invariant($"/proc/{id}/io");
-        string? line = File.Exists(io) ? File.ReadLines(io).FirstOrDefault(static one => one.StartsWith(Written, StringComparison.Ordinal)) : null;
+        string? line = File.Exists(io)
+            ? File.ReadLines(io).FirstOrDefault(static one => one.StartsWith(Written, StringComparison.Ordinal))
+            : null;
         long written = line is null ? 0 : long.Parse(line.AsSpan(Written.Length), CultureInfo.InvariantCulture);
         return new ProcessUse(process.TotalProcessorTime, process.WorkingSet64, process.PeakWorkingSet64, written);
     }

@@ -20,11 +20,12 @@ internal static class OrleansPostgres
         CREATE TABLE OrleansStorage (GrainIdHash int, GrainIdN0 bigint, GrainIdN1 bigint, GrainTypeHash int, GrainTypeString varchar(512),
             GrainIdExtensionString varchar(512), ServiceId varchar(150), PayloadBinary bytea, Version int);
         CREATE INDEX ON OrleansStorage (GrainIdHash);
-        CREATE TABLE OrleansRemindersTable (ServiceId varchar(150), GrainId varchar(150), ReminderName varchar(150), StartTime timestamptz(3),
-            Period bigint, GrainHash int, Version int, UNIQUE (ServiceId, GrainId, ReminderName));
+        CREATE TABLE OrleansRemindersTable (ServiceId varchar(150), GrainId varchar(150), ReminderName varchar(150),
+            StartTime timestamptz(3), Period bigint, GrainHash int, Version int, UNIQUE (ServiceId, GrainId, ReminderName));
         """;
 
-    private const string State = "GrainIdHash = @GrainIdHash AND (GrainIdN0, GrainIdN1, GrainTypeString, GrainIdExtensionString, ServiceId) "
+    private const string State =
+        "GrainIdHash = @GrainIdHash AND (GrainIdN0, GrainIdN1, GrainTypeString, GrainIdExtensionString, ServiceId) "
         + "IS NOT DISTINCT FROM (@GrainIdN0, @GrainIdN1, @GrainTypeString, @GrainIdExtensionString, @ServiceId)";
 
     private const string Reminders = "OrleansRemindersTable WHERE ServiceId = @ServiceId";
@@ -42,7 +43,8 @@ internal static class OrleansPostgres
             SELECT coalesce((TABLE changed), (TABLE added), @GrainStateVersion) AS NewGrainStateVersion
             """,
         ["ClearStorageKey"] =
-            $"UPDATE OrleansStorage SET PayloadBinary = NULL, Version = Version + 1 WHERE {State} AND Version = @GrainStateVersion RETURNING Version",
+            $"UPDATE OrleansStorage SET PayloadBinary = NULL, Version = Version + 1 "
+            + $"WHERE {State} AND Version = @GrainStateVersion RETURNING Version",
         ["ReadReminderRowKey"] = $"SELECT * FROM {Reminder}",
         ["ReadReminderRowsKey"] = $"SELECT * FROM {Reminders} AND GrainId = @GrainId",
         ["ReadRangeRows1Key"] = $"SELECT * FROM {Reminders} AND GrainHash > @BeginHash AND GrainHash <= @EndHash",
@@ -52,7 +54,8 @@ internal static class OrleansPostgres
             ON CONFLICT (ServiceId, GrainId, ReminderName) DO UPDATE SET StartTime = @StartTime, Period = @Period, Version = r.Version + 1
             RETURNING Version
             """,
-        ["DeleteReminderRowKey"] = $"WITH gone AS (DELETE FROM {Reminder} AND Version = @Version RETURNING 1) SELECT count(*) > 0 FROM gone",
+        ["DeleteReminderRowKey"] =
+            $"WITH gone AS (DELETE FROM {Reminder} AND Version = @Version RETURNING 1) SELECT count(*) > 0 FROM gone",
         ["DeleteReminderRowsKey"] = $"DELETE FROM {Reminders}",
     };
 
@@ -75,8 +78,8 @@ internal static class OrleansPostgres
         // PostgreSQL refuses to run as root. Its package adds this user.
         string[] user = Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
         if (Environment.IsPrivilegedProcess) await CompleteAsync(["chown", "-R", "postgres", folder]);
-        await CompleteAsync(
-            [.. user, $"{Folder}/initdb", "-D", data, "-U", "shop", "--pwfile", file, "-A", "scram-sha-256", "-E", "UTF8", "--no-locale", "-N"]);
+        string[] login = ["-U", "shop", "--pwfile", file, "-A", "scram-sha-256"];
+        await CompleteAsync([.. user, $"{Folder}/initdb", "-D", data, .. login, "-E", "UTF8", "--no-locale", "-N"]);
         return [.. user, $"{Folder}/postgres", "-D", data, "-h", "127.0.0.1", "-p", port, "-k", "", "--enable_seqscan=off", "--jit=off"];
     }
 
@@ -84,7 +87,8 @@ internal static class OrleansPostgres
     public static async Task CreateTablesAsync(string connection)
     {
         await ExecuteAsync(connection, Tables);
-        foreach ((string key, string text) in Queries) await ExecuteAsync(connection, "INSERT INTO OrleansQuery VALUES ($1, $2)", key, text);
+        foreach ((string key, string text) in Queries)
+            await ExecuteAsync(connection, "INSERT INTO OrleansQuery VALUES ($1, $2)", key, text);
     }
 
     /// <summary>Runs a statement.</summary>
