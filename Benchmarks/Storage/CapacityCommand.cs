@@ -15,7 +15,7 @@ internal sealed class CapacityCommand : Command
     private readonly Option<int> _heap = Heap();
 
     private readonly Option<int> _valueBytes =
-        Number("--value-bytes", "N", 1024, KnownData.LeastValueBytes, KnownData.MostValueBytes, "The size of a value.");
+        Number("--value-bytes", "N", 4096, KnownData.LeastValueBytes, KnownData.MostValueBytes, "The size of a value.");
 
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
 

@@ -53,22 +53,26 @@ internal sealed class KnownData
         long next = -1, stride = _generations[0] == 0 ? 1 : Stride;
         return Callers.RunAsync(BulkCallers, async (_, stop) =>
         {
+            byte[] buffer = new byte[_valueBytes];
             for (long i; !stop.IsCancellationRequested && (i = Interlocked.Increment(ref next)) < Keys; progress.Add(1))
-                await WriteAsync(clerk, (int)(i * stride % Keys));
+                await WriteAsync(clerk, (int)(i * stride % Keys), buffer);
         }, cancellationToken);
     }
 
     /// <summary>Gives a key its next value.</summary>
+    /// <param name="clerk">The store.</param>
+    /// <param name="number">The key's number.</param>
+    /// <param name="buffer">Room for the value, which saves its allocation. It must not be used again after a failure.</param>
     /// <returns>False if the key cannot be written any more.</returns>
     /// <exception cref="ClerkException">The write has failed. Later reads take its outcome into account.</exception>
-    public async ValueTask<bool> WriteAsync(IClerk clerk, int number)
+    public async ValueTask<bool> WriteAsync(IClerk clerk, int number, byte[]? buffer = null)
     {
         byte before = _generations[number];
         if (before > LastGeneration) return false;
         _generations[number] |= Uncertain;
         try
         {
-            await clerk.PutAsync(KeyOf(number), ValueOf(number, before + 1));
+            await clerk.PutAsync(KeyOf(number), Fill(buffer ?? new byte[_valueBytes], number, before + 1));
         }
         catch (ClerkException e) when (e.Outcome == OperationOutcome.DidNotHappen)
         {
@@ -108,10 +112,8 @@ internal sealed class KnownData
     /// <summary>The key with a number.</summary>
     public static byte[] KeyOf(int number) => KeyAt(unchecked((uint)number * Scatter));
 
-    /// <summary>The value of a key after it was written so many times.</summary>
-    public byte[] ValueOf(int number, int generation)
+    private byte[] Fill(byte[] value, int number, int generation)
     {
-        byte[] value = GC.AllocateUninitializedArray<byte>(_valueBytes);
         BinaryPrimitives.WriteInt32LittleEndian(value, number);
         value[HeaderBytes - 1] = (byte)generation;
         BodyOf(number, generation).CopyTo(value.AsSpan(HeaderBytes));
