@@ -60,6 +60,7 @@ public sealed partial class KeyValueStateMachine
         ValidationError error = HandoffCommand.Read(entry.Payload.Span, out HandoffCommand command);
         string? problem = error.IsError ? error.Message : _handoff.Check(command);
         Invariant.Check(problem is null, $"the committed entry {entry.Index} cannot be applied: {problem}");
+        _handoff.UsesFiles = UsesFiles;
         HandoffOutcome outcome = _handoff.Apply(_state, command, entry.Index.Value, entry.Time.Milliseconds);
         TellShard(command.Move.Shard.Value);
         _state.Sweep(1, _limits.ResultRetentionMs);

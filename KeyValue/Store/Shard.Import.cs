@@ -51,8 +51,9 @@ internal sealed partial class Shard
     /// </summary>
     /// <param name="reader">A reader after the first key's kind. Afterwards it is after the last key.</param>
     /// <param name="shards">The shard function.</param>
+    /// <param name="mayBeEvicted">Whether the store has files.</param>
     /// <returns>False if a key cannot be added.</returns>
-    public bool TryImport(ref PayloadReader reader, ShardFunction shards)
+    public bool TryImport(ref PayloadReader reader, ShardFunction shards, bool mayBeEvicted)
     {
         int count = 0, bytes = 0;
         PayloadReader ahead = reader;
@@ -66,8 +67,9 @@ internal sealed partial class Shard
             bytes += length + (valueLength > ItemPages.LongestValue ? 0 : valueLength);
         }
 
-        // Pinned, so that the garbage collector does not move it: a page outlives many collections.
-        byte[] page = GC.AllocateUninitializedArray<byte>(bytes, pinned: bytes >= ItemPages.SettledBytes);
+        // Pinned, so that the garbage collector does not move it: a page outlives many collections. Evicted pages would leave gaps
+        // between pinned objects, which the collector cannot close.
+        byte[] page = GC.AllocateUninitializedArray<byte>(bytes, pinned: !mayBeEvicted && bytes >= ItemPages.SettledBytes);
         int position = 0;
         for (int i = 0; i < count; i++)
         {

@@ -3,6 +3,9 @@ namespace Quorleans.Raft.Node;
 // The items of state machines with files. They take whatever the data that must stay in memory leaves of its limit.
 public sealed partial class NodeMemory
 {
+    // The runtime, buffers and the gaps between large objects take up to this much beside the budget, however small the heap is.
+    private const long LeastRestOfHeap = 144 << 20;
+
     private readonly long? _fixedCacheLimit;
     private long _cache, _unwritten, _changed, _indexes, _cachePinned;
 
@@ -14,7 +17,7 @@ public sealed partial class NodeMemory
     /// short pins of checkpoints do not count, and an eighth always remains.
     /// </summary>
     internal long CacheLimit =>
-        _fixedCacheLimit ?? Math.Max(DataLimitBytes / 8, DataLimitBytes - _data - _indexes - Math.Max(0, _cachePinned - (BudgetBytes / 8)));
+        _fixedCacheLimit ?? Math.Max(DataLimitBytes / 8, CacheRoom - _data - _indexes - Math.Max(0, _cachePinned - (BudgetBytes / 8)));
 
     /// <summary>The bytes to evict; negative if there is room.</summary>
     internal long CacheExcess => _cache - CacheLimit;
@@ -36,6 +39,9 @@ public sealed partial class NodeMemory
 
     /// <summary>The room for items that nobody has asked for. A margin keeps them from causing evictions at once.</summary>
     internal long PreloadRoom => -CacheExcess - (CacheLimit / 16);
+
+    // A cache is always full, so in a small heap it leaves a part of the budget unused.
+    private long CacheRoom => DataLimitBytes - (HasBudget ? Math.Max(0, LeastRestOfHeap - (HeapBytes - BudgetBytes)) : 0);
 
     private long CacheSlack => _fixedCacheLimit is { } limit ? 4 * limit : BudgetBytes / 8;
 

@@ -4,6 +4,9 @@ namespace Quorleans.KeyValue.Store;
 
 internal sealed partial class ShardHandoff
 {
+    /// <summary>Whether the store keeps its items in files.</summary>
+    public bool UsesFiles { get; set; }
+
     private static HandoffOutcome BeginImport(StoreState state, ShardSlot slot, in HandoffCommand command)
     {
         ShardMove move = command.Move;
@@ -59,6 +62,7 @@ internal sealed partial class ShardHandoff
     {
         ShardImport import = slot.Import!;
         if (import.IsCopied || command.Number != import.NextChunk) return HandoffOutcome.Ignored;
+        import.MayBeEvicted = UsesFiles;
         if (!TakeParts(import, command.Content)) return Fail(slot);
         import.NextChunk++;
         import.Position = command.Position.ToArray();

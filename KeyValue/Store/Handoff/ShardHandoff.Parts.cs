@@ -69,7 +69,7 @@ internal sealed partial class ShardHandoff
 
     private static bool TakeItem(ShardImport? import, ShardFunction shards, ref PayloadReader reader)
     {
-        if (import is not null) return import.PartKey is null && import.Shard.TryImport(ref reader, shards);
+        if (import is not null) return import.PartKey is null && import.Shard.TryImport(ref reader, shards, import.MayBeEvicted);
         ReadOnlySpan<byte> key = reader.Bytes();
         reader.Varint();
         reader.Bytes();

@@ -4,6 +4,9 @@ namespace Quorleans.KeyValue.Store;
 /// <param name="shard">The part received so far.</param>
 internal sealed class ShardImport(Shard shard)
 {
+    /// <summary>Whether the store keeps the items in files. It is not replicated, and only decides how they are allocated.</summary>
+    public bool MayBeEvicted { get; set; }
+
     /// <summary>The part received so far.</summary>
     public Shard Shard { get; set; } = shard;
 
