@@ -18,6 +18,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
 {
     private const int Keys = 48;
     private const int Transactions = 10;
+    private const int FirstMoves = 4;
     private const int Checker = 1_000_000;
     private static readonly TimeSpan Progress = TimeSpan.FromSeconds(30);
     // Leaves processors to the nodes that start.
@@ -75,16 +76,25 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         await using ICluster operators = await world.ConnectAsync(interrupted);
         Jobs jobs = new(operators.Jobs, log, world.Folder, options.Seed);
         jobs.Prepare();
-        Administration admin = new(operators, world.Cluster.Nodes, log);
+        Administration admin = new(operators, world.Cluster.Nodes, log) { KeepsGroups = options.DataMegabytes > 0 };
         Nemesis nemesis = new(world, admin, log);
         ColdData? cold = options.DataMegabytes > 0 ? new(world, options.DataMegabytes * 1_000_000L, log) : null;
-        if (cold is not null) await cold.LoadAsync(interrupted);
+        if (cold is not null)
+        {
+            await admin.JoinAllAsync(interrupted);
+            await SettleAsync(operators, interrupted);
+            await cold.LoadAsync(interrupted);
+        }
+
         ShardMap first = await operators.Shards.GetMapAsync(interrupted);
 
-        // A second group joins at once, so that shards with cold data move during the first faults even of a short round.
+        // Shards with cold data move during the first faults even of a short round.
         bool mustMove = cold is not null && !options.Without.Contains(FaultKind.Shards);
-        if (mustMove && await admin.DoAsync(new Step(FaultKind.Shards, TimeSpan.Zero, 0, 0, 0, 0), interrupted))
-            log.Count(Name(FaultKind.Shards));
+        for (int i = 0; mustMove && i < FirstMoves; i++)
+        {
+            Step move = new(FaultKind.Shards, TimeSpan.Zero, 0, 0, i * first.Shards.Length / FirstMoves, i);
+            if (await admin.DoAsync(move, interrupted)) log.Count(Name(FaultKind.Shards));
+        }
 
         string path = Path.Combine(world.Folder, "history.jsonl");
         MonotonicClock clock = new(TimeProvider.System);

@@ -17,6 +17,13 @@ internal sealed class Administration(ICluster cluster, IReadOnlyList<string> nod
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(40);
 
+    /// <summary>Whether only single shards move. A group that joins or leaves moves a third of all data, which outlasts a round.</summary>
+    public bool KeepsGroups { get; init; }
+
+    /// <summary>Lets all groups join.</summary>
+    public Task JoinAllAsync(CancellationToken cancellationToken) =>
+        cluster.Shards.JoinAsync([.. MoreGroups.Select(gid => new JoiningGroup(gid, HomeFrom(gid)))], cancellationToken);
+
     /// <summary>Carries out a step.</summary>
     /// <returns>Whether it was done.</returns>
     public async Task<bool> DoAsync(Step step, CancellationToken stop)
@@ -57,6 +64,8 @@ internal sealed class Administration(ICluster cluster, IReadOnlyList<string> nod
         }
     }
 
+    private ImmutableArray<string> HomeFrom(int first) => [.. Enumerable.Range(0, Replicas).Select(i => nodes[(first + i) % nodes.Count])];
+
     private async Task<string> TransferAsync(Step step, CancellationToken cancellationToken)
     {
         ReplicaReport[] followers = [.. (await cluster.GetReplicasAsync(cancellationToken)).Where(static replica => replica.Status is { IsFollower: true, IsRunning: true })];
@@ -73,19 +82,20 @@ internal sealed class Administration(ICluster cluster, IReadOnlyList<string> nod
         bool isThere = map.Groups.Any(group => group.Gid == gid);
         if (!isThere)
         {
-            ImmutableArray<string> home = [.. Enumerable.Range(0, Replicas).Select(i => nodes[(step.Second + i) % nodes.Count])];
+            ImmutableArray<string> home = HomeFrom(step.Second);
             await cluster.Shards.JoinAsync([new JoiningGroup(gid, home)], cancellationToken);
             return $"g{gid} joins, on {string.Join(", ", home)}";
         }
 
-        if (step.Second % 3 == 0)
+        if (step.Second % 3 == 0 && !KeepsGroups)
         {
             await cluster.Shards.LeaveAsync([gid], cancellationToken);
             return $"g{gid} leaves";
         }
 
-        int to = map.Groups[step.Third % map.Groups.Length].Gid;
         ShardId shard = new(step.Second % map.Shards.Length);
+        GroupPlace[] groups = [.. map.Groups.Where(group => !KeepsGroups || group.Gid != map.Shards[shard.Value].Target)];
+        int to = groups[step.Third % groups.Length].Gid;
         await cluster.Shards.MoveAsync(shard, to, cancellationToken);
         return FormattableString.Invariant($"shard {shard.Value} moves to g{to}");
     }
