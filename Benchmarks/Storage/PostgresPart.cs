@@ -68,7 +68,7 @@ internal static class PostgresPart
         await other.FillAsync(StoragePlan.Clients, cancellationToken);
         await OrleansPostgres.ExecuteAsync(connection, "VACUUM ANALYZE OrleansStorage");
         return await Rounds.CompareAsync(
-            plan, "ten times the budget, writes of cold grain states", ours.AsContender(), other.AsContender(), 2, cancellationToken);
+            plan, $"{plan.ColdName}, writes of cold grain states", ours.AsContender(), other.AsContender(), 2, cancellationToken);
     }
 
     // The ETags stay here, as in active grains, so that no read warms a state before its write.

@@ -17,13 +17,13 @@ internal static class RatesPart
             ("data that fits, gets", 0.95, static store => store.GetAsync(store.Any())),
         ], cancellationToken);
 
-    /// <summary>Puts of data that is ten times the budget. The hot keys are a hundredth of all.</summary>
+    /// <summary>Puts of data that is larger than the budget. The hot keys are a hundredth of all.</summary>
     public static Task<IReadOnlyList<Mark>> MeasureColdAsync(StoragePlan plan, CancellationToken cancellationToken) =>
         CompareAsync(plan, plan.ColdBytes, plan.BudgetBytes,
         [
-            ("ten times the budget, puts, nine of ten hot", 0.6,
+            ($"{plan.ColdName}, puts, nine of ten hot", 0.6,
                 static store => store.PutAsync(store.Any(Random.Shared.Next(10) > 0 ? 100 : 1))),
-            ("ten times the budget, puts, all cold", 0.3, static store => store.PutAsync(store.Any())),
+            ($"{plan.ColdName}, puts, all cold", 0.3, static store => store.PutAsync(store.Any())),
         ], cancellationToken);
 
     private static Task<IReadOnlyList<Mark>> CompareAsync(

@@ -17,7 +17,8 @@ internal sealed class StorageCommand : Command
 
     private readonly Option<double> _gigabytes = Gigabytes();
     private readonly Option<int> _heap = Heap();
-    private readonly Option<int> _budget = Number("--budget", "MiB", 64, 16, 4096, "The memory budget beside data ten times as large.");
+    private readonly Option<int> _budget = Number("--budget", "MiB", 64, 16, 4096, "The memory budget of a node with cold data.");
+    private readonly Option<double> _times = Number("--times", "N", 10.0, 0.1, 1000, "The cold data, as a multiple of that budget.");
     private readonly Option<int> _rounds = Number("--rounds", "N", 5, 1, 1000, "How often each rate and restart is measured.");
     private readonly Option<double> _seconds = Number("--seconds", "S", 3.0, 0.1, 600, "How long a rate is measured in a round.");
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
@@ -45,7 +46,8 @@ internal sealed class StorageCommand : Command
             if (SiloIn(result.GetValueOrDefault<DirectoryInfo>()) is { } silo && !File.Exists(silo))
                 result.AddError($"{silo} does not exist.");
         });
-        foreach (Option option in (Option[])[_gigabytes, _heap, _budget, _rounds, _seconds, _only, _baseline, _silo, _folder]) Add(option);
+        foreach (Option option in (Option[])[_gigabytes, _heap, _budget, _times, _rounds, _seconds, _only, _baseline, _silo, _folder])
+            Add(option);
         SetAction((parsed, _) => RunAsync(parsed));
     }
 
@@ -66,7 +68,10 @@ internal sealed class StorageCommand : Command
                 ?? (baseline is null ? Programs.Silo : await PublishedSilo.MakeAsync(interruption.Token));
             StoragePlan plan = new(
                 folder, silo, baseline, (long)(parsed.GetValue(_gigabytes) * 1e9), (long)parsed.GetValue(_heap) << 20,
-                (long)parsed.GetValue(_budget) << 20, parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)));
+                (long)parsed.GetValue(_budget) << 20, parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)))
+            {
+                Times = parsed.GetValue(_times),
+            };
             if (!HasRoom(folder, Math.Max(only.Contains("restart") ? plan.LargeBytes : 0, 6 * plan.ColdBytes))) return 1;
             List<Mark> marks = [Mark.Beside("the in-memory store", baseline ?? "this program at cluster version 3")];
             foreach (var (name, measureAsync) in Parts.Where(part => only.Contains(part.Name)))
