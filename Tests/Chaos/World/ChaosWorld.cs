@@ -148,7 +148,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
     /// <summary>Removes at once everything that must not outlive this process.</summary>
     public void Abandon()
     {
-        _stop.Cancel();
+        if (!_stop.IsCancellationRequested) _stop.Cancel();
         foreach (ChaosNode node in _nodes)
             if (Cluster.Has(node.Name)) Cluster[node.Name].KillNow();
         _disk?.Dispose();
