@@ -1,6 +1,6 @@
 using System.Globalization;
-using Npgsql;
 using Quorleans.Tests.Shared;
+using Quorleans.Tests.Shared.Databases;
 using Quorleans.Tests.Shared.Processes;
 using StackExchange.Redis;
 
@@ -114,60 +114,11 @@ internal sealed class RedisServer : DatabaseServer
 
 internal sealed class PostgresServer : DatabaseServer
 {
-    private const string Versions = "/usr/lib/postgresql";
-
-    // The tables have the columns that Orleans' providers use, and the queries take their parameters.
-    private const string Tables = """
-        CREATE TABLE OrleansQuery (QueryKey text PRIMARY KEY, QueryText text);
-        CREATE TABLE OrleansStorage (GrainIdHash int, GrainIdN0 bigint, GrainIdN1 bigint, GrainTypeHash int, GrainTypeString varchar(512),
-            GrainIdExtensionString varchar(512), ServiceId varchar(150), PayloadBinary bytea, Version int);
-        CREATE INDEX ON OrleansStorage (GrainIdHash);
-        CREATE TABLE OrleansRemindersTable (
-            ServiceId varchar(150), GrainId varchar(150), ReminderName varchar(150), StartTime timestamptz(3),
-            Period bigint, GrainHash int, Version int, UNIQUE (ServiceId, GrainId, ReminderName));
-        """;
-
-    private const string State =
-        "GrainIdHash = @GrainIdHash AND (GrainIdN0, GrainIdN1, GrainTypeString, GrainIdExtensionString, ServiceId) "
-        + "IS NOT DISTINCT FROM (@GrainIdN0, @GrainIdN1, @GrainTypeString, @GrainIdExtensionString, @ServiceId)";
-
-    private const string Reminders = "OrleansRemindersTable WHERE ServiceId = @ServiceId";
-    private const string Reminder = $"{Reminders} AND GrainId = @GrainId AND ReminderName = @ReminderName";
-
-    private static readonly Dictionary<string, string> Queries = new()
-    {
-        ["ReadFromStorageKey"] = $"SELECT PayloadBinary, Version FROM OrleansStorage WHERE {State}",
-        ["WriteToStorageKey"] = $"""
-            WITH changed AS (UPDATE OrleansStorage SET PayloadBinary = @PayloadBinary, Version = Version + 1
-                    WHERE {State} AND Version = @GrainStateVersion RETURNING Version),
-                added AS (INSERT INTO OrleansStorage SELECT @GrainIdHash, @GrainIdN0, @GrainIdN1, @GrainTypeHash, @GrainTypeString,
-                        @GrainIdExtensionString, @ServiceId, @PayloadBinary, 1
-                    WHERE @GrainStateVersion IS NULL AND NOT EXISTS (SELECT FROM OrleansStorage WHERE {State}) RETURNING Version)
-            SELECT coalesce((TABLE changed), (TABLE added), @GrainStateVersion) AS NewGrainStateVersion
-            """,
-        ["ClearStorageKey"] =
-            $"UPDATE OrleansStorage SET PayloadBinary = NULL, Version = Version + 1 WHERE {State} AND Version = "
-                + "@GrainStateVersion RETURNING Version",
-        ["ReadReminderRowKey"] = $"SELECT * FROM {Reminder}",
-        ["ReadReminderRowsKey"] = $"SELECT * FROM {Reminders} AND GrainId = @GrainId",
-        ["ReadRangeRows1Key"] = $"SELECT * FROM {Reminders} AND GrainHash > @BeginHash AND GrainHash <= @EndHash",
-        ["ReadRangeRows2Key"] = $"SELECT * FROM {Reminders} AND (GrainHash > @BeginHash OR GrainHash <= @EndHash)",
-        ["UpsertReminderRowKey"] = """
-            INSERT INTO OrleansRemindersTable AS r VALUES (@ServiceId, @GrainId, @ReminderName, @StartTime, @Period, @GrainHash, 0)
-            ON CONFLICT (ServiceId, GrainId, ReminderName) DO UPDATE SET StartTime = @StartTime, Period = @Period, Version = r.Version + 1
-            RETURNING Version
-            """,
-        ["DeleteReminderRowKey"] =
-            $"WITH gone AS (DELETE FROM {Reminder} AND Version = @Version RETURNING 1) SELECT count(*) > 0 FROM gone",
-        ["DeleteReminderRowsKey"] = $"DELETE FROM {Reminders}",
-    };
-
     public override string Option => "--postgres";
 
-    public override string Connection =>
-        $"Host=127.0.0.1;Port={Port};Database=postgres;Username=shop;Password={Password};Timeout=120;GSS Encryption Mode=Disable";
+    public override string Connection => OrleansPostgres.Connection(Port, Password);
 
-    protected override string Signal => "QUIT";
+    protected override string Signal => OrleansPostgres.Signal;
 
     private string Pooled => Connection + ";Maximum Pool Size=8;Max Auto Prepare=10;No Reset On Close=true;Command Timeout=120";
 
@@ -180,42 +131,13 @@ internal sealed class PostgresServer : DatabaseServer
     public override void AddReminders(ISiloBuilder silo) =>
         silo.UseAdoNetReminderService(options => (options.Invariant, options.ConnectionString) = ("Npgsql", Pooled));
 
-    public async Task ExecuteAsync(string text, params string[] arguments)
-    {
-        await using NpgsqlConnection connection = new(Pooled);
-        await connection.OpenAsync();
-        await using NpgsqlCommand command = new(text, connection);
-        foreach (string argument in arguments) command.Parameters.Add(new NpgsqlParameter { Value = argument });
-        await command.ExecuteNonQueryAsync();
-    }
+    public Task ExecuteAsync(string text, params string[] arguments) => OrleansPostgres.ExecuteAsync(Pooled, text, arguments);
 
     protected override async Task CreateAsync()
     {
-        string? programs = Directory.Exists(Versions)
-            ? Directory.GetDirectories(Versions).Select(static one => $"{one}/bin").FirstOrDefault(static one =>
-                File.Exists($"{one}/initdb"))
-            : null;
-        Assert.SkipWhen(programs is null, "postgresql is not installed.");
-        string data = Path.Combine(Folder.Path, "data"), password = Path.Combine(Folder.Path, "password");
-        await File.WriteAllTextAsync(password, Password);
-
-        // PostgreSQL refuses to run as root. Its package adds this user.
-        string[] user = Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
-        if (Environment.IsPrivilegedProcess) await CompleteAsync(["chown", "-R", "postgres", Folder.Path]);
-        await CompleteAsync(
-            [.. user, $"{programs}/initdb", "-D", data, "-U", "shop", "--pwfile", password, "-A", "scram-sha-256", "-E", "UTF8",
-                "--no-locale", "-N"]);
-        await RunAsync(
-            [.. user, $"{programs}/postgres", "-D", data, "-h", "127.0.0.1", "-p", Port, "-k", "", "-F", "--enable_seqscan=off",
-                "--jit=off"],
-            "ready to accept connections");
-        await ExecuteAsync(Tables);
-        foreach ((string key, string text) in Queries) await ExecuteAsync("INSERT INTO OrleansQuery VALUES ($1, $2)", key, text);
-    }
-
-    private static async Task CompleteAsync(string[] command)
-    {
-        await using ChildProcess process = await ChildProcess.StartAsync(command[0], command[1..]);
-        Assert.True(await process.WaitAsync() == 0, process.ToString());
+        Assert.SkipWhen(OrleansPostgres.Folder is null, "postgresql is not installed.");
+        string[] command = await OrleansPostgres.CreateAsync(Folder.Path, Port, Password);
+        await RunAsync([.. command, "-F"], OrleansPostgres.ReadyLine);
+        await OrleansPostgres.CreateTablesAsync(Pooled);
     }
 }
