@@ -1,4 +1,3 @@
-using Quorleans.Client.Backup;
 using Quorleans.Hosting;
 using Quorleans.Tests.Formats;
 

@@ -3,7 +3,6 @@ using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Engine;
 using Quorleans.KeyValue.Store;
-using Quorleans.Raft;
 using Quorleans.Simulation;
 
 namespace Quorleans.CrashPoints;

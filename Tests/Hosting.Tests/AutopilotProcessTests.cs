@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Quorleans.Clerk;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -115,7 +114,7 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
         output.WriteLine($"{voters} after {took.TotalSeconds:F1} s");
     }
 
-    private async Task HoldsEachOnceAsync(string page, IReadOnlyCollection<string> acknowledged)
+    private async Task HoldsEachOnceAsync(string page, ConcurrentQueue<string> acknowledged)
     {
         string? text = null;
         await Eventually.Holds($"{page} answers", async () => (text = await _running[3].TryGetAsync(page)) is not null);

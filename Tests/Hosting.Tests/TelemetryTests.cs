@@ -24,7 +24,7 @@ public sealed class TracedGrain([PersistentState("state")] IPersistentState<List
 public sealed class TelemetryRunsAlone;
 
 [Collection(nameof(TelemetryTests))]
-public sealed class TelemetryTests(WebSilo single) : IClassFixture<WebSilo>, IDisposable
+public sealed class TelemetryTests(WebSilo shared) : IClassFixture<WebSilo>, IDisposable
 {
     private const string Store = "Quorleans", Requests = "requests";
     private readonly ActivitySource _requests = new(Requests);
@@ -32,7 +32,7 @@ public sealed class TelemetryTests(WebSilo single) : IClassFixture<WebSilo>, IDi
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private IClerk Clerk => single.App.Services.GetRequiredService<IClerk>();
+    private IClerk Clerk => shared.App.Services.GetRequiredService<IClerk>();
 
     public void Dispose() => _requests.Dispose();
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -5,7 +6,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
 using Quorleans.Clerk;
-using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Migration;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
@@ -286,6 +286,7 @@ public sealed class MigrateFromTests(OneNode node) : IDisposable
             }
         }
 
+        [SuppressMessage("Performance", "CA1859", Justification = "The interface gives the signature.")]
         public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
             ChangeAsync((stateName, grainId), grainState, serializer.Serialize(grainState.State));
 

@@ -149,7 +149,7 @@ public sealed class StreamCluster : IAsyncLifetime
         silo.AddQuorleansStreams(Lossy, static options => (options.Queues, options.ClerkKey) = (1, Lossy));
     }
 
-    private Task CommandAsync(string provider, PersistentStreamProviderCommand command) =>
+    private Task<object?[]> CommandAsync(string provider, PersistentStreamProviderCommand command) =>
         Task.WhenAll(Silos.Select(silo => silo.GetRequiredKeyedService<IControllable>(provider).ExecuteCommand((int)command, null)));
 
     private sealed class ShortPauses : IMessageDeliveryBackoffProvider

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Quorleans.Clerk;
 using Quorleans.Client;
-using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Tests.Shared.Capacity;
 

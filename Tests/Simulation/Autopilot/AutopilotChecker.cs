@@ -97,7 +97,7 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
         {
             if (machines.DamageOf(node) is not null) return $"{node.Name} is cleared";
             // Different zones may require the last node in every group, and the last two nodes must not share one.
-            bool isExcused = zones > 1 && living.Length >= 5 && living[^2..].Contains(node);
+            bool isExcused = zones > 1 && living.Length >= 5 && living.TakeLast(2).Contains(node);
             if (living.Length > settings.Voters && !isExcused
                 && !data.Any(group => group.Members.Voters.Any(voter => voter.Node == node.Name)))
                 return $"{node.Name} carries data";
