@@ -85,7 +85,12 @@ internal sealed class RestoreCommand : ClusterCommand
         await store.FillAsync(
             async () =>
             {
-                foreach ((byte[] key, byte[] value) in tails) await store.AddAsync(key, value, timeToLiveMs: null, cancellationToken);
+                foreach ((byte[] key, byte[] value) in tails)
+                {
+                    // A running receiver reads its position again only when the tail goes back.
+                    if (overwrite) await store.AddAsync(key, QueuePosition.ToHex(0), timeToLiveMs: null, cancellationToken);
+                    await store.AddAsync(key, value, timeToLiveMs: null, cancellationToken);
+                }
             });
         BackupCommand.WriteSummary(Output, reader.Summary!, Json(parsed), toError: false, "restored");
         return ExitCode.Ok;

@@ -14,6 +14,8 @@ namespace Quorleans.Grains.Raft;
 /// <param name="logger">Receives errors, and the line that names the directory.</param>
 internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDescription cluster, ILogger logger) : IAsyncDisposable
 {
+    private const string NodeListName = "nodes.json";
+
     private readonly Lock _lock = new();
     private NodeMetrics? _metrics;
     private volatile string? _refusal;
@@ -72,7 +74,6 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
             StorageEngine engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
             Engine = engine;
             Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, group => createMachine(group, engine), logger);
-            engine.DeleteLeftovers();
             _refusal = null;
         }
         catch (Exception e)
@@ -81,7 +82,7 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
             Refuse($"Node {Node} is corrupt and serves nothing: {e.Message} ({Path}). "
                 + "Keep the files for analysis; give the node an empty directory and add it again as a new member.",
                 // Without its ledger, the disk could become an old member again.
-                canClear: e is not NodeDirectoryException);
+                canClear: e is not NodeDirectoryException && directory.Disk.Exists(ReplicaLedger.FileName));
             return;
         }
 
@@ -89,6 +90,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         foreach (string group in (string[])[GroupNames.Members, GroupNames.Controller, NodeService.StoreGroup])
             if (_refusal is null && !Raft.HasGroup(group)) await BootstrapAsync(Raft, group).ConfigureAwait(false);
         if (_refusal is not null) return;
+
+        // A node that has lost its log is refused above. It needs its runs again when the log is back.
+        Engine!.DeleteLeftovers();
         if (IsNew) LogCreated(logger, Node, Path);
         else LogOpened(logger, Node, Path);
     }
@@ -184,6 +188,15 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
             Refuse($"Node {Node} has lost its log: {Path} says that member {past.Member} of {group} ran here, but no log of it is left. "
                 + "Give the node an empty directory and replace the member. An older copy of this one lacks acknowledged writes.",
                 canClear: true);
+            return;
+        }
+
+        // A node writes its list of nodes only after it has created its groups.
+        if (InitialNodesOf(group).Any(node => node.NodeId == DiskId) && directory.Disk.Exists(NodeListName)
+            && !directory.Disk.Exists(ReplicaLedger.FileName))
+        {
+            Refuse($"Node {Node} has run in {Path}, but has lost its log and {ReplicaLedger.FileName}. Give it an empty directory.",
+                canClear: false);
             return;
         }
 

@@ -57,8 +57,12 @@ internal sealed partial class Greeter(NodeHost host, TimeProvider time, ILogger 
         // The settings of a node that has created the store alone let it create another one. It may return before Orleans misses its
         // silo, so it is greeted even while it seems to be up.
         string? creator = cluster.Secret is not null && host.Description!.Nodes is [{ } only] ? only.Name : null;
+
+        // Its machine may be replaced by one with another address, to which a seed's name leads.
+        IEnumerable<ConfiguredNode> seeds = creator is null || creator == self ? []
+            : host.Plan.Join?.Seeds.Where(static seed => seed.Host is not null).Select(seed => seed with { Name = creator }) ?? [];
         return cluster.Nodes.Where(node => node.Name != self && (node.Name == creator || !host.IsUp(node.Name)))
-            .Select(static node => (node, true));
+            .Concat(seeds).Select(static node => (node, true));
     }
 
     private async Task GreetAsync(ConfiguredNode node, bool isMember, CancellationToken cancellationToken)

@@ -54,7 +54,10 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
         string address = FormattableString.Invariant($"{greeting.From.Host}:{greeting.From.Peer}");
         lock (_conflicts)
             if (_conflicts.IsDue(address)) LogOtherStore(logger, self.Name, address);
-        if (greeting.HasMajority && peers.Configuration.Nodes.Count == 1 && Interlocked.Exchange(ref _isStopped, 1) == 0) Retire(address);
+
+        // A recovered store has the initial disks of the cluster that it continues, and must outlive the nodes that it gave up.
+        bool isSecond = greeting.HasMajority && peers.Configuration.Nodes.Count == 1 && !own.Nodes.SequenceEqual(greeting.Cluster.Nodes);
+        if (isSecond && Interlocked.Exchange(ref _isStopped, 1) == 0) Retire(address);
         return new GreetingResponse(true);
     }
 

@@ -5,6 +5,8 @@ namespace Quorleans.Providers.Indexes;
 /// <summary>The lifetimes of a provider's states.</summary>
 internal sealed class ExpiryRules
 {
+    // Streams keep their subscriptions under the same KeyPrefix, and write them only when they change.
+    private const string Subscriptions = "pubsubrendezvous";
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1), Longest = TimeSpan.FromDays(36_600);
     private readonly TimeSpan? _default;
     private readonly Dictionary<string, TimeSpan> _byEncodedType = [];
@@ -16,9 +18,10 @@ internal sealed class ExpiryRules
         foreach (string type in types[false])
             _byEncodedType[IndexValue.Encode(IndexKeys.TypeOf(keys.Of(GrainId.Create(type, "k"), "")))] =
                 options.ExpireAfterByGrainType[type];
+        IEnumerable<string> never = types[false].Contains(Subscriptions) ? types[true] : types[true].Union([Subscriptions]);
         Indexes = _default is null
             ? [.. types[false].Select(type => (IndexDefinition.OfExpiry(keys, type, []), (GrainType?)GrainType.Create(type)))]
-            : [(IndexDefinition.OfExpiry(keys, null, types[true]), null)];
+            : [(IndexDefinition.OfExpiry(keys, null, never), null)];
         long shortest = _byEncodedType.Values.Append(_default ?? Longest).Min().Ticks;
         Interval = TimeSpan.FromTicks(Math.Min(shortest / 10, TimeSpan.TicksPerMinute));
     }

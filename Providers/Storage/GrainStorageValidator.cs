@@ -1,4 +1,6 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Providers;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Migration;
 
@@ -19,5 +21,16 @@ internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsM
             throw new OrleansConfigurationException($"{provider} has {nameof(found.KeyPrefix)} = null. Use an empty text for no prefix.");
         if ((ExpiryRules.Problem(found) ?? OldProvider.Problem(services, name)) is { } problem)
             throw new OrleansConfigurationException($"{provider} has {problem}");
+        if (found.ExpireAfter is { Ticks: > 0 } && FindNeighbour(found) is { } other)
+        {
+            throw new OrleansConfigurationException($"{provider} has ExpireAfter and the same KeyPrefix as '{other}', whose states would "
+                + "expire, too. Give one of them its own KeyPrefix, or use ExpireAfterByGrainType.");
+        }
     }
+
+    // A key does not name its provider, so expiry covers all states with the same prefix.
+    private string? FindNeighbour(QuorleansGrainStorageOptions own) =>
+        services.GetServices<IndexedProvider>().Select(static provider => provider.Name).FirstOrDefault(other =>
+            other != ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME && options.Get(other) is var theirs
+            && theirs.ExpireAfter != own.ExpireAfter && theirs.KeyPrefix == own.KeyPrefix && Equals(theirs.ClerkKey, own.ClerkKey));
 }

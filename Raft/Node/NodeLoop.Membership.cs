@@ -20,7 +20,6 @@ internal sealed partial class NodeLoop
         // A crash may have occurred between a group's record in the log and its entry in the ledger.
         foreach (RecoveredGroup group in recovery.Groups)
             if (_ledger.MayBecome(group.Id, group.Self)) _ledger.Note(EntryOf(group.Id, group.Self, removed: false));
-        Snapshots.DeleteUnreferenced(recovery.Groups.Where(group => group.SnapshotFile is not null && !WasRemoved(group)).Select(group => group.SnapshotFile!));
         memory.RequireRoomForFiles(recovery.Groups.Where(group => !WasRemoved(group)));
         List<(IStateMachine, IReadOnlyList<LogEntry>)> replays = [];
         foreach (RecoveredGroup group in recovery.Groups)
@@ -42,6 +41,11 @@ internal sealed partial class NodeLoop
         }
 
         if (Memory.HasBudget) memory.RequireRoomForReplay(Memory.UsedBytes, replays);
+
+        // If segments are missing, the other snapshots may be all that is left. So only a complete log decides about them.
+        if (recovery.Groups.Count == 0 && !(_ledger.Entries.Any() && _ledger.Entries.All(static entry => entry.Removed))) return;
+        Snapshots.DeleteUnreferenced(
+            recovery.Groups.Where(group => !WasRemoved(group)).Select(static group => group.SnapshotFile).OfType<string>());
     }
 
     /// <summary>Loads a snapshot.</summary>

@@ -128,6 +128,28 @@ public sealed class FormatTests : IDisposable
         foreach (string file in (string[])["node.lock", "node.pid"]) File.Delete(Path.Combine(fixture, file));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Start_WithoutItsLog_IsRefused_AndKeepsTheData(bool losesLedger)
+    {
+        string data = Copy(Path.Combine(TestData(), "node-v4")), aside = Directory.CreateDirectory(Path.Combine(data, "aside")).FullName;
+        string[] lost = [.. Directory.GetFiles(data, "wal-*"), .. losesLedger ? Directory.GetFiles(data, "replicas.json") : []];
+        foreach (string file in lost) File.Move(file, Path.Combine(aside, Path.GetFileName(file)));
+        for (int start = 0; start < 2; start++)
+        {
+            NodeServiceOptions options = new() { Node = "n1", DataDirectory = data, LogSegmentBytes = 16 << 10 };
+            await using NodeService refused =
+                await NodeService.OpenAsync(options, ClusterFile.Read(data)!, new NoTransport(), NullLogger.Instance);
+            Assert.Contains("has lost its log", refused.Problem, StringComparison.Ordinal);
+        }
+
+        foreach (string file in Directory.GetFiles(data, "wal-*")) File.Delete(file);
+        foreach (string file in lost) File.Move(Path.Combine(aside, Path.GetFileName(file)), file);
+        await using NodeService service = await OpenAsync(data);
+        await HoldsAllAsync(service);
+    }
+
     // Small files: a segment holds a few dozen entries, and a snapshot is taken after as many.
     private static async Task<NodeService> OpenAsync(string data)
     {

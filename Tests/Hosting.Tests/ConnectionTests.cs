@@ -213,7 +213,8 @@ public sealed class ConnectionTests : IDisposable
             await HasGatewaysAsync(remote.Services!, "n1");
             await remote.Clerk.AppendAsync("a", "2");
             NodeLayout node = Assert.Single(remote.Directory.Layout!.Nodes);
-            Assert.Equal(("127.0.0.2", gateway, 0), (node.GatewayHost, node.Gateway, node.Peer));
+            int peer = hidden.Services.GetRequiredService<NodeHost>().Self!.Peer;
+            Assert.Equal(("127.0.0.2", gateway, peer), (node.GatewayHost, node.Gateway, node.Peer));
         }
 
         Assert.Equal("12", await hidden.Services.GetRequiredService<IClerk>().GetStringAsync("a"));

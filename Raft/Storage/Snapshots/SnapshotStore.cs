@@ -91,7 +91,7 @@ public sealed class SnapshotStore
     internal static bool IsSnapshot(string file) =>
         file.StartsWith(Prefix, StringComparison.Ordinal) && file.EndsWith(Suffix, StringComparison.Ordinal);
 
-    /// <summary>Deletes all snapshots and incomplete files to which the log does not refer. Call it at start, before a snapshot is opened.</summary>
+    /// <summary>Deletes all snapshots and incomplete files to which the log does not refer. Call it before a snapshot is written.</summary>
     /// <param name="referenced">The names in <see cref="LogRecovery.Groups"/>.</param>
     public void DeleteUnreferenced(IEnumerable<string> referenced)
     {

@@ -1,6 +1,10 @@
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
+using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Storage;
 using Quorleans.Providers.Tests.Clusters;
 using static Quorleans.Providers.Tests.Indexes.Application;
 
@@ -74,6 +78,32 @@ public sealed class ExpiryTests(OneNode node)
         Assert.Equal(["kept", "shorter"], await TypesAsync());
         await PassAsync(silo, 60);
         Assert.Equal(["kept"], await TypesAsync());
+    }
+
+    [Fact]
+    public async Task SubscriptionsOfStreams_OutliveTheProvidersLifetime()
+    {
+        Silo silo = await StartAsync(AfterAnHour);
+        foreach (string type in (string[])["pubsubrendezvous", "other"])
+            await silo.Storage.WriteStateAsync("any", GrainId.Create(type, "k"), new GrainState<User>(new()));
+        await PassAsync(silo, 61);
+        Assert.Equal(["pubsubrendezvous"], await TypesAsync());
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("sessions", false)]
+    public void Lifetime_ThatWouldCoverAnotherProvider_PreventsTheStart(string prefix, bool isRefused)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<IClerk>(node.Clerk);
+        builder.UseOrleans(silo => silo.AddQuorleansGrainStorageAsDefault().AddQuorleansGrainStorage(
+            "sessions", options => (options.ExpireAfter, options.KeyPrefix) = (TimeSpan.FromMinutes(20), prefix)));
+        using IHost host = builder.Build();
+        GrainStorageValidator validator = ActivatorUtilities.CreateInstance<GrainStorageValidator>(host.Services, "sessions");
+        Exception? refusal = Record.Exception(validator.ValidateConfiguration);
+        if (isRefused) Assert.Contains("same KeyPrefix as 'Default'", refusal?.Message, StringComparison.Ordinal);
+        else Assert.Null(refusal);
     }
 
     [Fact]
