@@ -47,7 +47,7 @@ public sealed partial class WriteAheadLog
     internal DiskException? Obstacle { get; private set; }
 
     /// <summary>Whether the log is freeing space, or checking whether the disk has space again.</summary>
-    public bool IsMakingSpace => _preparing || _mayHaveSpace || _obsoleteBelow != 0 || CanReclaim;
+    public bool IsMakingSpace => _preparing || (_isFull && _mayHaveSpace) || _obsoleteBelow != 0 || CanReclaim;
 
     /// <summary>
     /// Whether a new segment should begin early to free old ones: the disk is full, and clients' writes have no space. Old segments are freed only
