@@ -31,7 +31,7 @@ public sealed partial class SurroundingsTests : IDisposable
         Dictionary<string, string> proxied = new() { ["http_proxy"] = $"http://{proxy.LocalEndpoint}" };
         SiloSetup setup = new(Path.Combine(_data.Path, "data"))
         {
-            Nodes = 1, Folder = folder, Dashboard = true,
+            Nodes = 1, Folder = folder, Dashboard = true, Backups = folder,
             Environment = new Dictionary<string, string>(proxied)
             {
                 ["Kestrel__Endpoints__B__Url"] = $"http://127.0.0.1:{foreign[1]}", ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{foreign[2]}", ["ASPNETCORE_HTTP_PORTS"] = $"{foreign[3]}",
@@ -49,12 +49,17 @@ public sealed partial class SurroundingsTests : IDisposable
         Assert.Equal(HttpStatusCode.OK, await GetAsync(web, "/dashboard/", setup.HttpAddress));
         Assert.Equal(HttpStatusCode.BadRequest, await GetAsync(web, "/dashboard/", "page.example.com"));
 
-        // Grafana's queries name metrics that the node has.
-        string metrics = await web.GetStringAsync(new Uri("/metrics", UriKind.Relative));
+        // Grafana's queries name metrics that the node has. The histograms appear with the operations of the first backup.
+        string metrics = "";
+        await Eventually.Holds("the first backup is written", () => Directory.GetFiles(folder, "*.qbackup").Length > 0);
+        await Eventually.Holds("its operations are counted", async () =>
+            (metrics = await web.GetStringAsync(new Uri("/metrics", UriKind.Relative))).Contains("_backup_age", StringComparison.Ordinal)
+            && metrics.Contains("_clerk_duration", StringComparison.Ordinal));
         string dashboard = await File.ReadAllTextAsync(Path.GetFullPath("../../Samples/grafana/quorleans.json", Path.GetDirectoryName(Programs.SiloProject)! + "/x"));
         string[] names = [.. MetricName().Matches(dashboard).Select(static match => match.Value).Distinct()];
         Assert.InRange(names.Length, 8, 100);
-        Assert.All(names, name => Assert.Contains($"# TYPE {name} ", metrics, StringComparison.Ordinal));
+        Assert.All(names, name =>
+            Assert.Contains($"# TYPE {name.Replace("_bucket", "", StringComparison.Ordinal)} ", metrics, StringComparison.Ordinal));
 
         ClientRun list = await ClientProcess.RunAsync(Programs.Client, ["node", "list", .. setup.ClientArguments], environment: proxied);
         Assert.Equal((0, ""), (list.Status, list.Error));

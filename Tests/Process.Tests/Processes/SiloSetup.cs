@@ -28,6 +28,9 @@ internal sealed record SiloSetup(string Data)
     /// <summary>The highest cluster version; null for the newest.</summary>
     public int? HighestVersion { get; init; }
 
+    /// <summary>The folder for scheduled backups; null for none.</summary>
+    public string? Backups { get; init; }
+
     public int GatewayPort => FirstPort + 1;
 
     public int SiloPort => FirstPort + 1 + MostNodes;
@@ -39,6 +42,7 @@ internal sealed record SiloSetup(string Data)
         "--data", Data, "--nodes", Text(Nodes), "--http", Text(FirstPort), "--gateway-port", Text(GatewayPort), "--silo-port", Text(SiloPort),
         .. Dashboard ? (string[])[] : ["--no-dashboard"],
         .. HighestVersion is { } version ? (string[])["--highest-version", Text(version)] : [],
+        .. Backups is { } folder ? (string[])["--backup-folder", folder] : [],
     ];
 
     /// <summary>The arguments with which a client command finds the silo.</summary>
