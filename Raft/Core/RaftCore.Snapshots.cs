@@ -50,6 +50,15 @@ public sealed partial class RaftCore
         return false;
     }
 
+    /// <summary>Ends the transfers of a replaced snapshot, so that its files can go. Their members get the newest one instead.</summary>
+    /// <param name="index">The snapshot's last entry.</param>
+    internal void AbandonTransfers(LogIndex index)
+    {
+        if (Role != RaftRole.Leader) return;
+        foreach (Progress peer in _peers.Values)
+            if (peer.Snapshot is { } sent && sent.Index == index) OnSnapshotUnreadable(peer.Id, peer.InFlight);
+    }
+
     /// <summary>The metadata of a snapshot of the currently applied state.</summary>
     public SnapshotMetadata DescribeSnapshot()
     {

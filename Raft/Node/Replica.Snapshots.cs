@@ -203,6 +203,9 @@ internal sealed partial class Replica
         for (int i = _snapshots.Count - 2; i >= 0; i--)
         {
             SnapshotFile old = _snapshots[i];
+
+            // A follower whose own disk is full never ends its transfer. It must not keep the leader's disk full, too.
+            if (old.Files is not null && _node.IsShortOfSpace) Core.AbandonTransfers(old.Index);
             if (old.ReplacedBy is not { } batch || batch > _node.Log.DurableSequence || Core.IsSendingSnapshot(old.Index)) continue;
             if (_sendBusy && _chunkSource == old) continue;
             if (_sendingFile == old.Name)

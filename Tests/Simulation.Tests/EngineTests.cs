@@ -374,7 +374,7 @@ public sealed class EngineTests
         int left = operations.Length;
         foreach (ClerkOperation operation in operations) _clerk.Submit(operation, _ => left--);
         Assert.True(_world.RunUntil(() => left == 0, 2 * Limit));
-        Assert.All(operations, static operation => Assert.Null(operation.ErrorMessage));
+        Assert.All(operations, static operation => Assert.True(operation.ErrorMessage is null, operation.ErrorMessage));
     }
 
     /// <summary>Waits until all replicas have the leader's state.</summary>

@@ -132,10 +132,10 @@ internal sealed class SqlLayout
         return [];
     }
 
-    // Every Grain<T> uses the name "state". Two classes under one map are most likely two grain types.
+    // Every Grain<T> uses the name "state". Two classes under one map are most likely two grain types. A binary state names no class.
     private void RequireOneClass(StateMap map, string name, string? stateClass)
     {
-        if (stateClass is null || _classes.TryAdd(map, stateClass) || _classes[map] == stateClass) return;
+        if (string.IsNullOrEmpty(stateClass) || _classes.TryAdd(map, stateClass) || _classes[map] == stateClass) return;
         throw ClientException.Usage($"the states {GrainText.Quote(name)} have several classes, which may belong to several grain types. "
             + $"Replace their --map by one for each class: {GrainText.Option("--map", $"{name}@{_classes[map]}=TYPE:{map.Keys}")} "
             + GrainText.Option("--map", $"{name}@{stateClass}=TYPE:{map.Keys}"));

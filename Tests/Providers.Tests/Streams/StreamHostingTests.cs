@@ -44,10 +44,25 @@ public sealed class StreamHostingTests
     }
 
     [Fact]
-    public async Task FullStore_RefusesEventsWithATypedError_AndAcceptsThemWhenTheBacklogIsDelivered()
+    public async Task Backlog_LargerThanTheMemory_WaitsOnDisk_AndIsDelivered()
     {
         using TestDirectory directory = TestDirectory.OnDisk();
         await using EmbeddedCluster cluster = await StartAsync(directory, nodes: 1, budget: 16 << 20);
+        (StreamId stream, Inbox inbox) = StreamCluster.NewListened();
+        TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        inbox.Handler = _ => gate.Task;
+        for (int i = 0; i < 200; i++) await Get(cluster, stream).OnNextAsync(Note.Of(i, 200_000));
+        gate.SetResult();
+        await inbox.HasAsync(Enumerable.Range(0, 200));
+    }
+
+    [Fact]
+    public async Task FullStore_RefusesEventsWithATypedError_AndAcceptsThemWhenTheBacklogIsDelivered()
+    {
+        using TestDirectory directory = TestDirectory.OnDisk();
+
+        // From cluster version 4 on, a backlog lies on disk and does not fill the memory.
+        await using EmbeddedCluster cluster = await StartAsync(directory, nodes: 1, budget: 16 << 20, version: 3);
         (StreamId stream, Inbox inbox) = StreamCluster.NewListened();
         TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
         inbox.Handler = _ => gate.Task;
@@ -84,11 +99,13 @@ public sealed class StreamHostingTests
     private static IAsyncStream<Note> Get(EmbeddedCluster cluster, StreamId stream) =>
         cluster.GetServices("n1")!.GetRequiredKeyedService<IStreamProvider>(Name).GetStream<Note>(stream);
 
-    private static async Task<EmbeddedCluster> StartAsync(TestDirectory directory, int nodes, long? budget = null, TimeSpan? timeout = null)
+    private static async Task<EmbeddedCluster> StartAsync(
+        TestDirectory directory, int nodes, long? budget = null, TimeSpan? timeout = null, int? version = null)
     {
         EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
             DataDirectory = directory.Path, Nodes = nodes, SiloPort = 0, GatewayPort = 0, MemoryBudgetBytes = budget,
+            ConfigureNode = node => node with { HighestVersion = version ?? node.HighestVersion },
             ConfigureSilo = (_, silo) =>
             {
                 silo.Services.AddQuorleansClerk(clerk => clerk.OperationTimeout = timeout ?? Eventually.Timeout);

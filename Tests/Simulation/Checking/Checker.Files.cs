@@ -36,8 +36,11 @@ internal sealed partial class Checker
     /// <summary>Whether a replica has stopped for a file that was really damaged. Damage in any other file is a violation.</summary>
     private bool AcceptsDamage(SimulatedNode node, Exception reason)
     {
-        if ((reason as RunDamagedException ?? reason.InnerException as RunDamagedException) is not { } damage) return false;
-        if (!DamagedRuns.Contains(damage.File) || !GoneDisks.Contains(node.NodeId)) return false;
+        // A replica that its group cannot do without does not stop. It only logs the file's name.
+        bool isInjected = (reason as RunDamagedException ?? reason.InnerException as RunDamagedException) is { } damage
+            ? DamagedRuns.Contains(damage.File)
+            : DamagedRuns.Any(file => reason.Message.Contains($"{file}' is damaged", StringComparison.Ordinal));
+        if (!isInjected || !GoneDisks.Contains(node.NodeId)) return false;
         Lost.Add(node);
         return true;
     }
