@@ -34,7 +34,10 @@ public sealed partial class ReleasedFormatTests
     public void ReleasedVersions_GetNoNewFormat()
     {
         ClusterFormats formats = ClusterFormats.Own;
-        Assert.Equal([3, 1, 1, 15], new[] { formats.WriteBatches, formats.HandoffCommands, formats.ControllerCommands, formats.MembersCommands }.Select(static list => list.Count(static version => version <= Released)));
+        Assert.Equal(
+            [3, 1, 1, 15],
+            new[] { formats.WriteBatches, formats.HandoffCommands, formats.ControllerCommands, formats.MembersCommands }
+                .Select(static list => list.Count(static version => version <= Released)));
     }
 
     [GeneratedRegex(@"^\| (\d+) \| ([^|]*) \|", RegexOptions.Multiline)]

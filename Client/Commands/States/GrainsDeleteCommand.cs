@@ -7,7 +7,10 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>grains delete TYPE KEY [STATE]</c>: clears a state.</summary>
 internal sealed class GrainsDeleteCommand : GrainChangeCommand
 {
-    private readonly Option<bool> _purge = new("--purge") { Description = "Leave no record. MigrateFrom or an import may bring the state back." };
+    private readonly Option<bool> _purge = new("--purge")
+    {
+        Description = "Leave no record. MigrateFrom or an import may bring the state back.",
+    };
 
     public GrainsDeleteCommand(ClientContext context)
         : base(context, "delete", "Clear a grain's state, as ClearStateAsync does.",

@@ -17,7 +17,9 @@ public sealed record HandoffLimits
     /// </summary>
     public int ChunkBytes { get; init; } = 64 << 10;
 
-    /// <summary>The bytes after which a delta is complete. A lag of over 128 deltas gets larger ones, up to 1 MiB. Default: 64 KiB.</summary>
+    /// <summary>
+    /// The bytes after which a delta is complete. A lag of over 128 deltas gets larger ones, up to 1 MiB. Default: 64 KiB.
+    /// </summary>
     public int DeltaBytes { get; init; } = 64 << 10;
 
     /// <summary>The maximum bytes of operations in an activation. Further operations are sent before it as deltas. Default: 256 KiB.</summary>

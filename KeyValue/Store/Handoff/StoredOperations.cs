@@ -56,7 +56,7 @@ internal sealed class StoredOperations(StoredItems items, long from, long to, lo
     }
 }
 
-/// <summary>The operations that a checkpoint writes for a backlog, as <see cref="StoredOperations"/> describes. Any thread may read them.</summary>
+/// <summary>The operations that a checkpoint writes as <see cref="StoredOperations"/>. Any thread may read them.</summary>
 /// <param name="Backlog">Their owner, which only the loop may use.</param>
 /// <param name="From">The number of the first one.</param>
 /// <param name="Operations">The operations.</param>

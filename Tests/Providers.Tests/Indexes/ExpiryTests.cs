@@ -97,7 +97,7 @@ public sealed class ExpiryTests(OneNode node)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<IClerk>(node.Clerk);
-        builder.UseOrleans(silo => silo.AddQuorleansGrainStorageAsDefault().AddQuorleansGrainStorage(
+        builder.UseOrleans(silo => silo.UseLocalhostClustering().AddQuorleansGrainStorageAsDefault().AddQuorleansGrainStorage(
             "sessions", options => (options.ExpireAfter, options.KeyPrefix) = (TimeSpan.FromMinutes(20), prefix)));
         using IHost host = builder.Build();
         GrainStorageValidator validator = ActivatorUtilities.CreateInstance<GrainStorageValidator>(host.Services, "sessions");

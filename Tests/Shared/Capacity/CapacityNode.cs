@@ -17,7 +17,8 @@ internal sealed class CapacityNode(string folder, string silo, long heapBytes, K
     private const int SampledKeys = 100_000;
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(10), Look = TimeSpan.FromMilliseconds(20);
 
-    private readonly Processes.ClusterProcesses _cluster = new(folder, nodes: 1) { Silo = silo, Environment = _ => ProcessUse.HeapLimit(heapBytes) };
+    private readonly Processes.ClusterProcesses _cluster =
+        new(folder, nodes: 1) { Silo = silo, Environment = _ => ProcessUse.HeapLimit(heapBytes) };
     private ICluster? _client;
 
     /// <summary>A store that stalls for this long fails the run. It exceeds the Clerk's default: others may share the machine.</summary>
