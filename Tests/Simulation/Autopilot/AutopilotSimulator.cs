@@ -125,9 +125,14 @@ internal sealed class AutopilotSimulator
         long deadUs = _run.Settings.DeadMs * 1000, limitUs = _world.NowUs + 60_000_000 + (20 * deadUs);
         AutopilotChecker autopilot = _run.Checker;
         // The clients go on while the autopilot repairs the cluster. It is at rest when a whole time until dead has passed without a plan.
-        for (long healedUs = _world.NowUs; autopilot.PlannedAtUs - Math.Max(healedUs, autopilot.BusyAtUs) < deadUs;)
-            Wait(limitUs, Rest, "it has nothing to do");
-        if (autopilot.Missing(_run.ZoneOf) is { } missing) Wait(0, Redundancy, missing);
+        // A planner counts that time only while it has a majority, which may return seconds after the last fault.
+        for (long healedUs = _world.NowUs; ;)
+        {
+            if (autopilot.PlannedAtUs - Math.Max(healedUs, autopilot.BusyAtUs) < deadUs) Wait(limitUs, Rest, "it has nothing to do");
+            else if (autopilot.Missing(_run.ZoneOf) is { } missing) Wait(limitUs, Redundancy, missing);
+            else break;
+        }
+
         long restsSinceUs = autopilot.BusyAtUs;
         _workload.CountAnew();
         while (_workload.LeastSucceeded() < 1) Wait(limitUs, "liveness once faults have stopped", "every caller succeeds again");
