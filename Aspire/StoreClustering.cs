@@ -108,7 +108,7 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
         foreach (IResource client in _resources.Except(silos)) Set(client, Section + "Join", seeds);
     }
 
-    // Aspire has named the instances before this event, and does so again if their list is missing.
+    // Aspire names the instances ahead of this event, and again if their list is missing.
     private static void SetReplicas(ProjectResource project, int count)
     {
         IResourceAnnotation[] earlier =

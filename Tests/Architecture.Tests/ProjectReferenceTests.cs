@@ -25,7 +25,12 @@ public sealed class ProjectReferenceTests
         ["GrainInterfaces"] = [],
         ["Clerk.Core"] = ["KeyValue.Contracts"],
         ["Clerk"] = ["Clerk.Core", "KeyValue.Contracts", "GrainInterfaces", "MapReduce.Jobs"],
-        ["Grains"] = ["GrainInterfaces", "Clerk", "Clerk.Core", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks", "KeyValue.Contracts", "KeyValue.Engine", "KeyValue.Runs", "KeyValue.Store", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node"],
+        ["Grains"] =
+        [
+            "GrainInterfaces", "Clerk", "Clerk.Core", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks", "KeyValue.Contracts",
+            "KeyValue.Engine", "KeyValue.Runs", "KeyValue.Store", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members",
+            "Raft.Core", "Raft.Storage", "Raft.Node",
+        ],
         ["Providers"] = ["Clerk", "Clerk.Core", "KeyValue.Contracts", "GrainInterfaces"],
         ["Hosting"] =
         [
@@ -54,7 +59,8 @@ public sealed class ProjectReferenceTests
 
     private static readonly string[] Pure =
     [
-        "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Engine", "KeyValue.Contracts", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
+        "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Engine", "KeyValue.Contracts", "KeyValue.Controller",
+        "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
         "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "MapReduce.Worker",
         "KeyValue.Autopilot", "KeyValue.Runs",
     ];

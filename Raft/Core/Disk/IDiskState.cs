@@ -88,7 +88,7 @@ internal enum FetchPurpose
 /// <param name="CacheBytes">The memory of all items that are in memory. <see cref="IStateMachine.MemoryBytes"/> excludes it.</param>
 /// <param name="UnwrittenBytes">The part of it that no file contains yet, and that cannot be evicted.</param>
 /// <param name="ChangedBytes">The part of that which was changed since the last checkpoint began.</param>
-/// <param name="ChangedKeys">The number of keys that were changed since then.</param>
+/// <param name="ChangedKeys">The number of changed keys that no checkpoint has begun to write.</param>
 /// <param name="IndexBytes">The memory of the files' indexes, which all replicas of the node share.</param>
 /// <param name="FileBytes">The bytes of the current state in files.</param>
 /// <param name="ObsoleteBytes">An estimate of the disk space that a checkpoint, and the merges after it, would free.</param>

@@ -250,7 +250,7 @@ public sealed class PlannerTests
         int[] replicas =
             [.. data.SelectMany(static group => group.Members).CountBy(static one => one.Node).Select(static one => one.Value)];
         Assert.Equal(nodes, replicas.Length);
-        // Of five nodes, the last two share no group, so they have five of the fifteen replicas.
+        // The last two of five nodes share no group, so they have five of the fifteen replicas.
         Assert.InRange(replicas.Max() - replicas.Min(), 0, nodes == 5 ? 2 : 1);
         Assert.InRange(cluster.Groups.Values.CountBy(static group => group.Leader!).Max(static one => one.Value), 1, nodes == 3 ? 1 : 2);
         Assert.Empty(cluster.Last.Waits);
