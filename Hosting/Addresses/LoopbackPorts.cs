@@ -12,37 +12,16 @@ public static class LoopbackPorts
     // Above the default ports of silos.
     private const int First = 12_000, Last = 20_000;
 
-    /// <summary>Ports that nothing listens on now, all different.</summary>
-    internal static int[] FindFree(int count)
+    /// <summary>Claims free ports, all different. Other clusters leave them alone, also while their node is stopped.</summary>
+    /// <exception cref="ClusterException">Too few are free.</exception>
+    internal static int[] ClaimFree(PortClaims claims, int count)
     {
-        // Keep all ports open until the last one is found, so that none is returned twice.
-        var held = new TcpListener[count];
-        for (int i = 0; i < count; i++)
-        {
-            held[i] = Listen();
-        }
-
-        int[] ports = [.. held.Select(static listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
-        foreach (TcpListener listener in held) listener.Dispose();
-        return ports;
-    }
-
-    private static TcpListener Listen()
-    {
-        for (int attempt = 0; ; attempt++)
-        {
-            // If nearly all ports are in use, take any from the system.
-            TcpListener listener = new(IPAddress.Loopback, attempt < 1000 ? Random.Shared.Next(First, Last) : 0);
-            try
-            {
-                listener.Start();
-                return listener;
-            }
-            catch (SocketException) when (attempt < 1000)
-            {
-                listener.Dispose();
-            }
-        }
+        int start = Random.Shared.Next(Last - First);
+        IEnumerable<int> all = Enumerable.Range(start, Last - First).Select(static i => First + (i % (Last - First)));
+        int[] ports = [.. all.Where(port => claims.TryClaim(IPAddress.Loopback, port)).Take(count)];
+        return ports.Length == count
+            ? ports
+            : throw new ClusterException(ClusterError.PortInUse, $"Fewer than {count} of the ports {First} to {Last - 1} are free.");
     }
 
     /// <summary>Throws a clear error if a port is in use. Otherwise the start would fail later with an obscure one.</summary>

@@ -17,6 +17,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     private const int MaximumNodes = 9;
     private readonly Lock _describing = new();
     private readonly SemaphoreSlim _starting = new(1, 1);
+    private readonly PortClaims _ports = new();
     private readonly List<EmbeddedNode> _nodes;
     private readonly EmbeddedMembers _members;
     private readonly SiloPlan _plan;
@@ -34,7 +35,16 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         _description = ClusterFile.Read(options.DataDirectory);
         if (options.Replicas is { } replicas && (replicas < 1 || replicas > (options.Nodes ?? MaximumNodes)))
             throw new ClusterException(ClusterError.InvalidOption, $"The number of replicas is {replicas}; it must be 1 to the number of nodes, {options.Nodes ?? MaximumNodes}.");
-        _plan = MakePlan(CountNodes());
+        try
+        {
+            _plan = MakePlan(CountNodes());
+        }
+        catch
+        {
+            _ports.Dispose();
+            throw;
+        }
+
         _nodes = [.. Configuration.Nodes.Select(node => new EmbeddedNode(node, ended => CreateSilo(node.Name, ended), OnEvictedAsync))];
         _members = new EmbeddedMembers(_nodes);
         MembershipTable = new ProcessMembershipTable { Source = () => AnyRunning?.Table };
@@ -69,7 +79,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     {
         int silo = Options.SiloPort, gateway = Options.GatewayPort;
         // A configured port is free, too, until its silo listens.
-        Queue<int> free = new(LoopbackPorts.FindFree(3 * count).Where(port => !IsAmong(port, silo) && !IsAmong(port, gateway)));
+        Queue<int> free = new(LoopbackPorts.ClaimFree(_ports, 3 * count).Where(port => !IsAmong(port, silo) && !IsAmong(port, gateway)));
         ConfiguredNode[] nodes =
         [
             .. Enumerable.Range(0, count).Select(i => new ConfiguredNode
@@ -218,6 +228,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         foreach (EmbeddedNode node in _nodes) node.Silo?.Kill();
         foreach (EmbeddedNode node in _nodes) await node.DisposeAsync();
         _starting.Dispose();
+        _ports.Dispose();
     }
 
     private async Task StartNodesAsync(EmbeddedNode[] nodes, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Cluster.Tests.Placement;
@@ -22,6 +23,16 @@ public sealed class EmbeddedClusterTests(ITestOutputHelper output) : IDisposable
         int[] ports = [.. cluster.Nodes.SelectMany(static node => (int[])[node.SiloPort, node.Gateway.Port])];
         Assert.Equal(10, ports.Distinct().Count());
         Assert.All(ports, static port => Assert.InRange(port, 1024, 32_767));
+    }
+
+    [Fact]
+    public async Task PortsOfStoppedNodes_AreNotGivenToOtherClusters()
+    {
+        EmbeddedClusterOptions options = new() { DataDirectory = _data.Path, Nodes = 2, SiloPort = 0, GatewayPort = 0 };
+        await using EmbeddedCluster cluster = new(options);
+        int[] ports = [.. cluster.Nodes.SelectMany(static node => (int[])[node.SiloPort, node.Gateway.Port])];
+        using PortClaims other = new();
+        Assert.All(ports, port => Assert.False(other.TryClaim(IPAddress.Loopback, port)));
     }
 
     [Fact]

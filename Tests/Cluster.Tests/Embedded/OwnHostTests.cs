@@ -17,7 +17,8 @@ public sealed class OwnHostTests
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
         using TemporaryDirectory folder = new();
-        int[] ports = LoopbackPorts.FindFree(2);
+        using PortClaims claims = new();
+        int[] ports = LoopbackPorts.ClaimFree(claims, 2);
         NodeOptions options = new() { Name = "n1", DataDirectory = Path.Combine(folder.Path, "n1"), SiloPort = ports[0], GatewayPort = ports[1] };
         ClusterDescription cluster = ClusterFile.Create(folder.Path, [options]);
         await using NodeService node = await NodeService.OpenAsync(new NodeServiceOptions { Node = "n1", DataDirectory = options.DataDirectory }, cluster, new NoTransport(), NullLogger.Instance);
@@ -39,7 +40,8 @@ public sealed class OwnHostTests
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
         using TemporaryDirectory folder = new();
-        int[] ports = LoopbackPorts.FindFree(4);
+        using PortClaims claims = new();
+        int[] ports = LoopbackPorts.ClaimFree(claims, 4);
         ClusterConfiguration cluster = new()
         {
             Cluster = "own", Members = ["n1"], Replicas = ["n1"], Nodes = [new ConfiguredNode { Name = "n1", Silo = ports[0], Gateway = ports[1], Http = ports[2], Peer = ports[3], Data = folder.Path }],

@@ -12,11 +12,15 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Placement;
 
 /// <summary>A silo may take the name of a grain's placement from the manifest of a silo with another program.</summary>
-public sealed class PlacementNameTests
+public sealed class PlacementNameTests : IDisposable
 {
     private const string Property = WellKnownGrainTypeProperties.PlacementStrategy;
 
+    private readonly PortClaims _claims = new();
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _claims.Dispose();
 
     [Fact]
     public async Task Node_IsReady_IfTheManifestOfTheFirstReleaseComesFirst()
@@ -62,7 +66,7 @@ public sealed class PlacementNameTests
         Assert.Equal(("NodePlacement", name), (PublishedBy(first), PublishedBy(spare)));
     }
 
-    private static async Task<NodeProcess> StartAsync(TemporaryDirectory folder, string nameInManifest)
+    private async Task<NodeProcess> StartAsync(TemporaryDirectory folder, string nameInManifest)
     {
         NodeProcess node = new(new NodeProcessOptions
         {
@@ -85,9 +89,9 @@ public sealed class PlacementNameTests
     private static string PublishedBy(NodeProcess node) => node.Services.GetRequiredService<IClusterManifestProvider>()
         .LocalGrainManifest.Grains[GrainType.Create("raftreplica")].Properties[Property];
 
-    private static ClusterConfiguration Configure(TemporaryDirectory folder, params string[] nodes)
+    private ClusterConfiguration Configure(TemporaryDirectory folder, params string[] nodes)
     {
-        int[] ports = LoopbackPorts.FindFree(4 * nodes.Length);
+        int[] ports = LoopbackPorts.ClaimFree(_claims, 4 * nodes.Length);
         return new ClusterConfiguration
         {
             Cluster = "names", Members = ["n1"], Replicas = ["n1"],
