@@ -14,6 +14,7 @@ namespace Quorleans.Grains.Raft;
 public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IRaftTransport
 {
     private readonly ConcurrentDictionary<(string Group, string Node), IRaftReplicaGrain> _replicas = new();
+    private readonly PoolQueue _pool = new();
 
     // Nodes of earlier versions, which take batches only at their node grain. An upgrade gives the node another silo.
     private readonly ConcurrentDictionary<string, (SiloAddress Silo, INodeGrain Grain)> _earlier = new(StringComparer.Ordinal);
@@ -42,6 +43,7 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
 
     private async Task<byte[]> CallAsync(GroupId group, string node, MessageKind kind, byte[] frame)
     {
+        await _pool;
         IRaftReplicaGrain replica = ReplicaOf(group, node);
         RaftFrame request = new(frame);
         RaftFrame response = await (kind switch
@@ -59,6 +61,7 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
 
     private async Task<byte[][]> CallAsync(string node, SiloAddress silo, GroupFrame[] frames)
     {
+        await _pool;
         byte[][] requests = Array.ConvertAll(frames, static frame => frame.Bytes);
         if (!_earlier.TryGetValue(node, out (SiloAddress Silo, INodeGrain Grain) earlier) || !earlier.Silo.Equals(silo))
         {

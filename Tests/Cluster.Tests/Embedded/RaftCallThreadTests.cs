@@ -1,0 +1,27 @@
+using Quorleans.GrainInterfaces;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Cluster.Tests.Embedded;
+
+/// <summary>Orleans leaks an object for each call that begins on a thread outside the pool.</summary>
+public sealed class RaftCallThreadTests
+{
+    [Fact]
+    public async Task RaftCalls_BeginOnThePool_AlthoughOtherThreadsRunTheLoop()
+    {
+        int onPool = 0, elsewhere = 0;
+        await using RunningCluster running = await RunningCluster.StartAsync(options => options with
+        {
+            ConfigureSilo = (_, silo) => silo.AddOutgoingGrainCallFilter(call =>
+            {
+                if (call.Grain is IRaftReplicaGrain && call.MethodName == nameof(IRaftReplicaGrain.AppendEntries))
+                    Interlocked.Increment(ref Thread.CurrentThread.IsThreadPoolThread ? ref onPool : ref elsewhere);
+                return call.Invoke();
+            }),
+        });
+
+        // The thread that counts the ticks sends the heartbeats.
+        await Eventually.Holds("the leaders have sent heartbeats", () => Task.FromResult(Volatile.Read(ref onPool) >= 100));
+        Assert.Equal(0, Volatile.Read(ref elsewhere));
+    }
+}
