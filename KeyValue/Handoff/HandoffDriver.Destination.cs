@@ -78,7 +78,7 @@ public sealed partial class HandoffDriver
         // A large shard comes in larger chunks, which rest less. It would otherwise take hours.
         int afterChunk = Math.Max(Math.Min(1, options.ChunkRestTimes), options.ChunkRestTimes / work.ChunkScale);
         int times = work.Stage == ImportStage.Copying ? afterChunk : work.IsFullDelta ? options.DeltaRestTimes : 0;
-        if (times == 0 || work.IsAsking) return;
+        if (times == 0 || work.IsAsking || work.IsFrozen) return;
         work.NextPullMs = Math.Max(work.NextPullMs, nowMs + Math.Min(times * (nowMs - work.AskedAtMs), options.MaxRestMs));
         work.RestsUntilMs = work.NextPullMs;
     }
@@ -94,8 +94,9 @@ public sealed partial class HandoffDriver
     {
         // A copy that has failed often waits longer.
         work.NextPullMs = Math.Max(work.NextPullMs, work.IsPoked ? nowMs : nowMs + options.PollMs);
-        bool isPoked = work.IsPoked;
         work.IsPoked = false;
+        // The time to repeat a step counts from its proposal, not from the pause before it.
+        if (work.Next == work.Applied) work.AppliedAtMs = nowMs;
         bool isSame = answer.Attempt == work.Attempt && answer.Start == work.Start;
         switch (answer.Kind)
         {
@@ -108,13 +109,13 @@ public sealed partial class HandoffDriver
                 work.Position = answer.Position;
                 work.ChunkScale = Math.Max(1, answer.Content.Length / Math.Max(1, options.Limits.ChunkBytes));
                 work.IsCopied = answer.IsLast;
-                work.NextPullMs = answer.IsLast ? nowMs : nowMs + options.ChunkPauseMs;
+                work.NextPullMs = answer.IsLast || work.IsFrozen ? nowMs : nowMs + options.ChunkPauseMs;
                 break;
             case PullKind.Delta when isSame && work.Stage == ImportStage.CatchingUp && answer.From == work.Next && answer.To > answer.From:
                 Log(nowMs, HandoffKind.ImportDelta, work, answer, answer.From, effects);
                 work.Next = answer.To;
                 work.NextPullMs = nowMs;
-                work.IsFullDelta = !isPoked && answer.Content.Length > options.Limits.DeltaBytes / 2;
+                work.IsFullDelta = answer.Content.Length > options.Limits.DeltaBytes / 2;
                 break;
             case PullKind.Frozen when isSame && work.Stage == ImportStage.CatchingUp && answer.From == work.Next:
                 Log(nowMs, HandoffKind.Activate, work, answer, answer.From, effects);

@@ -87,7 +87,7 @@ public sealed partial class HandoffDriver(GroupRef self, HandoffDriverOptions op
     {
         if (!_works.TryGetValue((moveId, shard), out MoveWork? work)) return;
         // The shard is frozen, so clients wait for the rest.
-        work.IsFullDelta = false;
+        work.IsFrozen = true;
         // The pending request may be answered with the state before this progress, so ask again after it.
         if (work.IsAsking) work.IsPoked = true;
         else work.NextPullMs = MoveWork.Never;

@@ -68,6 +68,9 @@ internal sealed class MoveWork(ShardMove move)
     /// <summary>Destination: whether the source has reported progress since the pending request was sent.</summary>
     public bool IsPoked { get; set; }
 
+    /// <summary>Destination: whether the source has stopped serving the shard. A copy that begins again then makes no pauses.</summary>
+    public bool IsFrozen { get; set; }
+
     /// <summary>Destination: the failures for which the alarm was raised.</summary>
     public int Alarmed { get; set; }
 

@@ -67,9 +67,9 @@ internal sealed partial class Shard
             bytes += length + (valueLength > ItemPages.LongestValue ? 0 : valueLength);
         }
 
-        // Pinned, so that the garbage collector does not move it: a page outlives many collections. Evicted pages would leave gaps
-        // between pinned objects, which the collector cannot close.
-        byte[] page = GC.AllocateUninitializedArray<byte>(bytes, pinned: !mayBeEvicted && bytes >= ItemPages.SettledBytes);
+        // Pinned, so that the garbage collector does not move it: a page outlives many collections. Items that may be evicted get no
+        // page, because one key that stays would keep all of it.
+        byte[]? page = mayBeEvicted ? null : GC.AllocateUninitializedArray<byte>(bytes, pinned: bytes >= ItemPages.SettledBytes);
         int position = 0;
         for (int i = 0; i < count; i++)
         {
@@ -83,15 +83,22 @@ internal sealed partial class Shard
         return count > 0;
     }
 
-    private bool TryImport(byte[] page, ref int position, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long version)
+    private bool TryImport(byte[]? page, ref int position, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long version)
     {
         if (version < 1 || version > Revision) return false;
         if (MayBeStored(key)) return TryImport(key, value.ToArray(), version);
-        ref Item item = ref _data.Append(ItemPages.Put(page, key, ref position));
+        ref Item item = ref _data.Append(page is null ? Slice.Of(key.ToArray()) : ItemPages.Put(page, key, ref position));
         if (Unsafe.IsNullRef(in item)) return TryImport(key, value.ToArray(), version);
-        bool isLong = value.Length > ItemPages.LongestValue;
-        item = new Item { Buffer = isLong ? value.ToArray() : page, Offset = isLong ? 0 : position, Length = value.Length, Version = version };
-        if (!isLong) ItemPages.Put(page, value, ref position);
+        if (page is null || value.Length > ItemPages.LongestValue)
+        {
+            item = new Item { Buffer = value.ToArray(), Length = value.Length, Version = version };
+        }
+        else
+        {
+            item = new Item { Buffer = page, Offset = position, Length = value.Length, Version = version };
+            ItemPages.Put(page, value, ref position);
+        }
+
         CountImported(key, item);
         return true;
     }

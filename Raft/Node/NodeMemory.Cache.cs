@@ -3,9 +3,6 @@ namespace Quorleans.Raft.Node;
 // The items of state machines with files. They take whatever the data that must stay in memory leaves of its limit.
 public sealed partial class NodeMemory
 {
-    // The runtime, buffers and the gaps between large objects take up to this much beside the budget, however small the heap is.
-    private const long LeastRestOfHeap = 144 << 20;
-
     private readonly long? _fixedCacheLimit;
     private long _cache, _unwritten, _changed, _indexes, _cachePinned;
 
@@ -40,8 +37,13 @@ public sealed partial class NodeMemory
     /// <summary>The room for items that nobody has asked for. A margin keeps them from causing evictions at once.</summary>
     internal long PreloadRoom => -CacheExcess - (CacheLimit / 16);
 
+    // The runtime, buffers and the gaps between large objects take up to this much beside the budget.
+    private long LeastRestOfHeap => Math.Min((88 << 20) + (HeapBytes / 3), 512 << 20);
+
     // A cache is always full, so in a small heap it leaves a part of the budget unused.
-    private long CacheRoom => DataLimitBytes - (HasBudget ? Math.Max(0, LeastRestOfHeap - (HeapBytes - BudgetBytes)) : 0);
+    private long UnusedBudget => HasBudget ? Math.Max(0, LeastRestOfHeap - (HeapBytes - BudgetBytes)) : 0;
+
+    private long CacheRoom => DataLimitBytes - UnusedBudget;
 
     private long CacheSlack => _fixedCacheLimit is { } limit ? 4 * limit : BudgetBytes / 8;
 

@@ -63,7 +63,7 @@ public sealed partial class NodeMemory
     /// <summary>The bytes by which logs and pinned values exceed their room; negative if they do not.</summary>
     internal long LogExcess => _logs + _pinned - LogRoom;
 
-    private long LogRoom => Math.Max(LeastLogBytes, BudgetBytes - _data - CacheBytes);
+    private long LogRoom => Math.Max(LeastLogBytes, BudgetBytes - _data - CacheBytes - _cachePinned - (_cache > 0 ? UnusedBudget : 0));
 
     /// <summary>Whether the data may grow by this much without a closer look at the command.</summary>
     internal bool IsFarFromFull(long growth) => _data + _claimed + growth < DataLimitBytes / 4 * 3;

@@ -84,6 +84,40 @@ public sealed class HandoffDriverTests
         Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
     }
 
+    [Fact]
+    public void Destination_DoesNotRest_WhileItCopiesAFrozenShardAgain()
+    {
+        HandoffDriver driver = new(Destination, new HandoffDriverOptions { ChunkWindow = 1, ChunkPauseMs = 5, ChunkRestTimes = 8 });
+        List<HandoffEffect> effects = [];
+        ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
+        driver.Step(100, isLeader: true, [copying], View(), effects);
+        driver.Poked(9, new ShardId(0));
+        for (int chunk = 0; chunk < 3; chunk++)
+        {
+            driver.Answered(101 + (2 * chunk), new PullAnswer { Kind = PullKind.Chunk, Move = 9, Number = chunk }, effects);
+            effects.Clear();
+            driver.Step(102 + (2 * chunk), isLeader: true, [copying with { Next = chunk + 1 }], View(), effects);
+            Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
+        }
+    }
+
+    [Fact]
+    public void Destination_DoesNotRepeatAChunk_BecauseItsAnswerCameLate()
+    {
+        HandoffDriverOptions options = HandoffDriverOptions.Default with { ChunkWindow = 1 };
+        HandoffDriver driver = new(Destination, options);
+        List<HandoffEffect> effects = [];
+        ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
+        driver.Step(100, isLeader: true, [copying], View(), effects);
+        driver.Answered(100 + options.RetryMs, new PullAnswer { Kind = PullKind.Chunk, Move = 9 }, effects);
+
+        effects.Clear();
+        driver.Step(99 + (2 * options.RetryMs), isLeader: true, [copying], View(), effects);
+        Assert.Empty(effects);
+        driver.Step(100 + (2 * options.RetryMs), isLeader: true, [copying], View(), effects);
+        Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
+    }
+
     [Theory]
     [InlineData(20, null, 108)] // more will follow: as long again as it took
     [InlineData(10, null, 104)] // the end is near: at once

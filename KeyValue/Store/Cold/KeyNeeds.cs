@@ -28,6 +28,7 @@ internal sealed class KeyNeeds(ShardFunction shards)
     private enum Mode
     {
         Count,
+        CountAll,
         Check,
         Collect,
     }
@@ -38,10 +39,13 @@ internal sealed class KeyNeeds(ShardFunction shards)
     /// <summary>The number of a batch's operations that stay within <see cref="MostValueBytes"/>; at least 1.</summary>
     public int CountAdmitted(StoreState state, ReadOnlySpan<byte> payload, bool isQuery) => Walk(state, payload, isQuery, Mode.Count);
 
-    /// <summary>The bytes of the stored values that an operation uses. Its keys must be in memory.</summary>
+    /// <summary>
+    /// The bytes of the stored values of an operation's keys, which must be in memory. Values that it replaces count, too: a move's
+    /// destination fetches them if a later operation of the same delta uses the key.
+    /// </summary>
     public long CountValueBytes(Shard shard, in WriteOperationView operation)
     {
-        (_mode, _valueBytes) = (Mode.Count, 0);
+        (_mode, _valueBytes) = (Mode.CountAll, 0);
         if (_counted.Count > 0) _counted.Clear();
         Add(shard, operation);
         return _valueBytes;
@@ -65,9 +69,9 @@ internal sealed class KeyNeeds(ShardFunction shards)
     /// <summary>Notes that a key is needed.</summary>
     public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue)
     {
-        if (_mode == Mode.Count)
+        if (_mode is Mode.Count or Mode.CountAll)
         {
-            if (needsValue) Count(key, shard.Find(key, needsValue: false));
+            if (needsValue || _mode == Mode.CountAll) Count(key, shard.Find(key, needsValue: false));
             return;
         }
 

@@ -30,6 +30,9 @@ internal sealed class OperationBacklog(long bufferBytes, long shardBytes) : IDis
     /// <summary>The next operations, if they are on disk; otherwise null.</summary>
     public StoredOperations? Stored => _stored.TryPeek(out StoredOperations? next) ? next : null;
 
+    /// <summary>The size of the operations in memory, in bytes.</summary>
+    public long MemoryBytes => _memoryBytes;
+
     /// <summary>The share of the buffer that is used.</summary>
     public double Fill => (double)_memoryBytes / Math.Max(1, bufferBytes);
 

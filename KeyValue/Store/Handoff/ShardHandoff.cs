@@ -36,7 +36,12 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
     {
         (long pinned, double fill) = (0, 0);
         foreach (ExportView? view in _views)
-            if (view is not null) (pinned, fill) = (pinned + view.PinnedBytes, Math.Max(fill, view.Operations.Fill));
+        {
+            if (view is null) continue;
+            pinned += view.PinnedBytes + view.Operations.MemoryBytes;
+            fill = Math.Max(fill, view.Operations.Fill);
+        }
+
         return (pinned, fill);
     }
 

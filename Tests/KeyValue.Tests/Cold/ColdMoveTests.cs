@@ -90,6 +90,26 @@ public sealed class ColdMoveTests : IDisposable
         Assert.Equal(17, backlog.Read(int.MaxValue).Count);
     }
 
+    [Fact]
+    public void ReplacedValues_CountForADelta_BecauseALaterOperationMayFetchThem()
+    {
+        _pair.Source.Apply1(1, Put(++_sequence, "key", new string('v', 100)));
+        var builder = new WriteBatchBuilder(KeyValueLimits.Default);
+        builder.Begin(Client(1));
+        Assert.True(builder.TryAdd(Delete(++_sequence, "key")));
+        var batch = new WriteBatchReader(builder.ToArray());
+        Assert.True(batch.TryRead(out WriteOperationView deletion));
+        Assert.Equal(100, new KeyNeeds(One).CountValueBytes(_source.Machine.State.Shards[0], deletion));
+    }
+
+    [Fact]
+    public void Backlog_CountsAgainstTheNodesMemory()
+    {
+        Begin();
+        for (int i = 0; i < 10; i++) _pair.Source.Apply1(1, Put(++_sequence, "new", new string('v', 100), floor: _sequence - 1));
+        Assert.InRange(_source.Machine.PinnedBytes, Exported.LagBytes, long.MaxValue);
+    }
+
     private static ColdStore NewStore(GroupRef group, bool ownsAll) =>
         new(() => new TestStore(null, One, group, ownsAll, Sizes).Machine, blockBytes: 256);
 
