@@ -79,6 +79,9 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     }
 
     /// <inheritdoc/>
+    public bool IsCopy(ReadOnlyMemory<byte> payload) => KeyValueStateMachine.IsCopy(payload.Span);
+
+    /// <inheritdoc/>
     public IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose)
     {
         IFetch? fetch = Cache.Prefetch(store.State, payload.Span, purpose);

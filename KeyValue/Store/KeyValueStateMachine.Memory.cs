@@ -41,7 +41,7 @@ public sealed partial class KeyValueStateMachine
     {
         if (!KeyValueCodec.IsInternal(payload.Span)) return BatchGrowth.Of(payload.Span, _state, _shardFunction, UsesFiles);
         // Only the copy of a shard waits for memory. The later steps of a move are small, and the source may have stopped serving.
-        bool isCopy = payload.Span is [KeyValueCodec.HandoffCommand, _, (byte)HandoffKind.ImportChunk, ..];
+        bool isCopy = IsCopy(payload.Span);
         if (isCopy && UsesFiles) isCopy = HasTables(payload.Span);
         return new MemoryGrowth(isCopy ? payload.Length : 0);
     }
@@ -52,6 +52,10 @@ public sealed partial class KeyValueStateMachine
         ArgumentNullException.ThrowIfNull(entries);
         return UsesFiles ? 0 : LogGrowth.Of(entries, _state, _shardFunction);
     }
+
+    /// <summary>Whether a command is a chunk of a shard that moves here.</summary>
+    internal static bool IsCopy(ReadOnlySpan<byte> payload) =>
+        payload is [KeyValueCodec.HandoffCommand, _, (byte)HandoffKind.ImportChunk, ..];
 
     /// <summary>Whether a chunk of a copy has ends or transactions, which stay in memory.</summary>
     private bool HasTables(ReadOnlySpan<byte> chunk) =>

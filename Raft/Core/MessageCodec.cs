@@ -154,7 +154,7 @@ public static class MessageCodec
                 writer.Number(m.IndexTerm.Value);
                 break;
             case MessageKind.RequestVoteReply:
-                writer.Flags(m.PreVote, m.Accepted, m.Removed);
+                writer.Flags(m.PreVote, m.Accepted, m.Removed ? 1 : 0);
                 break;
             case MessageKind.AppendEntries:
                 writer.Number(m.Index.Value);
@@ -173,7 +173,8 @@ public static class MessageCodec
 
                 break;
             case MessageKind.AppendEntriesReply:
-                writer.Flags(m.Accepted, m.IsMemoryFull); // every earlier program ignores the second flag
+                // Every earlier program ignores the second flag, and refuses further ones.
+                writer.Flags(m.Accepted, m.IsMemoryFull, (int)m.DiskRoom);
                 writer.Number(m.Index.Value);
                 writer.Number(m.Match.Value);
                 writer.Number(m.ConflictIndex.Value);
@@ -236,8 +237,8 @@ public static class MessageCodec
 
             case MessageKind.RequestVoteReply:
             {
-                (bool preVote, bool accepted, bool removed) = reader.ThreeFlags();
-                return new RaftMessage { Kind = kind, From = from, To = to, Term = term, Sequence = sequence, PreVote = preVote, Accepted = accepted, Removed = removed };
+                (bool preVote, bool accepted, int removed) = reader.Flags(mostNumber: 1);
+                return new RaftMessage { Kind = kind, From = from, To = to, Term = term, Sequence = sequence, PreVote = preVote, Accepted = accepted, Removed = removed == 1 };
             }
 
             case MessageKind.AppendEntries:
@@ -253,10 +254,11 @@ public static class MessageCodec
             }
 
             case MessageKind.AppendEntriesReply:
-                (bool matches, bool isFull) = reader.Flags();
+                (bool matches, bool isFull, int disk) = reader.Flags(mostNumber: (int)DiskRoom.Full);
                 return new RaftMessage
                 {
                     Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = matches, IsMemoryFull = isFull,
+                    DiskRoom = (DiskRoom)disk,
                     Index = new LogIndex(reader.Number()), Match = new LogIndex(reader.Number()), ConflictIndex = new LogIndex(reader.Number()),
                     ConflictTerm = new Term(reader.Number()), ReadRound = reader.Number(),
                 };

@@ -23,16 +23,16 @@ internal ref struct MessageReader(ReadOnlyMemory<byte> source)
 
     internal (bool First, bool Second) Flags()
     {
-        byte flags = Byte();
-        if (flags > 3) Failed = true;
-        return ((flags & 1) != 0, (flags & 2) != 0);
+        (bool first, bool second, _) = Flags(mostNumber: 0);
+        return (first, second);
     }
 
-    internal (bool First, bool Second, bool Third) ThreeFlags()
+    /// <summary>Reads two flags, and a number in the other bits of their byte.</summary>
+    internal (bool First, bool Second, int Number) Flags(int mostNumber)
     {
         byte flags = Byte();
-        if (flags > 7) Failed = true;
-        return ((flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0);
+        if (flags >> 2 > mostNumber) Failed = true;
+        return ((flags & 1) != 0, (flags & 2) != 0, flags >> 2);
     }
 
     internal Guid Guid()

@@ -13,7 +13,7 @@ internal ref struct MessageWriter(int sizeHint)
 
     internal void Byte(byte value) => Take(1)[0] = value;
 
-    internal void Flags(bool first, bool second, bool third = false) => Byte((byte)((first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0)));
+    internal void Flags(bool first, bool second, int number = 0) => Byte((byte)((first ? 1 : 0) | (second ? 2 : 0) | (number << 2)));
 
     internal void Guid(Guid value) => value.TryWriteBytes(Take(16));
 

@@ -49,6 +49,9 @@ public sealed class RaftMessage
     /// <summary>AppendEntriesReply: whether the follower's node has used up its memory budget. Only the drivers use it.</summary>
     internal bool IsMemoryFull { get; init; }
 
+    /// <summary>AppendEntriesReply: the state of the follower's disk, from cluster version 4 on. Only the drivers use it.</summary>
+    internal DiskRoom DiskRoom { get; init; }
+
     /// <summary>
     /// RequestVote: the last index of the candidate's log. AppendEntries: the index before the entries, repeated in a refusing
     /// AppendEntriesReply. ReadIndexReply: the read index.
@@ -112,10 +115,11 @@ public sealed class RaftMessage
         Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Index = Index, IndexTerm = IndexTerm, Commit = Commit, ReadRound = ReadRound, Time = Time,
     };
 
-    /// <summary>A copy of an AppendEntriesReply with <see cref="IsMemoryFull"/>.</summary>
-    internal RaftMessage WithFullMemory() => new()
+    /// <summary>A copy of an AppendEntriesReply with <see cref="IsMemoryFull"/> and <see cref="DiskRoom"/>.</summary>
+    internal RaftMessage WithShortage(bool isMemoryFull, DiskRoom disk) => new()
     {
-        Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Context = Context, Accepted = Accepted, IsMemoryFull = true,
+        Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Context = Context, Accepted = Accepted,
+        IsMemoryFull = isMemoryFull, DiskRoom = disk,
         Index = Index, Match = Match, ConflictIndex = ConflictIndex, ConflictTerm = ConflictTerm, ReadRound = ReadRound,
     };
 

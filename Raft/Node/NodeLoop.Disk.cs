@@ -10,6 +10,7 @@ internal sealed partial class NodeLoop
 
     private const int MostEvictionsInLateTurn = 32;
 
+    private int _deletionsUnderWay;
     private bool _hasMoreToEvict;
     private bool _looksForMerges = true;
 
@@ -71,7 +72,7 @@ internal sealed partial class NodeLoop
     /// <summary>Gives the free threads for merges to the replicas with the most runs.</summary>
     private void BeginMerges()
     {
-        if (!_looksForMerges) return;
+        if (!_looksForMerges && !IsShortOfSpace) return;
         _looksForMerges = false;
 
         // The reserve suffices for one merge.

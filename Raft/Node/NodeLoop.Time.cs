@@ -40,7 +40,8 @@ internal sealed partial class NodeLoop
             return;
         }
 
-        int idle = Log.HasPending || Log.IsInFlight || Log.State == LogState.Full || Log.NeedsSeal || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
+        bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal;
+        int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
         _plannedTicks = idle;
         _clock.Sleep(idle);
@@ -66,7 +67,7 @@ internal sealed partial class NodeLoop
     {
         bool stalled = IsDiskStalled(ticks);
         // From time to time, and while the disk has a problem, all replicas are due.
-        bool looks = Ticks >= _nextLook, all = stalled || Log.State == LogState.Full || looks;
+        bool looks = Ticks >= _nextLook, all = stalled || IsShortOfSpace || looks;
         if (looks) _nextLook = Ticks + LookTicks;
         if (all) LookForMerges();
         if (all || HasLittleSpace) Log.KeptFree = LargestReserve();

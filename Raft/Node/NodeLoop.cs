@@ -82,7 +82,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     {
         get
         {
-            if (Log.IsMakingSpace) return true;
+            if (Log.IsMakingSpace || Volatile.Read(ref _deletionsUnderWay) > 0) return true;
             foreach (Replica replica in _replicas)
                 if (replica.MakesSpace) return true;
             return false;
@@ -358,7 +358,9 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     internal void DeleteSnapshot(string file) => DeleteAside(() => Snapshots.Delete(file));
 
     /// <summary>Deletes a snapshot's file on another thread, because deleting a file of gigabytes takes long. May be called on any thread.</summary>
-    internal void DeleteAside(Action delete) =>
+    internal void DeleteAside(Action delete)
+    {
+        Interlocked.Increment(ref _deletionsUnderWay);
         _scheduler.RunAside(() =>
         {
             try
@@ -371,7 +373,9 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
             }
 
             Log.OnSpaceFreed();
+            Interlocked.Decrement(ref _deletionsUnderWay);
         });
+    }
 
     /// <summary>Runs a long read on another thread.</summary>
     internal void RunRead(Action read) => _scheduler.RunRead(read);

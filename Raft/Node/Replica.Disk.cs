@@ -21,7 +21,7 @@ internal sealed partial class Replica : IDiskHost
     private bool _cannotEvict; // until the state changes
     private ICheckpoint? _checkpoint;
     private int _merges;
-    private bool _hasNoMergeDue;
+    private bool _foundNoMerge, _lookedForSpace;
     private long _nextMergeTick;
     private int _retryMergeMs = FirstRetryMs;
 
@@ -38,13 +38,15 @@ internal sealed partial class Replica : IDiskHost
     internal IEnumerable<ISnapshotFiles> SnapshotFiles => _snapshots.Select(static file => file.Files).OfType<ISnapshotFiles>();
 
     /// <summary>Whether it is time to look for a merge.</summary>
-    internal bool MayMerge => Failure is null && _diskUse.MostRuns > 0 && _node.Ticks >= _nextMergeTick;
+    internal bool MayMerge => Failure is null && _diskUse.MostRuns > 0 && (_node.Ticks >= _nextMergeTick || MustLookForSpace);
+
+    /// <summary>Whether the disk has become short of space since the last look. Merges with small gains are then due, too.</summary>
+    private bool MustLookForSpace => !_lookedForSpace && MergeFailure is null && _node.IsShortOfSpace;
+
+    private bool HasNoMergeDue => _foundNoMerge && !MustLookForSpace;
 
     /// <summary>Whether a merge runs, or may be due.</summary>
-    private bool ExpectsMerge => _merges > 0 || (!_hasNoMergeDue && MergeFailure is null && _diskUse.MostRuns > 0);
-
-    /// <summary>Whether clients' writes would take the space that merges need. A log that reuses its segments would never notice.</summary>
-    private bool LacksReserve => _diskUse.MergeReserve > 0 && _node.LacksReserve && _node.Log.MeasureSpace() < _node.Log.KeptFree;
+    private bool ExpectsMerge => _merges > 0 || (!HasNoMergeDue && MergeFailure is null && _diskUse.MostRuns > 0);
 
     private bool UsesFiles => _disk is { IsActive: true };
 
@@ -64,7 +66,7 @@ internal sealed partial class Replica : IDiskHost
 
             // A checkpoint without changes adds no run, so it cannot cause further merges and checkpoints.
             bool isCheap = _diskUse.ChangedKeys == 0 || _node.IsShortOfSpace;
-            return (isCheap && _merges == 0 && (_hasNoMergeDue || MergeFailure is not null || _diskUse.MostRuns == 0))
+            return (isCheap && _merges == 0 && (HasNoMergeDue || MergeFailure is not null || _diskUse.MostRuns == 0))
                 || _diskUse.ObsoleteBytes > Math.Max(manifest, Math.Max(2 * limit, _diskUse.FileBytes / 8));
         }
     }
@@ -91,8 +93,9 @@ internal sealed partial class Replica : IDiskHost
     {
         // A merge frees its inputs only with the next checkpoint, which must fit beside it.
         long room = _node.Log.MeasureSpace() - _node.LargestCheckpoint();
-        IMerge? merge = _disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null, _node.IsShortOfSpace);
-        _hasNoMergeDue = merge is null;
+        _lookedForSpace = _node.IsShortOfSpace;
+        IMerge? merge = _disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null, _lookedForSpace);
+        _foundNoMerge = merge is null;
         if (merge is null)
         {
             // Space, the end of a transfer or of another group's merge may allow one later.
@@ -131,7 +134,7 @@ internal sealed partial class Replica : IDiskHost
 
     private void OnFilesChanged()
     {
-        (_isDiskChanged, _hasNoMergeDue) = (true, false);
+        (_isDiskChanged, _foundNoMerge) = (true, false);
         if (MergeFailure is null) _nextMergeTick = 0;
         MeasureDisk();
         _node.MeasureSpace();

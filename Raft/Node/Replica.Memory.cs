@@ -11,7 +11,6 @@ internal sealed partial class Replica
     private const string MemoryRemedy = "Reads and deletions still work. Delete keys, or give the node more memory.";
 
     private readonly Queue<(LogIndex Index, long Bytes)> _claims = new();
-    private readonly List<(MemberId Member, long Tick)> _fullMembers = [];
     private ReplicaMemory _memory;
     private long _claimed;
     private LogIndex? _measuredAt;
@@ -147,36 +146,6 @@ internal sealed partial class Replica
             + $"{NodeMemory.Mebibytes(memory.UsedBytes)} into a heap of {NodeMemory.Mebibytes(memory.HeapBytes)}. "
             + "Give the node more memory, or remove this replica.");
     }
-
-    /// <summary>
-    /// Tells the leader that this node is full. A follower that withholds entries says nothing: deletions would not reach it, and the group
-    /// would refuse writes for good.
-    /// </summary>
-    private RaftMessage WithMemoryState(RaftMessage answer) =>
-        answer.Kind == MessageKind.AppendEntriesReply && _node.Memory.IsFull && !_withholdsEntries ? answer.WithFullMemory() : answer;
-
-    /// <summary>Handles a member's answer to a request of this replica.</summary>
-    internal void OnReply(RaftMessage reply)
-    {
-        if (reply.Kind == MessageKind.AppendEntriesReply)
-        {
-            for (int i = _fullMembers.Count - 1; i >= 0; i--)
-                if (_fullMembers[i].Member == reply.From || IsOutdated(_fullMembers[i].Tick)) _fullMembers.RemoveAt(i);
-            if (reply.IsMemoryFull) _fullMembers.Add((reply.From, _node.Ticks));
-        }
-
-        Core.Step(reply);
-    }
-
-    /// <summary>The node of a voter that is full. Voters that are down do not count, and neither do learners.</summary>
-    private string? FindFullFollower()
-    {
-        foreach ((MemberId id, long tick) in _fullMembers)
-            if (!IsOutdated(tick) && Core.Membership.IsVoter(id) && Core.Membership.TryGet(id, out Member member)) return member.Node;
-        return null;
-    }
-
-    private bool IsOutdated(long tick) => _node.Ticks - tick > 2 * _node.Options.Raft.ElectionTicks;
 
     /// <summary>Drops entries before the last snapshot that were kept for followers.</summary>
     /// <param name="keptBytes">The memory that they may keep.</param>

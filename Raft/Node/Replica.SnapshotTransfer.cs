@@ -219,6 +219,7 @@ internal sealed partial class Replica
         _node.ReportSnapshotFailure(Group, reason);
         if (_heldChunk is null) HoldChunk(request);
         else if (_requests.TryRemove(request.Context, out InboundRequest? waiting)) waiting.Abandon(reason.Message);
+        StopIfOwnFilesPreventTransfer(request, reason);
     }
 
     private void OnLoaded(RaftMessage request, string file, object state, long bytes)

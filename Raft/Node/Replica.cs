@@ -61,21 +61,14 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
-        bool isUrgent = proposal.IsUrgent || Machine.FreesSpace(proposal.Payload);
+        bool isUrgent = (proposal.IsUrgent && !IsCopy(proposal.Payload)) || Machine.FreesSpace(proposal.Payload);
         if (LogIsTooLong && !isUrgent)
         {
             RefuseAsBusy(proposal, Writes, WhyLogIsTooLong);
             return;
         }
 
-        if (!isUrgent && LacksReserve)
-        {
-            if (_node.MakesSpace) RefuseAsBusy(proposal, Writes, $"{_node.DiskFullMessage} Merges are freeing space; try again soon.");
-            else proposal.SetResult(Answer(OutcomeStatus.DiskFull, error: _node.DiskFullMessage));
-            return;
-        }
-
-        if (TryProbe(proposal)) return;
+        if ((!isUrgent && TryRefuseForSpace(proposal)) || TryProbe(proposal)) return;
         if (!TryAdmit(proposal, isUrgent, out long claim)) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
@@ -130,7 +123,8 @@ internal sealed partial class Replica : ReplicaPort
     {
         int size = SizeOf(entries);
         if (_node.TryClaimRoom(size, isUrgent: false, isReplicated: true)) return true;
-        bool isUrgent = Group.Name is "ctl" or "members" || Array.TrueForAll(entries, entry => entry.Kind != EntryKind.Command || Machine.IsUrgent(entry.Payload));
+        bool isUrgent = Group.Name is "ctl" or "members" || Array.TrueForAll(entries, entry =>
+            entry.Kind != EntryKind.Command || (Machine.IsUrgent(entry.Payload) && !IsCopy(entry.Payload)));
         return isUrgent && _node.TryClaimRoom(size, isUrgent: true, isReplicated: true);
     }
 
@@ -181,7 +175,7 @@ internal sealed partial class Replica : ReplicaPort
         _waitsToApply = false;
         if (_disk is not null) Preload(_disk);
         Core.OnStorageStalled(isDiskStalled);
-        Core.OnStorageFull(isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead));
+        Core.OnStorageFull((isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)) || IsOnlyFullVoter);
         for (int i = 0; i < ticks; i++) Core.Tick();
         PassTime(ticks);
     }
@@ -217,7 +211,7 @@ internal sealed partial class Replica : ReplicaPort
         {
             if (message.Context != 0)
             {
-                if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(WithMemoryState(message));
+                if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(WithShortage(message));
             }
             else if (message.Kind == MessageKind.InstallSnapshot)
             {
@@ -344,7 +338,7 @@ internal sealed partial class Replica : ReplicaPort
     }
 
     private bool HasRoom(int bytes) =>
-        _node.Log.State is not (LogState.Open or LogState.Full) || (_node.Log.HasRoom(bytes) && (!LacksReserve || _node.MakesSpace));
+        _node.Log.State is not (LogState.Open or LogState.Full) || (_node.Log.HasRoom(bytes) && DiskRoom != DiskRoom.Full);
 
     internal ReplicaState Describe() => new()
     {

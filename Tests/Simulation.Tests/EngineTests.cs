@@ -11,7 +11,7 @@ using Xunit;
 namespace Quorleans.Simulation.Tests;
 
 /// <summary>Nodes whose data is larger than their caches, in virtual time.</summary>
-public sealed class EngineTests
+public sealed partial class EngineTests
 {
     private const int ValueBytes = 500;
     private const long CacheBytes = 40_000, LogBytes = 20_000;
@@ -219,45 +219,6 @@ public sealed class EngineTests
         Assert.Null(node.Failure("g1"));
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public void DiskThatIsMostlyData_RefusesWrites_AndTakesThemAgainAfterDeletions(int nodes)
-    {
-        const long capacity = 3_000_000;
-        Start(nodes, shards: 16);
-        foreach (SimulatedNode node in _cluster.Nodes) node.Disk.Capacity = capacity;
-        int count = 0;
-        for (; ; count++)
-        {
-            Assert.InRange(count, 0, capacity / (4 * ValueBytes));
-            string value = $"{count}".PadRight(4 * ValueBytes);
-            ClerkOperation put = Try(new(OperationKind.Put, Encoding.ASCII.GetBytes($"k{count}"), Encoding.ASCII.GetBytes(value)));
-            if (put.ErrorMessage is { } refusal)
-            {
-                Assert.Contains("no space left", refusal, StringComparison.Ordinal);
-                break;
-            }
-
-            _values[$"k{count}"] = value;
-        }
-
-        Assert.InRange(count * 4 * ValueBytes, capacity * 55 / 100, capacity);
-        foreach (SimulatedNode node in _cluster.Nodes) node.Crash(UnsyncedFate.Random);
-        _cluster.Start();
-
-        // Too few for the usual rule, which merges a shard when a third of it is dead.
-        for (int i = 0; i < count; i += 6)
-        {
-            Run([new ClerkOperation(OperationKind.Delete, Encoding.ASCII.GetBytes($"k{i}"))]);
-            _values.Remove($"k{i}");
-        }
-
-        _world.RunFor(TimeSpan.FromSeconds(10));
-        Write(count, count / 4);
-        ReadAll();
-    }
-
     [Fact]
     public void BelowVersion4_NoRunIsWritten_AndTheMigrationSurvivesAPowerFailureAtAnyOperation()
     {
@@ -313,7 +274,7 @@ public sealed class EngineTests
 
     private void Start(
         int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1, int shards = 4, int? scrubSeconds = null,
-        int timeoutSeconds = 60)
+        int timeoutSeconds = 60, int segmentBytes = 256 << 10)
     {
         _world = new World(seed);
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
@@ -322,7 +283,7 @@ public sealed class EngineTests
             {
                 ClusterVersion = version,
             },
-            SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000,
+            SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000, LogSegmentBytes = segmentBytes,
             Engine = new EngineSizes(CacheBytes, FileBytes: 30_000)
             {
                 ScrubPeriod = scrubSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : null,

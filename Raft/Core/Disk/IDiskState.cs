@@ -16,6 +16,9 @@ internal interface IDiskState
     /// <summary>Measures the use of memory and files. The time depends on the number of shards.</summary>
     DiskUse Measure();
 
+    /// <summary>Whether a command copies data from another group.</summary>
+    bool IsCopy(ReadOnlyMemory<byte> payload);
+
     /// <summary>Finds out what must be read before a command can be applied, or a read can be answered.</summary>
     /// <returns>Null if everything is in memory. Otherwise ask again after the fetch, and dispose it only afterwards.</returns>
     IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose);
