@@ -28,8 +28,14 @@ internal sealed class CatalogStore(IClerk clerk)
     /// <summary>
     /// Removes all indexes, and prevents new ones until <see cref="EndRestoreAsync"/>. A restore writes records without their entries.
     /// </summary>
-    public static Task BeginRestoreAsync(IClerk clerk, CancellationToken cancellationToken) =>
-        clerk.PutAsync(IndexKeys.Bytes(IndexKeys.Catalog), new Catalog(0, [], isRestoring: true).Encode(), cancellationToken);
+    public static async Task BeginRestoreAsync(IClerk clerk, CancellationToken cancellationToken)
+    {
+        await clerk.PutAsync(IndexKeys.Bytes(IndexKeys.Catalog), new Catalog(0, [], isRestoring: true).Encode(), cancellationToken)
+            .ConfigureAwait(false);
+
+        // A running sweep would otherwise delete a restored state by the write time of the state that it has replaced.
+        await new CatalogStore(clerk).FenceAsync(cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Lets the silos build their indexes again.</summary>
     public static Task EndRestoreAsync(IClerk clerk, CancellationToken cancellationToken) =>

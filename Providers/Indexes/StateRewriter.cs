@@ -1,4 +1,5 @@
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
@@ -78,26 +79,36 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             if (old.ByIndex.GetValueOrDefault(index.Id) is not { Values: [{ } written] } time) return false;
             if (IndexKeys.Entry(index.Id, written, state.Key) != entry) return false;
             if (attempts > 0) await Planner.Catalogs.RefreshAsync(state.Key, cancellationToken).ConfigureAwait(false);
-            if (Planner.Catalogs.Current.Find(index.Id) is null) return false;
+            Catalog catalog = Planner.Catalogs.Current;
+            if (catalog.Find(index.Id) is null) return false;
 
             // A state in parts is cleared first and keeps its write time. After a crash, the next sweep then deletes the remaining parts.
             bool isLast = !state.Record.IsInParts;
-            if (isLast && state.Record.MayHaveParts
-                && !await store.Parts.CleanAsync(state.Key, state.Basis.Version, null, 0, cancellationToken).ConfigureAwait(false))
+            if (isLast && state.Record.MayHaveParts)
             {
-                continue;
+                // A restore may write the parts before their record, so the record's version does not protect them.
+                TransactionCompare[] unchanged =
+                    [When.Version(recordKey, state.Basis.Version), Planner.Catalogs.IsCurrent(catalog, state.Key)];
+                if (!await store.Parts.CleanAsync(state.Key, unchanged, null, 0, cancellationToken).ConfigureAwait(false)) continue;
             }
 
+            // The plan may use a newer catalog. Its guard then holds although a restore has removed the index.
+            bool isListed = false;
             WritePlan plan = await Planner.PlanAsync(state.Key, state.Basis, After, isStrict: false, attempts > 0, cancellationToken)
                 .ConfigureAwait(false);
+            if (!isListed) return false;
             StateFlags flags = plan.Flags | (isLast ? state.Record.Flags & StateFlags.Deleted : StateFlags.MayHaveParts);
             byte[]? record = isLast && !keepsRecord ? null : StateRecord.Encode(state.Key, flags, state.Record.Write, default);
             if (await TryAsync(plan, state.Key, record, cancellationToken).ConfigureAwait(false) is not null && isLast) return true;
 
-            IndexSections After(CatalogIndex[] covering) => isLast && !keepsRecord
-                ? IndexSections.None
-                : new(covering.ToDictionary(static each => each.Id, each => each.Id == index.Id && !isLast ? time : IndexSection.Empty),
-                    old.FormerVersion);
+            IndexSections After(CatalogIndex[] covering)
+            {
+                isListed = covering.Any(each => each.Id == index.Id);
+                return isLast && !keepsRecord
+                    ? IndexSections.None
+                    : new(covering.ToDictionary(static each => each.Id, each => each.Id == index.Id && !isLast ? time : IndexSection.Empty),
+                        old.FormerVersion);
+            }
         }
 
         throw Busy(recordKey);

@@ -123,7 +123,18 @@ internal sealed class StateParts
     /// <param name="bytes">The length of the state that <paramref name="keep"/> wrote.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <returns>Whether all are deleted. If not, the next writer deletes the rest.</returns>
-    public async Task<bool> CleanAsync(StateKey key, long version, WriteId? keep, int bytes, CancellationToken cancellationToken)
+    public Task<bool> CleanAsync(StateKey key, long version, WriteId? keep, int bytes, CancellationToken cancellationToken) =>
+        CleanAsync(key, [When.Version(key.Record, CompareOperator.Equal, version)], keep, bytes, cancellationToken);
+
+    /// <summary>Deletes the parts that no record names, while some conditions hold.</summary>
+    /// <param name="key">The state's key.</param>
+    /// <param name="unchanged">The comparison of the record's version, and at most one more.</param>
+    /// <param name="keep">The write whose parts the record names, or null.</param>
+    /// <param name="bytes">The length of the state that <paramref name="keep"/> wrote.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <returns>Whether all are deleted.</returns>
+    public async Task<bool> CleanAsync(
+        StateKey key, TransactionCompare[] unchanged, WriteId? keep, int bytes, CancellationToken cancellationToken)
     {
         try
         {
@@ -144,8 +155,9 @@ internal sealed class StateParts
             }
 
             if (garbage.Count == 0 && (keep is not null || !list.Found)) return true;
-            return await DeletePartsAsync(key, version, garbage, cancellationToken).ConfigureAwait(false)
-                && await ReplaceListAsync(key, version, list.Version, keep is { } kept ? Entry(kept, PartCount(bytes)) : [], cancellationToken).ConfigureAwait(false);
+            byte[] left = keep is { } kept ? Entry(kept, PartCount(bytes)) : [];
+            return await DeletePartsAsync(unchanged, garbage, cancellationToken).ConfigureAwait(false)
+                && await ReplaceListAsync(key, unchanged, list.Version, left, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is ClerkException or OperationCanceledException)
         {
@@ -194,10 +206,12 @@ internal sealed class StateParts
                     if (WriteId.Read(rest.Span) != write) kept.AddRange(rest.Span[..EntryBytes]);
 
                 // The write's last transaction may still arrive. It then finds the record changed, or parts missing, and this deletion finds the record changed if it is later.
-                if (!await DeletePartsAsync(key, record.Version, PartKeys(key, write, bytes), cancellationToken).ConfigureAwait(false)) continue;
+                TransactionCompare[] unchanged = [When.Version(key.Record, CompareOperator.Equal, record.Version)];
+                if (!await DeletePartsAsync(unchanged, PartKeys(key, write, bytes), cancellationToken).ConfigureAwait(false)) continue;
 
                 // A put of an unchanged list would raise its version, and another writer's comparison of that version would fail.
-                if (kept.Count == list.Value.Length || await ReplaceListAsync(key, record.Version, list.Version, [.. kept], cancellationToken).ConfigureAwait(false)) return true;
+                if (kept.Count == list.Value.Length) return true;
+                if (await ReplaceListAsync(key, unchanged, list.Version, [.. kept], cancellationToken).ConfigureAwait(false)) return true;
             }
         }
         catch (Exception e) when (e is ClerkException or OperationCanceledException or QuorleansStorageException)
@@ -208,10 +222,10 @@ internal sealed class StateParts
         return false;
     }
 
-    /// <summary>Deletes parts, if the record still has the given version.</summary>
-    private async Task<bool> DeletePartsAsync(StateKey key, long version, IEnumerable<byte[]> parts, CancellationToken cancellationToken)
+    /// <summary>Deletes parts, if the conditions still hold.</summary>
+    private async Task<bool> DeletePartsAsync(
+        TransactionCompare[] unchanged, IEnumerable<byte[]> parts, CancellationToken cancellationToken)
     {
-        TransactionCompare unchanged = When.Version(key.Record, CompareOperator.Equal, version);
         foreach (byte[][] some in parts.Chunk(_maxOperations))
         {
             Txn delete = Txn.If(unchanged).Then([.. some.Select(static part => Do.Delete(part))]);
@@ -221,11 +235,13 @@ internal sealed class StateParts
         return true;
     }
 
-    /// <summary>Replaces the list of parts, if the record and the list still have the given versions.</summary>
-    private async Task<bool> ReplaceListAsync(StateKey key, long version, long listVersion, byte[] list, CancellationToken cancellationToken)
+    /// <summary>Replaces the list of parts, if the conditions still hold and the list still has the given version.</summary>
+    private async Task<bool> ReplaceListAsync(
+        StateKey key, TransactionCompare[] unchanged, long listVersion, byte[] list, CancellationToken cancellationToken)
     {
         // Another writer may have appended its id since. The list then stays as it is, and that writer cleans.
-        Txn forget = Txn.If(When.Version(key.Record, CompareOperator.Equal, version), When.Version(key.PartList, CompareOperator.Equal, listVersion)).Then(list.Length > 0 ? Do.Put(key.PartList, list) : Do.Delete(key.PartList));
+        Txn forget = Txn.If([.. unchanged, When.Version(key.PartList, CompareOperator.Equal, listVersion)])
+            .Then(list.Length > 0 ? Do.Put(key.PartList, list) : Do.Delete(key.PartList));
         return (await _clerk.TransactAsync(forget, cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 

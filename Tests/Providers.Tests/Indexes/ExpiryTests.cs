@@ -141,6 +141,58 @@ public sealed class ExpiryTests(OneNode node)
         Assert.Equal(ann.ETag, (await silo.ReadAsync("ann")).ETag);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task State_ThatIsRestoredDuringTheSweep_Stays(bool siloLearnsOfTheRestore)
+    {
+        ObservedClerk clerk = new(node.Clerk);
+        Silo sweeper = new(_application, clerk, AfterAnHour), silo = await StartAsync(AfterAnHour);
+
+        // The sweep looks for parts of a state that was large before. Meanwhile another task of its silo can read the catalog.
+        await silo.PutAsync("ann", new() { Notes = new('n', 4 * Silo.ValueBytes) });
+        await silo.PutAsync("ann", new() { Age = 7 });
+        ScanItem record = Assert.Single(await SaveAsync(silo, "ann"));
+        bool isRestoring = false;
+        clerk.Calling = async (_, key) =>
+        {
+            if (!isRestoring && key == IndexKeys.Text(record.Key))
+            {
+                isRestoring = true;
+                await BeginRestoreAsync(record);
+            }
+
+            if (siloLearnsOfTheRestore && key.EndsWith("/parts", StringComparison.Ordinal))
+                await sweeper.Indexes.Catalogs.LoadAsync(default);
+            return Loss.None;
+        };
+        await SweepAndEndRestoreAsync(sweeper);
+        Assert.True(isRestoring);
+        await PassAsync(silo, 1);
+        Assert.Equal(7, (await silo.ReadAsync("ann")).State?.Age);
+    }
+
+    [Fact]
+    public async Task Parts_ThatAreRestoredDuringTheSweep_BeforeTheirRecord_Stay()
+    {
+        ObservedClerk clerk = new(node.Clerk);
+        Silo sweeper = new(_application, clerk, AfterAnHour), silo = await StartAsync(AfterAnHour);
+        await silo.PutAsync("ann", new() { Notes = new('n', 4 * Silo.ValueBytes) });
+        ScanItem[] saved = await SaveAsync(silo, "ann");
+        bool isRestoring = false;
+        clerk.Calling = async (_, key) =>
+        {
+            if (isRestoring || !key.EndsWith("/parts", StringComparison.Ordinal)) return Loss.None;
+            isRestoring = true;
+            await BeginRestoreAsync(saved[1..]);
+            return Loss.None;
+        };
+        await SweepAndEndRestoreAsync(sweeper);
+        Assert.True(isRestoring);
+        await node.Clerk.PutAsync(saved[0].Key, saved[0].Value);
+        Assert.Equal(4 * Silo.ValueBytes, (await silo.ReadAsync("ann")).State?.Notes?.Length);
+    }
+
     [Fact]
     public async Task Parts_ThatACrashedSweepLeft_AreDeletedByTheNext()
     {
@@ -204,6 +256,28 @@ public sealed class ExpiryTests(OneNode node)
     {
         _application.Time.Advance(TimeSpan.FromMinutes(minutes));
         return silo.WorkAsync();
+    }
+
+    /// <summary>Reads a state's record, followed by its parts.</summary>
+    private async Task<ScanItem[]> SaveAsync(Silo silo, string key) =>
+        await node.Clerk.ScanAllAsync(new ScanRequest { Prefix = silo.Indexes.Keys.Of(Id(key), State).Record }).ToArrayAsync();
+
+    private async Task BeginRestoreAsync(params ScanItem[] items)
+    {
+        await CatalogStore.BeginRestoreAsync(node.Clerk, default);
+        foreach (ScanItem item in items) await node.Clerk.PutAsync(item.Key, item.Value);
+    }
+
+    private async Task SweepAndEndRestoreAsync(Silo sweeper)
+    {
+        try
+        {
+            await PassAsync(sweeper, 60);
+        }
+        finally
+        {
+            await CatalogStore.EndRestoreAsync(node.Clerk, default);
+        }
     }
 
     private async Task<IEnumerable<string>> TypesAsync() =>
