@@ -48,6 +48,8 @@ internal static class CommandFiles
         if (RealPath.IsPipeOrDevice(path)) throw ClientException.Usage($"{path} is a pipe, a socket or a device, which a file would replace; write to standard output instead: - > {path}");
         if (Directory.Exists(path)) throw ClientException.Usage($"{path} is a folder; name a file in it{folderAdvice}");
         if (!overwrite && File.Exists(path)) throw ClientException.Usage($"{path} already exists; --overwrite replaces it");
+        if (Path.GetDirectoryName(path) is { Length: > 0 } folder && !Directory.Exists(folder))
+            throw ClientException.Usage($"{path} cannot be written: there is no folder {folder}; create it, or name another one");
         DurableFile file = Explain(path, "written", () => DurableFile.Begin(path));
         try
         {

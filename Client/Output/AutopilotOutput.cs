@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Client;
@@ -24,7 +25,11 @@ internal static class AutopilotOutput
     }
 
     /// <summary>Prints everything as one JSON object.</summary>
-    public static void WriteAutopilotLine(this ClientOutput output, AutopilotStatus status) => output.WriteJson(line =>
+    public static void WriteAutopilotLine(this ClientOutput output, AutopilotStatus status) =>
+        output.WriteJson(line => line.WriteAutopilotFields(status));
+
+    /// <summary>Writes everything into an open JSON object.</summary>
+    public static void WriteAutopilotFields(this Utf8JsonWriter line, AutopilotStatus status)
     {
         line.WriteString("state", status.State);
         line.WriteString("detail", status.Detail);
@@ -40,5 +45,5 @@ internal static class AutopilotOutput
             foreach (string text in texts) line.WriteStringValue(text);
             line.WriteEndArray();
         }
-    });
+    }
 }

@@ -14,10 +14,10 @@ internal static class ReplicaOutput
     // A table that is too wide would break its words and numbers. It omits columns instead, in this order.
     private static readonly string[] Optional = ["Snapshot", "Log", "Commit", "Term", "Keys", "Applied"];
 
-    /// <summary>One JSON object for each replica.</summary>
+    /// <summary>One JSON object for each replica. The first also has the autopilot, because scripts expect only replicas.</summary>
     public static void WriteReplicaLines(this ClientOutput output, ClusterReports reports, ClusterOverview overview)
     {
-        foreach ((ReplicaReport replica, ReplicaFault fault) in Replicas(reports, overview))
+        foreach ((int index, (ReplicaReport replica, ReplicaFault fault)) in Replicas(reports, overview).Index())
         {
             output.WriteJson(line =>
             {
@@ -27,6 +27,13 @@ internal static class ReplicaOutput
                 line.WriteString("state", status?.State ?? "Unreachable");
                 line.WriteString("detail", status is null ? replica.Problem : status.Detail);
                 line.WriteString("fault", fault == ReplicaFault.None ? null : fault.ToString());
+                if (index == 0 && overview.Autopilot is { State: not AutopilotStatus.Off } autopilot)
+                {
+                    line.WriteStartObject("autopilot");
+                    line.WriteAutopilotFields(autopilot);
+                    line.WriteEndObject();
+                }
+
                 if (status is null) return;
                 line.WriteString("role", status.Role);
                 line.WriteString("leader", status.Leader);

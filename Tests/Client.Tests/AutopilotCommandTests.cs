@@ -36,6 +36,18 @@ public sealed class AutopilotCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Status_AsJson_HasTheSteps_AndStillOneObjectAReplica()
+    {
+        AutopilotStatus plan = _client.Cluster.Surveyed = await _autopilot.Plan();
+        _client.Cluster.Replicas.AddRange([FakeCluster.Replica("n1", "Leader"), FakeCluster.Replica("n2", "Follower")]);
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("status", "--json"));
+        JsonElement[] lines = _client.JsonLines();
+        Assert.Equal(["n1", "n2"], lines.Select(static line => line.GetProperty("node").GetString()));
+        Assert.Equal(plan.Steps[0], lines[0].GetProperty("autopilot").GetProperty("steps")[0].GetString());
+        Assert.False(lines[1].TryGetProperty("autopilot", out _));
+    }
+
+    [Fact]
     public async Task PauseAndResume_SwitchIt_AndReportARefusal()
     {
         Assert.Equal(ExitCode.Ok, await _client.RunAsync("autopilot", "pause"));

@@ -57,6 +57,15 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Backup_IntoAMissingFolder_NamesTheFolderAndTheWayOut()
+    {
+        string missing = Path.Combine(_folder, "missing");
+        Assert.Equal(ExitCode.Usage, await _client.RunAsync("backup", "--folder", missing));
+        Assert.Contains($"there is no folder {missing}; create it, or name another one", _client.Error, StringComparison.Ordinal);
+        Assert.Equal(0, _client.Cluster.Captures);
+    }
+
+    [Fact]
     public async Task OlderBackups_AreDeleted_OnlyAfterTheNewNameIsDurable()
     {
         string old = Path.Combine(_folder, "1990-01-01T00-00-00Z.qbackup");

@@ -35,6 +35,9 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public IAutopilotGrain? Autopilot { get; set; }
 
+    /// <summary>The autopilot's state in each node's answer to a survey.</summary>
+    public AutopilotStatus? Surveyed { get; set; }
+
     public Task<T> AskAutopilotAsync<T>(string node, Func<IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken) =>
         call(Autopilot ?? throw new ClientException($"the autopilot on {node} does not answer"));
 
@@ -76,7 +79,8 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
     {
         Node = "n1",
         Nodes = [.. Replicas.Select(static one => one.Node).Distinct()
-            .Select(static node => new NodeOverview(node, "Running", null, null, null))],
+            .Select(node => new NodeOverview(
+                node, "Running", null, null, Surveyed is null ? null : new NodeDetails { Node = node, Autopilot = Surveyed }))],
         Replicas = [.. Replicas.Select(static one => one.Status).OfType<ReplicaStatus>().Select(WithMembers)],
         Failures = [.. Replicas.Where(static one => one.Problem is not null)
             .Select(static one => new FailedCall(one.Node, one.Group, one.Problem!))],
