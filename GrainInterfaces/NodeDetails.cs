@@ -92,4 +92,7 @@ public sealed record NodeDetails
 
     /// <summary>The autopilot's state as this node knows it; null if it has no autopilot.</summary>
     [Id(44)] internal AutopilotStatus? Autopilot { get; init; }
+
+    /// <summary>Whether its silo lacks the option <c>MapReduce</c>, and so runs no tasks; false from earlier programs.</summary>
+    [Id(45)] internal bool LacksTracker { get; init; }
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
 using Quorleans.GrainInterfaces;
 using Quorleans.MapReduce.Jobs;
 
@@ -12,6 +13,7 @@ public sealed partial class JobCoordinatorGrain
 
     private const int MaxLogCharacters = 4 << 20;
     private const int SecretCharacters = 64;
+    private const string TheOption = "options.MapReduce = new MapReduceOptions() in UseQuorleans";
 
     /// <inheritdoc/>
     public async Task<JobFrame> Submit(JobFrame spec)
@@ -29,6 +31,12 @@ public sealed partial class JobCoordinatorGrain
 
         if (!IsAtWork) return AgainLater();
         if ((JobRules.Problem(job) ?? (_core.Find(job.Id, NowMs) is null ? await _files.CheckAsync(job) : null)) is { } problem) return Refuse(problem);
+        if (await WouldNeverRunAsync(job.Id))
+        {
+            return Refuse("No node runs MapReduce tasks, because the application's silos lack the option MapReduce. "
+                + $"Set {TheOption} and restart them, or use mr run --local.");
+        }
+
         if (_core.IsLoading(job.Id)) return AgainLater();
         if (_core.Submit(job, RandomNumberGenerator.GetHexString(SecretCharacters), NowMs) is { } refusal) return Refuse(refusal);
         CarryOut();
@@ -72,6 +80,16 @@ public sealed partial class JobCoordinatorGrain
 
     private bool IsAtWork => _core.IsReady && !_core.HasResigned && _problem is null && !_ended.IsCancellationRequested;
 
+    // A repeated submission must find its job, even if that is accepted during the survey.
+    private async Task<bool> WouldNeverRunAsync(string job) =>
+        _core.LiveTrackers().Count == 0 && ServiceProvider.GetService<TrackerSurvey>() is { } survey && await survey.AreAllWithoutAsync()
+        && !_core.IsLoading(job) && _core.Find(job, NowMs) is null;
+
+    // Running trackers report to a new coordinator within one lease.
+    private JobView ExplainWait(JobView job) => job.HasEnded || NowMs - _startMs <= _options.LeaseMs || _core.LiveTrackers().Count > 0
+        ? job
+        : job with { Status = $"No running node runs tasks. Start one that does. An application's silo needs {TheOption}." };
+
     private async Task<List<AttemptTranscript>> ReadLogAsync(string tracker, string job, string? task)
     {
         try
@@ -98,7 +116,7 @@ public sealed partial class JobCoordinatorGrain
         return IsAtWork && condition(job) && _core.Find(job, NowMs) is { } view ? Answer([view]) : AgainLater();
     }
 
-    private static JobFrame Answer(IReadOnlyList<JobView> jobs) => new(JobCodec.Encode(new JobAnswer { Jobs = jobs }));
+    private JobFrame Answer(IReadOnlyList<JobView> jobs) => new(JobCodec.Encode(new JobAnswer { Jobs = [.. jobs.Select(ExplainWait)] }));
 
     private static JobFrame Refuse(string why) => new(JobCodec.Encode(new JobAnswer { Error = why }));
 

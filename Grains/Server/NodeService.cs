@@ -161,6 +161,9 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the value for <see cref="NodeDetails.Autopilot"/>.</summary>
     internal Func<AutopilotStatus?> DescribeAutopilot { get; set; } = static () => null;
 
+    /// <summary>The value for <see cref="NodeDetails.LacksTracker"/>.</summary>
+    internal bool LacksTracker { get; set; }
+
     /// <summary>The autopilot's record in the local replica of the group <c>members</c>; null if there is none.</summary>
     internal AutopilotEntry? AutopilotEntry => (_machines.Find(GroupNames.Members) as MembersStateMachine)?.Autopilot;
 
@@ -267,7 +270,7 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the node's status.</summary>
     public async Task<NodeDetails> DescribeNodeAsync() =>
         await _nodeReports.DescribeAsync(DescribeSecurity(), Findings).ConfigureAwait(false)
-            with { Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot() };
+            with { Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker };
 
     /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>
     public void Kill() => Raft?.Kill($"Node {Node} was stopped abruptly.");

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Quorleans.Grains.MapReduce;
+using Quorleans.Grains.Placement;
 using Quorleans.MapReduce.Jobs;
 using Quorleans.MapReduce.Tasks;
 using Quorleans.MapReduce.Tasks.Workers;
@@ -52,5 +53,8 @@ internal static class JobServices
             provider.GetRequiredService<InProcessHost>(),
             () => provider.GetRequiredService<MapReduceShare>().Options.AssembliesInProcess ? provider.GetRequiredService<InProcessHost>() : provider.GetRequiredService<WorkerHost>()));
         services.AddSingleton<TrackerService>();
+        services.AddSingleton(static provider => new TrackerSurvey(
+            () => provider.GetService<PeerClient>()?.Configuration.Nodes.Select(static node => node.Name).ToArray() ?? [],
+            provider.GetRequiredService<SiloLocator>(), provider.GetRequiredService<IGrainFactory>()));
     }
 }

@@ -224,6 +224,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);
         service.DescribeSecurity = () => (Peers.Certificates?.Expiry, Users is { Secret: not null, HasUsers: false });
         service.Zone = Plan.Zone ?? self.Zone;
+        service.LacksTracker = Plan.MapReduce is null;
         Serve(service);
     }
 

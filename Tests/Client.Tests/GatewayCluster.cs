@@ -52,6 +52,13 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
 
     public string Folder => _folder.Path;
 
+    public string Gateway => FormattableString.Invariant($"127.0.0.1:{_port}");
+
+    public string Secret => _secret;
+
+    /// <summary>Whether the silo of <see cref="Hosts.Application"/> has the option <c>MapReduce</c>.</summary>
+    public bool RunsTasks { get; init; } = true;
+
     /// <summary>The user, which the real CLI takes from its environment.</summary>
     public ClusterCredentials? User { get; set; }
 
@@ -62,7 +69,7 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
     {
         string secretFile = Path.Combine(Folder, "secret");
         await File.WriteAllTextAsync(secretFile, _secret, cancel);
-        _options = ["--gateway", FormattableString.Invariant($"127.0.0.1:{_port}"), "--timeout", "120"];
+        _options = ["--gateway", Gateway, "--timeout", "120"];
         if (host != Hosts.Application) _options = [.. _options, "--secret-file", secretFile];
         BackupOptions backup = new() { Folder = Path.Combine(Folder, "backups") };
         if (host == Hosts.Application)
@@ -70,7 +77,7 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ContentRootPath = Folder });
             builder.Configuration["Orleans:Quorleans:Backup:Folder"] = "backups";
             builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port + 2, _port)
-                .UseQuorleans(options => (options.MapReduce, options.Port) = (new MapReduceOptions(), _port + 3)));
+                .UseQuorleans(options => (options.MapReduce, options.Port) = (RunsTasks ? new MapReduceOptions() : null, _port + 3)));
             IHost application = builder.Build();
             await application.StartAsync(cancel);
             Task running = application.WaitForShutdownAsync(CancellationToken.None);
