@@ -42,8 +42,20 @@ internal sealed class ClerkMembershipTable : IMembershipTable
     public Task InitializeMembershipTable(bool tryInitTableVersion) => InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);
 
     /// <inheritdoc/>
-    public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
-        tryInitTableVersion ? _clerk.CompareAndSetAsync(_table, 0, NoRows, cancellationToken) : Task.CompletedTask;
+    public async Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken)
+    {
+        // A client's user may have only the role read.
+        if (!tryInitTableVersion || (await _clerk.GetAsync(_table, cancellationToken).ConfigureAwait(false)).Found) return;
+        try
+        {
+            await _clerk.CompareAndSetAsync(_table, 0, NoRows, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ClerkException e) when (e.Error == ClerkError.Invalid)
+        {
+            // The store refuses this user. Orleans repeats the start of a client after this exception.
+            throw new SiloUnavailableException($"No silo has created the table '{_table}' yet, and this process cannot: {e.Message}", e);
+        }
+    }
 
     /// <inheritdoc/>
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId, CancellationToken.None);

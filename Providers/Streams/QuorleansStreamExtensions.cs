@@ -30,6 +30,7 @@ public static class QuorleansStreamExtensions
         if (AddOptions(services, name, configure))
         {
             builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });
+            services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, StreamCallFilter>());
             services.AddOptions<StreamPullingAgentOptions>(name).Configure<IOptionsMonitor<QuorleansStreamOptions>>((agent, own) =>
                 (agent.GetQueueMsgsTimerPeriod, agent.MaxEventDeliveryTime) = (PumpPeriod, own.Get(name).MaxDeliveryTime));
         }

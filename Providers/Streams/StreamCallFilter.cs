@@ -9,8 +9,15 @@ namespace Quorleans.Providers.Streams;
 /// Orleans tells a provider neither why a delivery failed nor that a stream has a new subscriber. Without the reason, an unreachable
 /// subscriber would look like a failing one and lose its order.
 /// </remarks>
-internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGrainCallFilter
+internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGrainCallFilter, IIncomingGrainCallFilter
 {
+    /// <summary>Announces a new subscriber from the silo, because a client's user may lack the role to write the queue.</summary>
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        context.MethodName == "RegisterConsumer" && IsOfOrleans(context) && context.Request.GetArgument(1) is QualifiedStreamId stream
+        && services.GetKeyedService<IQueueAdapterFactory>(stream.ProviderName) is StreamAdapter adapter
+            ? SubscribeAsync(context, adapter, stream.StreamId)
+            : context.Invoke();
+
     /// <inheritdoc/>
     public Task Invoke(IOutgoingGrainCallContext context) => context.MethodName switch
     {
@@ -18,13 +25,10 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
             DeliverAsync(context, deliveries),
         "GetSequenceToken" when IsOfOrleans(context) && QueueReceiver.Of(context.SourceContext) is { } receiver =>
             ShakeHandsAsync(context, receiver),
-        "RegisterConsumer" when IsOfOrleans(context) && context.Request.GetArgument(1) is QualifiedStreamId stream
-            && services.GetKeyedService<IQueueAdapterFactory>(stream.ProviderName) is StreamAdapter adapter =>
-            SubscribeAsync(context, adapter, stream.StreamId),
         _ => context.Invoke(),
     };
 
-    private static bool IsOfOrleans(IOutgoingGrainCallContext context) =>
+    private static bool IsOfOrleans(IGrainCallContext context) =>
         context.InterfaceMethod.DeclaringType?.Assembly == typeof(IBatchContainer).Assembly;
 
     private static Guid SubscriptionOf(IOutgoingGrainCallContext context) => ((GuidId)context.Request.GetArgument(0)!).Guid;
@@ -84,7 +88,7 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         }
     }
 
-    private static async Task SubscribeAsync(IOutgoingGrainCallContext context, StreamAdapter adapter, StreamId stream)
+    private static async Task SubscribeAsync(IIncomingGrainCallContext context, StreamAdapter adapter, StreamId stream)
     {
         await context.Invoke();
         await adapter.AnnounceSubscriberAsync(stream);
