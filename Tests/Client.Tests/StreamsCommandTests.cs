@@ -100,6 +100,28 @@ public sealed class StreamsCommandTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task RestoreOverARunningQueue_WithTheSameEnd_DeliversTheBackupsBacklogAgain()
+    {
+        string backup = Path.Combine(_folder.Path, "monday.qbackup");
+        await using EmbeddedCluster cluster = await StartAsync("data");
+        ConcurrentQueue<int> received = [];
+        TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Orders(cluster).SubscribeAsync(async (number, _) =>
+        {
+            await gate.Task;
+            received.Enqueue(number);
+        });
+        foreach (int number in (int[])[1, 2, 3]) await Orders(cluster).OnNextAsync(number);
+        Assert.Equal(0, (await RunAsync(cluster, "backup", backup)).Status);
+        gate.SetResult();
+        await Eventually.Holds("the backlog is empty", async () => await FigureAsync(cluster, "backlog") == 0);
+
+        received.Clear();
+        Assert.Equal(0, (await RunAsync(cluster, "restore", backup, "--overwrite")).Status);
+        await Eventually.Holds("the events arrive again", () => received.Distinct().Count() == 3);
+    }
+
     private static IAsyncStream<int> Orders(EmbeddedCluster cluster) =>
         cluster.GetServices("n1")!.GetRequiredKeyedService<IStreamProvider>("orders").GetStream<int>(StreamId.Create("orders", "ann"));
 

@@ -1,0 +1,72 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorleans.Grains.Raft;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Hosting.Tests;
+
+/// <summary>The receivers of greetings, and the stores that a greeting stops.</summary>
+public sealed class GreetingTests : IAsyncDisposable
+{
+    private readonly JoiningSilos _silos = new();
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _silos.DisposeAsync();
+
+    [Fact]
+    public async Task FirstNode_AtAnotherAddress_IsGreetedByTheNameInJoin()
+    {
+        ConfiguredNode replacement = FirstNode(slot: 2);
+        JoiningSilos.Silo first = await _silos.BeginSecured("a", 0).StartedAsync();
+        await _silos.BeginSecured("b", 1, FormattableString.Invariant($"{_silos.First},localhost:{replacement.Peer}")).StartedAsync();
+
+        // The replacement knows no other node, and no node knows its address.
+        using PeerClient peers = Alone(replacement);
+        Founding founding = new(peers, replacement, TimeProvider.System, NullLogger.Instance) { MayCreate = false };
+        Reception reception = new(replacement, peers, founding, NullLogger.Instance) { Stop = static _ => { } };
+        await using PeerServer server = new(peers, new PeerService(peers, founding) { Node = static () => null, Reception = reception });
+        await server.StartAsync(replacement, logging: null, Stop);
+        using CancellationTokenSource limit = new(Eventually.Timeout);
+        Assert.Equal(first.Node.Description!.ClusterId, (await founding.FindAsync(limit.Token)).ClusterId);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void StoreOfOneNode_IsStoppedByAnotherCluster_UnlessItWasRecoveredFromThatCluster(bool isRecovered)
+    {
+        ConfiguredNode self = FirstNode(slot: 0);
+        Directory.CreateDirectory(self.Data);
+        using PeerClient peers = Alone(self);
+        ClusterDescription other = NewCluster();
+        Founding founding = new(peers, self, TimeProvider.System, NullLogger.Instance);
+
+        // `recover` changes only the id in the description.
+        founding.Know(isRecovered ? other with { ClusterId = Guid.NewGuid(), Nodes = [.. other.Nodes] } : NewCluster());
+        bool isStopped = false;
+        Reception reception = new(self, peers, founding, NullLogger.Instance) { Stop = _ => isStopped = true };
+        NodeAddress from = new("n2", "127.0.0.1", 0, 0, 0, _silos.Port + PortClaims.Step);
+        Greeting greeting = new("n1", from, other, new NodeAddresses([], [], [from]), HasMajority: true);
+        Assert.True(reception.Receive(greeting, new PeerSender(null, HasTls: true)).HasOtherStore);
+        bool isRefused = Record.Exception(() => Reception.RefuseSecondStore(self)) is ClusterException;
+        Assert.Equal((!isRecovered, !isRecovered), (isStopped, isRefused));
+
+        static ClusterDescription NewCluster() => new() { ClusterId = Guid.NewGuid(), Nodes = [new ClusterNode("n1", Guid.NewGuid())] };
+    }
+
+    private ConfiguredNode FirstNode(int slot) => new()
+    {
+        Name = "n1", Silo = 0, Gateway = 0, Http = 0, Peer = _silos.Port + (slot * PortClaims.Step), HasTls = true,
+        Data = Path.Combine(_silos.DataOf("c"), "n1"),
+    };
+
+    private PeerClient Alone(ConfiguredNode node)
+    {
+        ClusterConfiguration cluster = new()
+        {
+            Cluster = _silos.ServiceId, Nodes = [node], Members = [node.Name], Replicas = [node.Name], DataFolder = _silos.DataOf("c"),
+            IsSilo = true,
+        };
+        return new PeerClient(cluster.WithSecret(ClusterSecret.Parse(_silos.Secret, "The secret"), TlsMode.Require), TimeProvider.System);
+    }
+}
