@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Engine;
+using Quorleans.KeyValue.Runs;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Quorleans.Raft.Storage;
@@ -68,9 +69,11 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         _start = () => StartAsync(options, transport, createMachine);
         // The directory's own flag does not tell: the bootstrap of a cluster creates the identity before the node opens.
         IsNew = !directory.Disk.List().Any(static name => LogSegmentNames.TryParse(name, out _));
+        string[] knownGroups;
         try
         {
             IDisk disk = options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk;
+            knownGroups = [.. ReplicaLedger.Read(disk).Entries.Select(static entry => entry.Group)];
             StorageEngine engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
             Engine = engine;
             Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, group => createMachine(group, engine), logger);
@@ -87,6 +90,7 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         }
 
         _metrics = new NodeMetrics(Node, Raft, Engine!, Path);
+        RefuseIfLogIsLost(Raft, knownGroups);
         foreach (string group in (string[])[GroupNames.Members, GroupNames.Controller, NodeService.StoreGroup])
             if (_refusal is null && !Raft.HasGroup(group)) await BootstrapAsync(Raft, group).ConfigureAwait(false);
         if (_refusal is not null) return;
@@ -163,8 +167,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         (Raft, _metrics) = (null, null);
         try
         {
-            DamagedFiles.SetAside(directory);
+            long deleted = DamagedFiles.SetAside(directory, directory.Disk.AvailableBytes);
             LogCleared(logger, Node, System.IO.Path.Combine(Path, DamagedFiles.Folder));
+            if (deleted > 0) LogRunsDeleted(logger, Node, deleted);
             await _start!().ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or DiskException or NodeDirectoryException)
@@ -178,25 +183,40 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
 
     private bool HasOtherDisk(string group) => InitialNodesOf(group).Any(node => node.Name == Node && node.NodeId != DiskId);
 
-    // A replica may start by itself only on the disk that the initial configuration names, and only once. Otherwise it could be a member
-    // that has lost its votes. All other nodes wait until the group's leader adds them.
-    private async Task BootstrapAsync(RaftNode raft, string group)
+    // A replica enters the log before the ledger, and is noted as removed before it leaves the log. So no crash looks like a loss.
+    private void RefuseIfLogIsLost(RaftNode raft, string[] knownGroups)
     {
-        if (raft.FindPast(group) is { } past)
+        foreach (string group in knownGroups)
         {
-            if (past.Removed) return;
+            if (raft.HasGroup(group) || raft.FindPast(group) is not { Removed: false } past) continue;
             Refuse($"Node {Node} has lost its log: {Path} says that member {past.Member} of {group} ran here, but no log of it is left. "
                 + "Give the node an empty directory and replace the member. An older copy of this one lacks acknowledged writes.",
                 canClear: true);
             return;
         }
 
+        // Runs are written only after the ledger.
+        if (directory.Disk.List().Any(static name => name.StartsWith(RunStore.Prefix, StringComparison.Ordinal))
+            && !directory.Disk.Exists(ReplicaLedger.FileName))
+        {
+            RefuseWithoutLedger();
+        }
+    }
+
+    private void RefuseWithoutLedger() => Refuse(
+        $"Node {Node} has run in {Path}, but has lost its log and {ReplicaLedger.FileName}. Give it an empty directory.", canClear: false);
+
+    // A replica may start by itself only on the disk that the initial configuration names, and only once. Otherwise it could be a member
+    // that has lost its votes. All other nodes wait until the group's leader adds them.
+    private async Task BootstrapAsync(RaftNode raft, string group)
+    {
+        if (raft.FindPast(group) is not null) return;
+
         // A node writes its list of nodes only after it has created its groups.
         if (InitialNodesOf(group).Any(node => node.NodeId == DiskId) && directory.Disk.Exists(NodeListName)
             && !directory.Disk.Exists(ReplicaLedger.FileName))
         {
-            Refuse($"Node {Node} has run in {Path}, but has lost its log and {ReplicaLedger.FileName}. Give it an empty directory.",
-                canClear: false);
+            RefuseWithoutLedger();
             return;
         }
 
@@ -237,6 +257,10 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     [LoggerMessage(208, LogLevel.Warning,
         "Node {Node} begins with an empty log. Its damaged files are in {Path}; delete them after analysis.")]
     private static partial void LogCleared(ILogger logger, string node, string path);
+
+    [LoggerMessage(412, LogLevel.Warning,
+        "Node {Node} has deleted {Bytes} bytes of its former runs, because the disk has no room for new replicas beside them.")]
+    private static partial void LogRunsDeleted(ILogger logger, string node, long bytes);
 
     [LoggerMessage(13, LogLevel.Information, "Node {Node} created a new store in {Path}")]
     private static partial void LogCreated(ILogger logger, string node, string path);

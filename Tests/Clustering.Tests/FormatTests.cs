@@ -150,6 +150,45 @@ public sealed class FormatTests : IDisposable
         await HoldsAllAsync(service);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Start_WithoutTheLogOfALaterGroup_IsRefused_AndKeepsTheRuns(bool losesLedger)
+    {
+        string data = Path.Combine(_folder, "n4"), run = Path.Combine(data, "run-g2-0000000000000001");
+        ClusterNode founder = new("n1", Guid.NewGuid());
+        ClusterDescription description = new() { ClusterId = Cluster, Nodes = [founder], Members = [founder] };
+        await using (NodeService service = await StartAsync())
+            await service.CreateGroupAsync(new GroupId("g2", 7), [("n4", service.NodeId)]);
+        await using (NodeService whole = await StartAsync()) Assert.Null(whole.Problem);
+
+        await File.WriteAllTextAsync(run, "the only copy", TestContext.Current.CancellationToken);
+        foreach (string file in Directory.GetFiles(data, "wal-*")) File.Delete(file);
+        if (losesLedger) File.Delete(Path.Combine(data, ReplicaLedger.FileName));
+        for (int start = 0; start < 2; start++)
+        {
+            await using NodeService refused = await StartAsync();
+            Assert.True(File.Exists(run));
+            Assert.Contains("has lost its log", refused.Problem, StringComparison.Ordinal);
+        }
+
+        Task<NodeService> StartAsync() => NodeService.OpenAsync(
+            new NodeServiceOptions { Node = "n4", DataDirectory = data, LogSegmentBytes = 16 << 10 },
+            description, new NoTransport(), NullLogger.Instance);
+    }
+
+    [Theory]
+    [InlineData(long.MaxValue, true)]
+    [InlineData(0, false)]
+    public void DamagedRuns_AreKept_OnlyIfNewReplicasFitBesideThem(long freeBytes, bool areKept)
+    {
+        string data = Copy(Path.Combine(TestData(), "node-v4")), aside = Path.Combine(data, DamagedFiles.Folder);
+        using (NodeDirectory directory = NodeDirectory.Open(data, "n1", Cluster)) DamagedFiles.SetAside(directory, freeBytes);
+        Assert.Empty(Directory.GetFiles(data, "run-*"));
+        Assert.NotEmpty(Directory.GetFiles(aside, "wal-*"));
+        Assert.Equal(areKept, Directory.GetFiles(aside, "run-*").Length > 0);
+    }
+
     // Small files: a segment holds a few dozen entries, and a snapshot is taken after as many.
     private static async Task<NodeService> OpenAsync(string data)
     {
