@@ -13,7 +13,11 @@ namespace Quorleans.GrainInterfaces;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CaptureRange(
     [property: Id(0)] long Ticket, [property: Id(1)] int[] Shards, [property: Id(2)] byte[] From, [property: Id(3)] byte[] To, [property: Id(4)] CaptureContent Content,
-    [property: Id(5)] bool IsReverse);
+    [property: Id(5)] bool IsReverse)
+{
+    /// <summary>Whether a count may end early. Earlier clients take the first answer for the whole count.</summary>
+    [Id(6)] internal bool CountsInPages { get; init; }
+}
 
 /// <summary>The parts of captured items that a read returns.</summary>
 [GenerateSerializer, Alias("Quorleans.CaptureContent")]
@@ -36,4 +40,8 @@ public enum CaptureContent
 /// <param name="IsEnd">Whether the range has no more.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.CaptureRangePage")]
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CaptureRangePage([property: Id(0)] byte[]? Items, [property: Id(1)] long Count, [property: Id(2)] bool IsEnd);
+public sealed record CaptureRangePage([property: Id(0)] byte[]? Items, [property: Id(1)] long Count, [property: Id(2)] bool IsEnd)
+{
+    /// <summary>The first key that a count has left out; null if it is complete.</summary>
+    [Id(3)] internal byte[]? Next { get; init; }
+}

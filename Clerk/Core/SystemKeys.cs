@@ -66,8 +66,8 @@ public static class SystemKeys
         return new ScanPage(items, ScanToken.Create(request, [.. last[..name], 0xFF]));
     }
 
-    // The length of "$NAME/", or 0.
-    private static int NameLength(ReadOnlySpan<byte> key)
+    /// <summary>The length of <c>$NAME/</c>, or 0.</summary>
+    internal static int NameLength(ReadOnlySpan<byte> key)
     {
         if (key is not [Sign, >= (byte)'a' and <= (byte)'z', ..]) return 0;
         for (int i = 2; i < key.Length; i++)

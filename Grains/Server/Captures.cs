@@ -93,7 +93,12 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
     public Task<CaptureRangePage> ReadAsync(CaptureRange request) => ReadAsync(request.Ticket, new CaptureRangePage(null, 0, false), kept =>
     {
         KeyRange range = new(request.From, request.To);
-        if (request.Content == CaptureContent.Count) return new CaptureRangePage([], kept.Count(request.Shards, range), true);
+        if (request.Content == CaptureContent.Count)
+        {
+            long count = kept.Count(request.Shards, range, request.CountsInPages ? ItemCapture.PageWork : long.MaxValue, out byte[]? next);
+            return new CaptureRangePage([], count, IsEnd: next is null) { Next = next };
+        }
+
         bool hasValues = request.Content == CaptureContent.Items;
         byte[] items = kept.Read(request.Shards, range, request.IsReverse, hasValues, PageBytes, out bool isEnd);
         return new CaptureRangePage(items, 0, isEnd);

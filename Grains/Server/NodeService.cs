@@ -109,6 +109,10 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>The memory of the cached indexes and filters of the node's runs, in bytes.</summary>
     internal long IndexCacheBytes => _replicas.Engine?.Runs.Cache.Bytes ?? 0;
 
+    /// <summary>The keys that were fetched from the disk since the start, and the bytes that were read from runs.</summary>
+    internal (long Keys, long Bytes) ColdReads =>
+        _replicas.Engine is { } engine ? (engine.Counters.ColdKeys.Value, engine.Runs.Handles.BytesRead) : default;
+
     /// <summary>Returns the delay for a client's write to a group in milliseconds. Null if writes are never delayed.</summary>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites
     {

@@ -38,6 +38,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
     private long _lookedAt = long.MinValue;
     private int _waiting;
     private int _isScheduled;
+    private uint _turn;
     private bool _isTimed;
     private bool _isEnded;
 
@@ -90,6 +91,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         IReadOnlyList<ShardHeads> heads = await ReadHeadsAsync(request!).ConfigureAwait(false);
         try
         {
+            if (heads.Any(static head => head.IsPartial)) await ReadAheadAsync(request!, heads).ConfigureAwait(false);
             return await AnswerAsync(channel, waitMs, request!, heads).ConfigureAwait(false);
         }
         finally
@@ -97,6 +99,11 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
             foreach (ShardHeads head in heads) head.Release();
         }
     }
+
+    // A read that may wait for the disk holds no lock, and gets a thread of its own, because the pool belongs to the application.
+    private Task ReadAheadAsync(ChangesRequest request, IReadOnlyList<ShardHeads> heads) => Task.Factory.StartNew(
+        () => StatePage.ReadAhead(request, heads, Interlocked.Increment(ref _turn)),
+        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private async Task<WatchReply> AnswerAsync(long channel, int waitMs, ChangesRequest request, IReadOnlyList<ShardHeads> heads)
     {
@@ -125,9 +132,10 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
     /// <summary>Processes the queued changes, and answers the requests that waited for them.</summary>
     void IThreadPoolWorkItem.Execute()
     {
-        Volatile.Write(ref _isScheduled, 0);
         lock (_lock)
         {
+            // Cleared inside the lock, so that at most one thread of the pool waits for it.
+            Interlocked.Exchange(ref _isScheduled, 0);
             Drain();
             EndDue();
         }

@@ -11,6 +11,9 @@ namespace Quorleans.KeyValue.Engine;
 /// <remarks>The set owns no reference to its runs; a <see cref="Catalog"/> does.</remarks>
 internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long liveBytes, byte[] highestKey) : StoredItems
 {
+    // Skipping a mark takes about as long as merging this many bytes. A few skipped marks are not worth a merge of any size.
+    private const int BytesPerMark = 64, LeastSkippedMarks = 100_000;
+
     /// <summary>Creates the set that a manifest describes.</summary>
     public RunSet(StoreFiles files, ShardRuns shard, Run[] runs)
         : this(files, runs, shard.BaseIndex, shard.LiveBytes, shard.HighestKey)
@@ -31,6 +34,11 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
 
     /// <inheritdoc/>
     public override byte[] HighestKey => highestKey;
+
+    /// <summary>Whether scans have spent more time on the marks of removed keys than a whole merge needs to drop them.</summary>
+    public bool HasCostlyMarks =>
+        runs is [.., { SkippedMarks: >= LeastSkippedMarks and var skipped }] && Array.Exists(runs, static run => run.Info.Marks > 0)
+        && skipped * BytesPerMark >= runs.Sum(static run => run.Info.Length);
 
     /// <summary>Estimates the length of a run with only the live items.</summary>
     public long EstimateLiveLength()
@@ -58,17 +66,19 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
     }
 
     /// <inheritdoc/>
-    public override StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive) => Start(RunCursor.Forward(runs, key, inclusive));
+    public override StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default) =>
+        Start(RunCursor.Forward(runs, key, inclusive), range);
 
     /// <inheritdoc/>
-    public override StoredCursor SeekBelow(ReadOnlySpan<byte> bound) => Start(RunCursor.Backward(runs, bound));
+    public override StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default) =>
+        Start(RunCursor.Backward(runs, bound), range);
 
     /// <inheritdoc/>
     public override IDisposable Retain() => new Catalog(files, [this], 0);
 
-    private Cursor Start(RunCursor source)
+    private Cursor Start(RunCursor source, KeyRange range)
     {
-        var cursor = new Cursor(files, source);
+        var cursor = new Cursor(files, runs, source, range);
         try
         {
             cursor.Move();
@@ -81,7 +91,7 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
         }
     }
 
-    private sealed class Cursor(StoreFiles files, RunCursor source) : StoredCursor
+    private sealed class Cursor(StoreFiles files, Run[] runs, RunCursor source, KeyRange range) : StoredCursor
     {
         private byte[]? _key, _value;
 
@@ -100,10 +110,11 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
             EventLoop.RequireOutside();
             try
             {
+                long marks = 0;
                 bool exists;
-                do exists = source.MoveNext();
-                while (exists && source.IsMark);
-                (_key, _value) = (exists ? source.Key.ToArray() : null, null);
+                while ((exists = source.MoveNext()) && source.IsMark && range.Contains(source.Key)) marks++;
+                if (marks > 0) runs[^1].CountSkipped(marks);
+                (_key, _value) = (exists && !source.IsMark ? source.Key.ToArray() : null, null);
             }
             catch (RunDamagedException e)
             {

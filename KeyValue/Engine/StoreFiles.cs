@@ -11,6 +11,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
 {
     private readonly List<ShardMerge> _merges = [];
     private readonly ConcurrentDictionary<string, bool> _damagedFiles = new(StringComparer.Ordinal);
+    private readonly HashSet<Run> _pinned = [];
     private volatile IDiskHost? _host;
     private int _isDeleting;
 
@@ -117,6 +118,11 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         DeleteUnused();
         if (Current is not { } catalog) return null;
         foreach (ShardMerge running in _merges) roomBytes -= running.InputBytes;
+
+        // A merge of runs that a capture reads would take space and free none.
+        _pinned.Clear();
+        if (isShortOfSpace)
+            _pinned.UnionWith(store.CapturedFiles.Cast<Catalog>().SelectMany(static held => held.Sets).SelectMany(static set => set.Runs));
         (int Shard, MergePlan Plan)? best = isShortOfSpace ? PlanForSpace(catalog, roomBytes) : null;
         for (int i = 0, count = best is null ? catalog.Sets.Length : 0; i < count; i++)
         {
@@ -207,7 +213,8 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         _host?.OnDamaged(reason);
     }
 
-    private bool CannotMerge(Run run) => _damagedFiles.ContainsKey(run.Info.File) || _merges.Exists(merge => merge.Uses(run));
+    private bool CannotMerge(Run run) =>
+        _damagedFiles.ContainsKey(run.Info.File) || _pinned.Contains(run) || _merges.Exists(merge => merge.Uses(run));
 
     /// <summary>Chooses the whole merge that frees the most space.</summary>
     private (int Shard, MergePlan Plan)? PlanForSpace(Catalog catalog, long roomBytes)
@@ -228,7 +235,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
 
     private MergePlan? Plan(RunSet set, long roomBytes, bool isSending)
     {
-        // Runs above a damaged one, or above a merge in progress, are merged among themselves. The policy spares the oldest that it sees.
+        // Runs above a damaged or pinned one, or above a merge, are merged among themselves. The policy spares the oldest that it sees.
         int busy = Array.FindIndex(set.Runs, CannotMerge);
         if (busy >= 0)
         {
@@ -237,6 +244,8 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         }
 
         bool allowsWhole = !isSending || set.Runs.Sum(static run => run.Info.Bytes) > 3 * set.LiveBytes;
+        MergePlan whole = new(0, set.Runs.Length, IsWhole: true);
+        if (allowsWhole && set.HasCostlyMarks && Fits(whole)) return whole;
         if (MergePolicy.Choose(set.Runs, set.LiveBytes, allowsWhole) is not { } plan) return null;
         if (Fits(plan)) return plan;
         return plan.IsWhole && MergePolicy.Choose(set.Runs, set.LiveBytes, allowsWhole: false) is { } part && Fits(part) ? part : null;

@@ -10,6 +10,7 @@ internal sealed class Run
 {
     private readonly RunFile _file;
     private int _references = 1;
+    private long _skippedMarks;
 
     internal Run(RunStore store, RunFile file, RunInfo info) => (Store, _file, Info) = (store, file, info);
 
@@ -26,6 +27,9 @@ internal sealed class Run
             return new RunShape(Info.Length, Info.Bytes, Info.Marks, Math.Max(Info.Length, (long)(Info.FileBytes * share)));
         }
     }
+
+    /// <summary>In a shard's oldest run: how often scans have skipped a mark of the shard. A whole merge replaces the run.</summary>
+    public long SkippedMarks => Volatile.Read(ref _skippedMarks);
 
     /// <summary>The cached blocks by their offsets. The cache's lock guards it.</summary>
     internal Dictionary<long, LinkedListNode<PageCache.Page>>? Pages { get; set; }
@@ -51,6 +55,9 @@ internal sealed class Run
 
         return null;
     }
+
+    /// <summary>Adds to <see cref="SkippedMarks"/>.</summary>
+    public void CountSkipped(long marks) => Interlocked.Add(ref _skippedMarks, marks);
 
     /// <summary>Adds a reference, without I/O.</summary>
     /// <returns>This run.</returns>

@@ -6,7 +6,7 @@ public sealed partial class KeyValueStateMachine
     /// Captures the current keys and values, which can then be read while the store changes. Takes as long as <see cref="Capture"/>. Must be called
     /// on the thread that applies entries.
     /// </summary>
-    public ItemCapture CaptureItems() => new(_state, DescribeShards(), _limits) { Pin = Pin() };
+    public ItemCapture CaptureItems() => new(_state, DescribeShards(), _limits) { Pin = Pin(isCapture: true) };
 
     /// <summary>
     /// Adds transactions to a capture of this store, with the versions that the store gives their keys. Must be called on the thread that

@@ -29,12 +29,22 @@ public sealed partial class KeyValueStateMachine
     {
         get
         {
-            // Clones share most of the old values, and the oldest clone has the most.
-            long bytes = 0;
-            foreach (StatePin pin in _pins) bytes = Math.Max(bytes, pin.BytesBeside(_state));
-            return UsesFiles ? bytes + _handoff.MeasureViews().PinnedBytes : bytes;
+            long most = 0, sum = 0, dropped = 0;
+            foreach (StatePin pin in _pins)
+            {
+                (long held, long since) = pin.BytesBeside(_state);
+                (most, sum, dropped) = (Math.Max(most, held), sum + held, Math.Max(dropped, since));
+            }
+
+            // Without files, clones share most of the old values, and the oldest has the most. With files, each may have other cached
+            // items, but together they keep no more than has left the trees since the oldest.
+            return UsesFiles ? Math.Min(sum, dropped) + _handoff.MeasureViews().PinnedBytes : most;
         }
     }
+
+    /// <summary>The files that captures keep. Their clients decide for how long.</summary>
+    internal IEnumerable<IDisposable> CapturedFiles =>
+        _pins.Where(static pin => pin.IsCapture).Select(static pin => pin.Files).OfType<IDisposable>();
 
     /// <inheritdoc/>
     public MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload)
@@ -63,10 +73,10 @@ public sealed partial class KeyValueStateMachine
         && version >= ClusterFormats.Expiry;
 
     /// <summary>Keeps the memory and the files of a clone in the node's books, until the pin is released.</summary>
-    internal StatePin Pin()
+    internal StatePin Pin(bool isCapture = false)
     {
         _pins.RemoveAll(static pin => pin.IsReleased);
-        _pins.Add(new StatePin(_state, RetainFiles()));
+        _pins.Add(new StatePin(_state, RetainFiles()) { IsCapture = isCapture });
         return _pins[^1];
     }
 }

@@ -64,12 +64,13 @@ internal sealed partial class Shard
     public bool MayBeStored(ReadOnlySpan<byte> key) => IsPartial && key.SequenceCompareTo(Stored!.HighestKey) <= 0;
 
     /// <summary>Starts reading the items in key order; see <see cref="CowTree{TValue}.Seek"/>.</summary>
-    public ItemCursor Seek(ReadOnlySpan<byte> key, bool inclusive, CursorScope scope) =>
-        new(_data.Seek(key, inclusive), MayBeStored(key) ? scope.Add(Stored!.Seek(key, inclusive)) : null, isReverse: false);
+    /// <remarks>The cursor ends at a mark outside <paramref name="range"/>. The caller must stop at the first key outside it.</remarks>
+    public ItemCursor Seek(ReadOnlySpan<byte> key, bool inclusive, CursorScope scope, KeyRange range = default) =>
+        new(_data.Seek(key, inclusive), MayBeStored(key) ? scope.Add(Stored!.Seek(key, inclusive, range)) : null, isReverse: false, range);
 
-    /// <summary>Starts reading the items backwards; see <see cref="CowTree{TValue}.SeekBelow"/>.</summary>
-    public ItemCursor SeekBelow(ReadOnlySpan<byte> bound, CursorScope scope) =>
-        new(_data.SeekBelow(bound), IsPartial ? scope.Add(Stored!.SeekBelow(bound)) : null, isReverse: true);
+    /// <summary>Starts reading the items backwards; see <see cref="CowTree{TValue}.SeekBelow"/> and <see cref="Seek"/>.</summary>
+    public ItemCursor SeekBelow(ReadOnlySpan<byte> bound, CursorScope scope, KeyRange range = default) =>
+        new(_data.SeekBelow(bound), IsPartial ? scope.Add(Stored!.SeekBelow(bound, range)) : null, isReverse: true, range);
 
     /// <summary>Caches an item, head or mark from the disk. Whatever the tree has is at least as new, so only a head is replaced.</summary>
     public void Accept(ReadOnlySpan<byte> key, in Item fetched)

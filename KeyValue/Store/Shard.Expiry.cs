@@ -29,6 +29,20 @@ internal sealed partial class Shard
     /// <summary>Whether the key at a cursor has expired.</summary>
     public bool IsOver(in ItemCursor cursor) => cursor.Expires && _expiry!.IsOver(cursor.Key.Span) && !IsLocked(cursor.Key.Span);
 
+    /// <summary>The number of keys that have expired and are not removed yet. It does not read the disk.</summary>
+    public int CountOver()
+    {
+        if (_expiry is null) return 0;
+        int count = 0;
+        for (CowTree<Expiry>.Cursor cursor = _expiry.Seek([ExpiryTable.KeyRecord], inclusive: true); !cursor.IsEnd; cursor.MoveNext())
+        {
+            ReadOnlySpan<byte> key = cursor.Key.Span[1..];
+            if (_expiry.IsOver(key) && !IsLocked(key)) count++;
+        }
+
+        return count;
+    }
+
     /// <inheritdoc/>
     public void ExpireAfter(ReadOnlySpan<byte> key, long timeToLiveMs)
     {

@@ -85,6 +85,8 @@ internal sealed class ShardScan(KeyValueLimits limits)
         ReadOnlySpan<byte> start = scan.From.SequenceCompareTo(scan.Key) > 0 ? scan.From : scan.Key;
         bool inclusive = scan.After.IsEmpty || scan.After.SequenceCompareTo(start) < 0;
         if (!inclusive) start = scan.After;
+        // Only partial shards have marks.
+        KeyRange range = state.IsPartial ? KeyRange.OfPrefix(scan.Key).Intersect(new KeyRange(default, scan.To.ToArray())) : KeyRange.All;
         foreach (Shard shard in state.Shards)
         {
             if (!scan.Wants(shard.Id)) continue;
@@ -102,7 +104,7 @@ internal sealed class ShardScan(KeyValueLimits limits)
                 (_locked, _lock) = (locked, transactions.Describe(holder, shard.Id));
             }
 
-            ItemCursor cursor = shard.Seek(start, inclusive, scope);
+            ItemCursor cursor = shard.Seek(start, inclusive, scope, range);
             if (!cursor.IsEnd) _heap[_count++] = new Source { Cursor = cursor, Shard = shard };
         }
 

@@ -63,6 +63,25 @@ public sealed class CaptureFailureTests : IAsyncDisposable
         Assert.Contains("has dropped the capture", dropped.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>The node answers as earlier programs do: with the whole count at once.</summary>
+    [Fact]
+    public async Task Count_ReadsOneKeyOfEachReservedName()
+    {
+        ServeMap(groups: 1);
+        string[] names = ["$5", "$grains/a", "$grains/b", "$grains/c", "$price", "$reminders/a", "$reminders/b", "a"];
+        byte[][] keys = [.. names.Select(static name => System.Text.Encoding.UTF8.GetBytes(name))];
+        int sent = 0;
+        _replicas.ReadRange = request =>
+        {
+            byte[][] found = Array.FindAll(keys, key => new KeyRange(request.From, request.To).Contains(key));
+            if (request.Content == CaptureContent.Count || found.Length == 0) return new CaptureRangePage([], found.Length, IsEnd: true);
+            sent++;
+            return new CaptureRangePage([(byte)found[0].Length, .. found[0], 1, 0], 0, IsEnd: found.Length == 1);
+        };
+        await using StoreCapture capture = await _clerk.CaptureAsync(TestContext.Current.CancellationToken);
+        Assert.Equal((3, 3), (await capture.CountAsync(cancellationToken: TestContext.Current.CancellationToken), sent));
+    }
+
     private async Task<string> FailAsync()
     {
         Task<StoreCapture> capture = _clerk.CaptureAsync(TestContext.Current.CancellationToken);

@@ -37,6 +37,8 @@ internal sealed class FakeReplicas(FakeReplicas? cluster = null) : IGrainFactory
     /// <summary>The shards that a capture contains.</summary>
     public int CapturedShards { get; set; } = 64;
 
+    public Func<CaptureRange, CaptureRangePage> ReadRange { get; set; } = static _ => new CaptureRangePage(null, 0, IsEnd: false);
+
     /// <summary>The epoch of the shards in a capture.</summary>
     public long CapturedEpoch { get; set; } = 1;
 
@@ -172,7 +174,7 @@ internal sealed class FakeReplicas(FakeReplicas? cluster = null) : IGrainFactory
         public Task<CapturePage> ReadCapture(long ticket, int shard, byte[] after) => throw new NotSupportedException();
 
         // The node has dropped the capture.
-        public Task<CaptureRangePage> ReadCaptureRange(CaptureRange request) => Task.FromResult(new CaptureRangePage(null, 0, IsEnd: false));
+        public Task<CaptureRangePage> ReadCaptureRange(CaptureRange request) => Task.FromResult(all.ReadRange(request));
 
         public Task<bool> CommitCapture(long ticket, byte[][] transactions) => throw new NotSupportedException();
 

@@ -37,12 +37,43 @@ public sealed partial class StoreCapture
     {
         scan ??= new CaptureScan();
         KeyRange range = scan.Range;
-        if (range.IsEmpty) return 0;
-        CaptureRangePage[] pages = await Task.WhenAll(_parts.Select(part => AskAsync(part, range, isReverse: false, CaptureContent.Count, cancellationToken))).ConfigureAwait(false);
-        long count = pages.Sum(static page => page.Count);
+        long count = await CountAsync(range, cancellationToken).ConfigureAwait(false);
         if (scan.ShowsSystemKeys) return count;
-        await foreach (ScanItem item in ReadAsync(range.Intersect(SystemRange), isReverse: false, CaptureContent.Keys, cancellationToken).ConfigureAwait(false))
-            if (SystemKeys.Contains(item.Key.Span)) count--;
+
+        // Users' keys may lie between the reserved names. So each name is found by its first key, and the nodes count its keys.
+        KeyRange rest = range.Intersect(SystemRange);
+        while (await FindReservedAsync(rest, cancellationToken).ConfigureAwait(false) is { } reserved)
+        {
+            count -= await CountAsync(range.Intersect(reserved), cancellationToken).ConfigureAwait(false);
+            rest = new KeyRange(reserved.To, rest.To);
+        }
+
+        return count;
+    }
+
+    /// <summary>Returns all keys of the first reserved name in a range; null if the range has no reserved key.</summary>
+    private async Task<KeyRange?> FindReservedAsync(KeyRange range, CancellationToken cancellationToken)
+    {
+        await foreach (ScanItem item in ReadAsync(range, isReverse: false, CaptureContent.Keys, cancellationToken).ConfigureAwait(false))
+            if (SystemKeys.NameLength(item.Key.Span) is > 0 and int length) return KeyRange.OfPrefix(item.Key.Span[..length]);
+        return null;
+    }
+
+    private async Task<long> CountAsync(KeyRange range, CancellationToken cancellationToken) =>
+        (await Task.WhenAll(_parts.Select(part => CountAsync(part, range, cancellationToken))).ConfigureAwait(false)).Sum();
+
+    private async Task<long> CountAsync(Part part, KeyRange range, CancellationToken cancellationToken)
+    {
+        long count = 0;
+        while (!range.IsEmpty)
+        {
+            CaptureRangePage page = await AskAsync(part, range, isReverse: false, CaptureContent.Count, cancellationToken)
+                .ConfigureAwait(false);
+            count += page.Count;
+            if (page.Next is null) break;
+            range = new KeyRange(page.Next, range.To);
+        }
+
         return count;
     }
 
@@ -93,6 +124,7 @@ public sealed partial class StoreCapture
     private async Task<CaptureRangePage> AskAsync(Part part, KeyRange range, bool isReverse, CaptureContent content, CancellationToken cancellationToken)
     {
         CaptureRange request = new(part.Ticket, [.. part.Shards.Select(static shard => shard.Shard)], range.From.ToArray(), range.To.ToArray(), content, isReverse);
+        request = request with { CountsInPages = true };
         CaptureRangePage page = await AskAsync(part, replica => replica.ReadCaptureRange(request), cancellationToken).ConfigureAwait(false);
         return page.Items is not null ? page : throw Dropped(part);
     }

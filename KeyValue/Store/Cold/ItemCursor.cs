@@ -10,19 +10,21 @@ internal struct ItemCursor
 {
     private readonly StoredCursor? _stored;
     private readonly bool _isReverse;
+    private readonly KeyRange _range;
     private CowTree<Item>.Cursor _tree;
+    private bool _hasLeftRange;
 
     // Below 0: only the tree has the key. 0: both have it. Above 0: only the disk has it.
     private int _order;
 
-    internal ItemCursor(CowTree<Item>.Cursor tree, StoredCursor? stored, bool isReverse)
+    internal ItemCursor(CowTree<Item>.Cursor tree, StoredCursor? stored, bool isReverse, KeyRange range)
     {
-        (_tree, _stored, _isReverse) = (tree, stored, isReverse);
+        (_tree, _stored, _isReverse, _range) = (tree, stored, isReverse, range);
         Settle();
     }
 
     /// <summary>Whether no key is left.</summary>
-    public readonly bool IsEnd => _order < 0 && _tree.IsEnd;
+    public readonly bool IsEnd => (_order < 0 && _tree.IsEnd) || _hasLeftRange;
 
     /// <summary>The key; never written to.</summary>
     public readonly Slice Key => _order > 0 ? _stored!.Key : _tree.Key;
@@ -70,6 +72,8 @@ internal struct ItemCursor
             else if (_tree.IsEnd) _order = 1;
             else _order = Math.Sign(_tree.Key.Span.SequenceCompareTo(_stored.Key.Span)) * (_isReverse ? -1 : 1);
             if (_order > 0 || _tree.IsEnd || !_tree.Value.IsMark) return;
+            _hasLeftRange = !_range.Contains(_tree.Key.Span);
+            if (_hasLeftRange) return;
             Step();
         }
     }

@@ -17,11 +17,11 @@ internal abstract class StoredItems
     /// <returns>The item, without <see cref="Item.Expires"/>; <see cref="Item.Mark"/> if the key has no value.</returns>
     public abstract Item Find(ReadOnlySpan<byte> key, int mostValueBytes);
 
-    /// <summary>Starts reading in key order.</summary>
-    public abstract StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive);
+    /// <summary>Starts reading in key order. The cursor ends at the first mark outside <paramref name="range"/>.</summary>
+    public abstract StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default);
 
     /// <summary>Starts reading backwards below a bound; an empty one is above all keys.</summary>
-    public abstract StoredCursor SeekBelow(ReadOnlySpan<byte> bound);
+    public abstract StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default);
 
     /// <summary>Keeps the files of these items until the result is disposed.</summary>
     public abstract IDisposable Retain();

@@ -23,6 +23,12 @@ internal sealed class StatePin
         _starts = starts;
     }
 
+    /// <summary>Whether a client reads the clone.</summary>
+    public bool IsCapture { get; init; }
+
+    /// <summary>The files that the clone reads; null if it reads none, or was dropped.</summary>
+    public IDisposable? Files => Volatile.Read(ref _files);
+
     /// <summary>Whether the clone was dropped.</summary>
     public bool IsReleased => _starts is null;
 
@@ -33,19 +39,20 @@ internal sealed class StatePin
         Interlocked.Exchange(ref _files, null)?.Dispose();
     }
 
-    /// <summary>The pinned memory in bytes.</summary>
+    /// <summary>The pinned memory in bytes, and the bytes of all items of any clone that have left the state since this one.</summary>
     /// <param name="state">The current state. A shard that has moved away, or that a snapshot has replaced, is pinned as a whole.</param>
-    public long BytesBeside(StoreState state)
+    public (long Held, long Dropped) BytesBeside(StoreState state)
     {
         Start[] starts = _starts ?? [];
-        long bytes = 0;
+        long held = 0, dropped = 0;
         for (int i = 0; i < starts.Length; i++)
         {
             (Shard shard, long superseded, long size) = starts[i];
-            bytes += shard == state.Shards[i] ? Math.Min(size, shard.SupersededBytes - superseded) : size;
+            long bytes = shard == state.Shards[i] ? shard.SupersededBytes - superseded : size;
+            (held, dropped) = (held + Math.Min(size, bytes), dropped + bytes);
         }
 
-        return bytes;
+        return (held, dropped);
     }
 
     private readonly record struct Start(Shard Shard, long SupersededBytes, long MemoryBytes);

@@ -3,6 +3,12 @@ namespace Quorleans.KeyValue.Store;
 // Ranges over several shards in the order of their keys.
 public sealed partial class ItemCapture
 {
+    /// <summary>The bytes of items that one call passes, so that it ends long before its client repeats it.</summary>
+    internal const long PageWork = 16 << 20;
+
+    // A key costs time however short it is, and a long value is not read with its key.
+    private const int KeyWork = 64, MostValueWork = 16 << 10;
+
     /// <summary>Reads items of several shards, each as <c>bytes key  u version  bytes value</c> (see <see cref="KeyValueCodec"/>).</summary>
     /// <param name="shards">The shards, all of which were served.</param>
     /// <param name="range">The keys.</param>
@@ -15,21 +21,17 @@ public sealed partial class ItemCapture
     {
         ExecuteCommitted();
         using var scope = new CursorScope();
-        PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = new(Comparer<Slice>.Create(
-            isReverse ? static (left, right) => right.Span.SequenceCompareTo(left.Span) : static (left, right) => left.Span.SequenceCompareTo(right.Span)));
-        foreach (Shard shard in Served(shards))
-        {
-            ItemCursor cursor = isReverse ? shard.SeekBelow(range.To.Span, scope) : shard.Seek(range.From.Span, inclusive: true, scope);
-            if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
-        }
-
+        PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = Open(shards, range, isReverse, scope);
         PayloadWriter writer = new(4096);
+        long work = 0;
         isEnd = true;
         while (next.TryDequeue(out (Shard Shard, ItemCursor Cursor) first, out Slice key) && range.Contains(key.Span))
         {
             (Shard shard, ItemCursor cursor) = first;
             bool isOver = shard.IsOver(cursor);
-            if (!isOver && writer.Length > 0 && writer.Length + key.Length + (hasValues ? cursor.Length : 0) > mostBytes)
+            work += WorkOf(cursor);
+            bool isFull = work > PageWork || writer.Length + key.Length + (hasValues ? cursor.Length : 0) > mostBytes;
+            if (!isOver && writer.Length > 0 && isFull)
             {
                 isEnd = false;
                 break;
@@ -53,25 +55,56 @@ public sealed partial class ItemCapture
     /// <param name="shards">The shards, all of which were served.</param>
     /// <param name="range">The keys.</param>
     /// <exception cref="ArgumentException">A shard was not served.</exception>
-    public long Count(IReadOnlyList<int> shards, KeyRange range)
+    public long Count(IReadOnlyList<int> shards, KeyRange range) => Count(shards, range, long.MaxValue, out _);
+
+    /// <summary>Counts the first keys of a range, at least one.</summary>
+    /// <param name="shards">The shards, all of which were served.</param>
+    /// <param name="range">The keys.</param>
+    /// <param name="mostWork">The bytes of items after which the count ends.</param>
+    /// <param name="rest">The first key that was not counted; null at the end of the range.</param>
+    internal long Count(IReadOnlyList<int> shards, KeyRange range, long mostWork, out byte[]? rest)
     {
         ExecuteCommitted();
-        long count = 0;
-        foreach (Shard shard in Served(shards))
+        rest = null;
+        if (range.From.IsEmpty && range.To.IsEmpty) return Served(shards).Sum(static shard => (long)shard.Keys - shard.CountOver());
+        using var scope = new CursorScope();
+        PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = Open(shards, range, isReverse: false, scope);
+        long count = 0, work = 0;
+        while (next.TryDequeue(out (Shard Shard, ItemCursor Cursor) first, out Slice key) && range.Contains(key.Span))
         {
-            if (range.From.IsEmpty && range.To.IsEmpty && shard.Expiry is null)
+            if (work > mostWork)
             {
-                count += shard.Keys;
-                continue;
+                rest = key.Span.ToArray();
+                break;
             }
 
-            using var scope = new CursorScope();
-            ItemCursor cursor = shard.Seek(range.From.Span, inclusive: true, scope);
-            for (; !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.Move())
-                if (!shard.IsOver(cursor)) count++;
+            (Shard shard, ItemCursor cursor) = first;
+            work += WorkOf(cursor);
+            if (!shard.IsOver(cursor)) count++;
+            cursor.Move();
+            if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
         }
 
         return count;
+    }
+
+    private static int WorkOf(in ItemCursor cursor) => KeyWork + cursor.Key.Length + Math.Min(cursor.Length, MostValueWork);
+
+    private PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> Open(
+        IReadOnlyList<int> shards, KeyRange range, bool isReverse, CursorScope scope)
+    {
+        PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = new(Comparer<Slice>.Create(isReverse
+            ? static (left, right) => right.Span.SequenceCompareTo(left.Span)
+            : static (left, right) => left.Span.SequenceCompareTo(right.Span)));
+        foreach (Shard shard in Served(shards))
+        {
+            ItemCursor cursor = isReverse
+                ? shard.SeekBelow(range.To.Span, scope, range)
+                : shard.Seek(range.From.Span, inclusive: true, scope, range);
+            if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
+        }
+
+        return next;
     }
 
     private IEnumerable<Shard> Served(IReadOnlyList<int> shards)

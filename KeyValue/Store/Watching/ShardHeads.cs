@@ -19,10 +19,24 @@ public sealed class ShardHeads
     /// <summary>The state at that moment, or null.</summary>
     internal StoreState? State { get; }
 
+    /// <summary>The pages of the state that were read in advance, before the instance is shared; null if it is read on demand.</summary>
+    internal Dictionary<ShardId, StatePage>? Pages { get; set; }
+
+    /// <summary>Whether reading the state may wait for the disk.</summary>
+    internal bool IsPartial => State is { IsPartial: true };
+
     /// <summary>A shard's revision.</summary>
     /// <param name="shard">The shard.</param>
     /// <returns>-1 if the replica does not serve the shard, or if the watch cannot begin in it yet.</returns>
     public long Of(ShardId shard) => Math.Max(-1, _revisions[shard.Value]);
+
+    /// <summary>Finds the replica that has a shard's revision.</summary>
+    internal static ShardHeads? Find(IReadOnlyList<ShardHeads> heads, ShardId shard)
+    {
+        for (int i = 0; i < heads.Count; i++)
+            if (heads[i].Of(shard) >= 0) return heads[i];
+        return null;
+    }
 
     /// <summary>Whether the watch cannot begin in a shard, because a transaction has locked a watched key.</summary>
     internal bool IsLocked(ShardId shard) => _revisions[shard.Value] == Locked;

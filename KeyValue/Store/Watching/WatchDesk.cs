@@ -246,7 +246,7 @@ public sealed class WatchDesk
         string? node = contact.Leads ? null : contact.Leader;
         if (node is null && !contact.Leads) (node, _isLasting) = (FindNode?.Invoke(position.Shard), false);
         bool isPlain = position.Kind == PositionKind.After;
-        ShardHeads? head = isPlain ? null : Find(heads, position.Shard);
+        ShardHeads? head = isPlain ? null : ShardHeads.Find(heads, position.Shard);
         bool isServed = isPlain ? !owner.IsNone && (contact.Leads || (position.AnyReplica && contact.Leader is not null)) : head is not null;
         _builder.BeginPart(position.Shard);
         // Deliver the remaining changes of a shard that has moved away, because the new owner may not have them.
@@ -316,6 +316,14 @@ public sealed class WatchDesk
     /// </summary>
     private bool AddState(ChangesRequest request, in ShardPosition position, ShardHeads heads, string? node)
     {
+        StatePage? page = null;
+        if (heads.Pages is { } pages && !pages.TryGetValue(position.Shard, out page))
+        {
+            // Other shards fill this answer, and the client asks again.
+            _builder.DropPart();
+            return true;
+        }
+
         long at = heads.Of(position.Shard), to = at;
         if (!position.LastKey.IsEmpty)
         {
@@ -328,33 +336,16 @@ public sealed class WatchDesk
             }
         }
 
-        Shard shard = heads.State!.Shards[position.Shard.Value];
-        bool any = false, hasMore = false;
-        foreach (KeyRange range in request.Ranges.All)
+        page ??= StatePage.Read(request, position, heads, request.MaxBytes - _builder.Length);
+        int added = 0;
+        for (; added < page.Items.Count && (added == 0 || _builder.Length <= request.MaxBytes); added++)
         {
-            bool isAfter = !position.LastKey.IsEmpty && position.LastKey.Span.SequenceCompareTo(range.From.Span) >= 0;
-            using var scope = new CursorScope();
-            ItemCursor cursor = shard.Seek(isAfter ? position.LastKey.Span : range.From.Span, inclusive: !isAfter, scope);
-            for (; !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.Move())
-            {
-                if (shard.IsOver(cursor)) continue;
-                if (hasMore = any && _builder.Length > request.MaxBytes) break;
-                _builder.Add(ChangeKind.State, cursor.Version, cursor.Key.Span, cursor.Value);
-                any = true;
-            }
-
-            if (hasMore) break;
+            (Slice key, byte[] value, long version) = page.Items[added];
+            _builder.Add(ChangeKind.State, version, key.Span, value);
         }
 
-        _builder.EndPart(ChangesStatus.Ok, to, at, node, hasMore);
+        _builder.EndPart(ChangesStatus.Ok, to, at, node, hasMore: page.HasMore || added < page.Items.Count);
         return true;
-    }
-
-    private static ShardHeads? Find(IReadOnlyList<ShardHeads> heads, ShardId shard)
-    {
-        for (int i = 0; i < heads.Count; i++)
-            if (heads[i].Of(shard) >= 0) return heads[i];
-        return null;
     }
 
     private static bool IsLocked(IReadOnlyList<ShardHeads> heads, ShardId shard)
