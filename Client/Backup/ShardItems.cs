@@ -19,19 +19,22 @@ internal sealed class ShardItems : IAsyncDisposable
     /// <summary>Its value.</summary>
     public ReadOnlyMemory<byte> Value => _items.Current.Value;
 
-    /// <summary>Opens a shard at its first key.</summary>
+    /// <summary>Opens a shard at a key, or somewhat before it.</summary>
     /// <param name="store">The capture.</param>
     /// <param name="shard">The shard's number.</param>
+    /// <param name="from">The first wanted key; empty for all.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>Null if the shard has no keys.</returns>
-    public static async Task<ShardItems?> OpenAsync(IStoreReader store, int shard, CancellationToken cancellationToken)
+    /// <returns>Null if the shard has no such keys.</returns>
+    public static async Task<ShardItems?> OpenAsync(IStoreReader store, int shard, byte[] from, CancellationToken cancellationToken)
     {
         ShardItems opened = new(store.ReadAsync(shard, cancellationToken).GetAsyncEnumerator(cancellationToken));
         bool any = await opened.MoveNextAsync();
-        if (any && opened.Key.Span.StartsWith(TimesToLive.Prefix))
+        bool hasTimes = any && opened.Key.Span.StartsWith(TimesToLive.Prefix);
+        if (hasTimes || (any && opened.Key.Span.SequenceCompareTo(from) < 0))
         {
-            opened._times = opened._items;
-            opened._items = store.ReadItemsAsync(shard, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            if (hasTimes) opened._times = opened._items;
+            else await opened._items.DisposeAsync();
+            opened._items = store.ReadItemsAsync(shard, from, cancellationToken).GetAsyncEnumerator(cancellationToken);
             any = await opened.MoveNextAsync();
         }
 

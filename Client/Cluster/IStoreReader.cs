@@ -13,8 +13,9 @@ internal interface IStoreReader : IAsyncDisposable
     /// <summary>Reads a shard: first the lifetimes of its keys (<see cref="TimesToLive"/>), then the keys, both in key order.</summary>
     IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, CancellationToken cancellationToken);
 
-    /// <summary>Reads only the keys of a shard that has lifetimes.</summary>
-    IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(int shard, CancellationToken cancellationToken);
+    /// <summary>Reads only the keys of a shard, from a key or earlier. If that key is empty, the shard must have lifetimes.</summary>
+    IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(
+        int shard, byte[] from, CancellationToken cancellationToken);
 
     /// <summary>Reads keys of all shards in byte order, or backwards.</summary>
     IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan scan, CancellationToken cancellationToken);
@@ -35,7 +36,7 @@ internal sealed class CaptureReader(StoreCapture capture) : IStoreReader
 
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(
-        int shard, CancellationToken cancellationToken) => Explain(capture.ReadItemsAsync(shard, cancellationToken));
+        int shard, byte[] from, CancellationToken cancellationToken) => Explain(capture.ReadItemsAsync(shard, from, cancellationToken));
 
     /// <inheritdoc/>
     public IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan scan, CancellationToken cancellationToken) =>

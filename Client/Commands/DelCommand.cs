@@ -60,11 +60,10 @@ internal sealed class DelCommand : ClusterCommand
     private async Task<int> RemoveRangeAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
         CaptureScan range = new() { Prefix = Bytes(parsed.GetValue(_prefix)), From = Bytes(parsed.GetValue(_from)), To = Bytes(parsed.GetValue(_to)), KeysOnly = true };
-        await using IStoreReader store = await cluster.CaptureAsync(CaptureTimeout, cancellationToken);
         long removed;
         try
         {
-            removed = await cluster.Clerk.DeleteAllAsync(ReportAsync(store.ScanAsync(range, cancellationToken)), cancellationToken);
+            removed = await cluster.Clerk.DeleteAllAsync(ReportAsync(CaptureExtensions.ReadKeysAsync(range, ScanAsync)), cancellationToken);
         }
         catch (Exception e) when (e is ClerkException { Outcome: OperationOutcome.Unknown } or InvalidOperationException or OperationCanceledException)
         {
@@ -77,6 +76,12 @@ internal sealed class DelCommand : ClusterCommand
         if (Json(parsed)) Output.WriteJson(line => line.WriteNumber("deleted", removed));
         else Output.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"ok, {removed} keys deleted"));
         return ExitCode.Ok;
+
+        async IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan rest)
+        {
+            await using IStoreReader store = await cluster.CaptureAsync(CaptureTimeout, cancellationToken);
+            await foreach (ScanItem item in store.ScanAsync(rest, cancellationToken)) yield return item;
+        }
     }
 
     // Passes the keys on and counts them. Up to a thousand of the counted keys may not be removed yet.

@@ -59,10 +59,11 @@ internal sealed class ExportCommand : ClusterCommand
         using ProgressLine progress = new(Output, Context.Time, "exported");
         ArrayBufferWriter<byte> lines = new(1 << 16);
         long keys = 0, bytes = 0, reserved = 0;
-        await foreach (ShardItems item in MergeAsync(store, cancellationToken))
+        await foreach (ShardItems item in MergeAsync(store, prefix, cancellationToken))
         {
             (ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) = (item.Key, item.Value);
-            if (!key.Span.StartsWith(prefix)) continue;
+            if (key.Span.SequenceCompareTo(prefix) < 0) continue;
+            if (!key.Span.StartsWith(prefix)) break;
             // As in a scan, only a prefix selects reserved keys.
             if (prefix.Length == 0 && SystemKeys.Contains(key.Span))
             {
@@ -100,13 +101,14 @@ internal sealed class ExportCommand : ClusterCommand
     }
 
     // Each shard is in key order, and a key's shard is a hash of it. Returns the shard that has the next key.
-    private static async IAsyncEnumerable<ShardItems> MergeAsync(IStoreReader store, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<ShardItems> MergeAsync(
+        IStoreReader store, byte[] from, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         PriorityQueue<ShardItems, ReadOnlyMemory<byte>> next = new(Comparer<ReadOnlyMemory<byte>>.Create(static (a, b) => a.Span.SequenceCompareTo(b.Span)));
         try
         {
             foreach (ShardReport shard in store.Shards)
-                if (await ShardItems.OpenAsync(store, shard.Shard, cancellationToken) is { } items) next.Enqueue(items, items.Key);
+                if (await ShardItems.OpenAsync(store, shard.Shard, from, cancellationToken) is { } items) next.Enqueue(items, items.Key);
 
             while (next.TryDequeue(out ShardItems? items, out _))
             {

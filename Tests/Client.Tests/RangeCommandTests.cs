@@ -48,6 +48,49 @@ public sealed class RangeCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Del_HoldsNoCapture_WhileItRemovesKeys()
+    {
+        for (int i = 0; i < 1500; i++) _client.Store[$"k{i}"] = "v";
+        int captured = 0;
+        _client.Store.Before = (operation, _) =>
+        {
+            if (operation == "delete" && !_client.Cluster.LastCapture.IsDisposed) Interlocked.Increment(ref captured);
+            return null;
+        };
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("del", "--prefix", "k"));
+        Assert.Equal(("ok, 1500 keys deleted\n", 0), (_client.Out, captured));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task KeysToRemove_AreReadInPortions_WithoutReservedOnes(bool isReverse)
+    {
+        foreach (string key in (string[])["$5", "$6", "$grains/x"]) _client.Store[key] = "v";
+        FakeStoreReader store = new(_client.Store);
+        int captures = 0;
+        List<string> keys = await CaptureExtensions.ReadKeysAsync(new CaptureScan { IsReverse = isReverse }, ScanAsync, portionKeys: 2)
+            .Select(static item => System.Text.Encoding.UTF8.GetString(item.Key.Span)).ToListAsync(TestContext.Current.CancellationToken);
+        if (isReverse) keys.Reverse();
+        Assert.Equal(("$5 $6 a1 a2 a3 b", 4), (string.Join(' ', keys), captures));
+
+        IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan rest)
+        {
+            captures++;
+            return store.ScanAsync(rest, CancellationToken.None);
+        }
+    }
+
+    [Fact]
+    public async Task Export_ReadsOnlyAroundItsPrefix()
+    {
+        for (int i = 0; i < 100; i++) (_client.Store[$"A{i}"], _client.Store[$"z{i}"]) = ("v", "v");
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("export", "--prefix", "a"));
+        Assert.Equal(["a1", "a2", "a3"], _client.JsonLines().Select(static line => line.GetProperty("key").GetString()));
+        Assert.InRange(_client.Cluster.LastCapture.ItemsRead, 3, 10);
+    }
+
+    [Fact]
     public async Task Del_SaysHowManyKeysItRemoved_WhenOneFails()
     {
         _client.Store.Before = static (operation, key) => operation == "delete" && key == "a3" ? ClientHarness.Failure(OperationOutcome.DidNotHappen, "The deadline passed. It did not happen.") : null;

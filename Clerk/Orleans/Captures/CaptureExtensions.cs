@@ -3,7 +3,7 @@ namespace Quorleans.Clerk;
 /// <summary>Operations on many keys at once.</summary>
 public static class CaptureExtensions
 {
-    private const int AtOnce = 1_000;
+    private const int AtOnce = 1_000, PortionKeys = 100_000, PortionBytes = 8 << 20;
 
     /// <summary>Captures a consistent snapshot of all keys of all shards. New writes wait for some milliseconds meanwhile.</summary>
     /// <returns>The capture. Dispose it after use, because the nodes keep old values for it.</returns>
@@ -32,14 +32,49 @@ public static class CaptureExtensions
         OperationOutcome outcome = OperationOutcome.DidNotHappen;
         try
         {
-            await using StoreCapture capture = await clerk.CaptureAsync(cancellationToken).ConfigureAwait(false);
-            outcome = OperationOutcome.Unknown;
-            return await clerk.DeleteAllAsync(capture.ScanAsync(range with { KeysOnly = true }, cancellationToken), cancellationToken).ConfigureAwait(false);
+            return await clerk.DeleteAllAsync(ReadKeysAsync(range, ScanAsync), cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is TimeoutException or ShardControllerException or UnauthorizedAccessException or InvalidOperationException)
         {
             string removed = outcome == OperationOutcome.Unknown ? "Some keys of the range may have been removed" : "No key of the range was removed";
             throw new ClerkException(e is UnauthorizedAccessException ? ClerkError.Invalid : ClerkError.DeadlineExceeded, outcome, $"{removed}. {e.Message}", e);
+        }
+
+        async IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan rest)
+        {
+            await using StoreCapture capture = await clerk.CaptureAsync(cancellationToken).ConfigureAwait(false);
+            outcome = OperationOutcome.Unknown;
+            await foreach (ScanItem item in capture.ScanAsync(rest, cancellationToken).ConfigureAwait(false)) yield return item;
+        }
+    }
+
+    /// <summary>
+    /// Reads the keys of a range in portions. Each has its own capture, which ends before its keys are returned. A capture keeps the
+    /// nodes' files, so deletions would free no space while it lasts.
+    /// </summary>
+    /// <param name="range">The keys.</param>
+    /// <param name="scan">Takes a capture, scans it, and disposes it with the enumerator.</param>
+    /// <param name="portionKeys">The maximum number of keys in a portion.</param>
+    internal static async IAsyncEnumerable<ScanItem> ReadKeysAsync(
+        CaptureScan range, Func<CaptureScan, IAsyncEnumerable<ScanItem>> scan, int portionKeys = PortionKeys)
+    {
+        for (CaptureScan? rest = range with { KeysOnly = true }; rest is not null;)
+        {
+            List<ScanItem> portion = [];
+            CaptureScan? next = null;
+            long bytes = 0;
+            await foreach (ScanItem item in scan(rest).ConfigureAwait(false))
+            {
+                // A portion that begins at a user's key with "$" would show the reserved keys.
+                if (range.ShowsSystemKeys || !SystemKeys.Contains(item.Key.Span)) portion.Add(item);
+                bytes += item.Key.Length;
+                if (portion.Count < portionKeys && bytes < PortionBytes) continue;
+                next = range.IsReverse ? rest with { To = item.Key } : rest with { From = (byte[])[.. item.Key.Span, 0] };
+                break;
+            }
+
+            foreach (ScanItem item in portion) yield return item;
+            rest = next;
         }
     }
 

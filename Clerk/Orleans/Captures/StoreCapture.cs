@@ -62,12 +62,21 @@ public sealed partial class StoreCapture : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The node that held the capture was restarted or does not answer, or nothing was read for a minute: capture the store again.</exception>
     public IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, CancellationToken cancellationToken = default) => ReadAsync(shard, [], cancellationToken);
 
-    /// <summary>Reads a shard in key order, without the lifetimes that come before its keys. Call it only if there are some: earlier programs have none, and would leave out keys.</summary>
+    /// <summary>
+    /// Reads a shard in key order, without the lifetimes that come before its keys. Without <paramref name="from"/>, call it only if
+    /// there are some: earlier programs have none, and would leave out keys.
+    /// </summary>
     /// <param name="shard">One of <see cref="Shards"/>.</param>
+    /// <param name="from">The first wanted key. Earlier keys may be returned, too.</param>
     /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="InvalidOperationException">As for <see cref="ReadAsync(int, CancellationToken)"/>.</exception>
-    internal IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(int shard, CancellationToken cancellationToken)
+    internal IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(
+        int shard, byte[] from, CancellationToken cancellationToken)
     {
+        // A node reads after a key, so this one lies just before the wanted one.
+        byte[] before = from switch { [] => [], [.. var start, 0] => start, [.. var start, var end] => [.. start, (byte)(end - 1), 0xFF] };
+        if (before.Length > 0 && !before.AsSpan().StartsWith(TimesToLive.Prefix)) return ReadAsync(shard, before, cancellationToken);
+
         // The position behind the lifetime of the last possible key.
         byte[] last = new byte[TimesToLive.Prefix.Length + KeyValueLimits.Default.MaxKeyBytes + 1];
         last.AsSpan().Fill(0xFF);

@@ -105,6 +105,8 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
     /// <summary>The last capture's <see cref="FakeStoreReader.LifetimesAhead"/>.</summary>
     public int LifetimesAhead => _capture!.LifetimesAhead;
 
+    public FakeStoreReader LastCapture => _capture!;
+
     public Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         Captures++;

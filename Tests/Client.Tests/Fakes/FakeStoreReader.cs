@@ -14,6 +14,11 @@ internal sealed class FakeStoreReader(FakeClerk store) : IStoreReader
     /// <summary>The largest number of lifetimes that were read before their keys.</summary>
     public int LifetimesAhead { get; private set; }
 
+    /// <summary>The number of keys that were read from shards.</summary>
+    public int ItemsRead { get; private set; }
+
+    public bool IsDisposed { get; private set; }
+
     private int _ahead;
 
     public async IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadAsync(int shard, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -24,15 +29,19 @@ internal sealed class FakeStoreReader(FakeClerk store) : IStoreReader
             yield return new(item.Key, item.Value);
         }
 
-        await foreach (KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> item in ReadItemsAsync(shard, cancellationToken)) yield return item;
+        await foreach (KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> item in ReadItemsAsync(shard, [], cancellationToken))
+            yield return item;
     }
 
-    public async IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(int shard, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> ReadItemsAsync(
+        int shard, byte[] from, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         HashSet<string> expiring = [.. (await ReadAsync(shard, areTimes: true, cancellationToken)).Select(static item => KeyOf(item))];
         foreach (ScanItem item in await ReadAsync(shard, areTimes: false, cancellationToken))
         {
             if (expiring.Contains(KeyOf(item))) _ahead--;
+            if (item.Key.Span.SequenceCompareTo(from) < 0) continue;
+            ItemsRead++;
             yield return new(item.Key, item.Value);
         }
     }
@@ -57,5 +66,9 @@ internal sealed class FakeStoreReader(FakeClerk store) : IStoreReader
 
     public async Task<long> CountAsync(CaptureScan scan, CancellationToken cancellationToken) => await ScanAsync(scan, cancellationToken).CountAsync(cancellationToken);
 
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    public ValueTask DisposeAsync()
+    {
+        IsDisposed = true;
+        return ValueTask.CompletedTask;
+    }
 }
