@@ -137,6 +137,21 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     }
 
     /// <inheritdoc/>
+    public bool UndoMerges(ISnapshotFiles last)
+    {
+        var before = (Catalog)last;
+        if (Current is not { MergedBytes: > 0 } current || current.Index != before.Index) return false;
+        for (int i = 0; i < current.Sets.Length; i++)
+        {
+            Shard shard = store.State.DataOf(i);
+            if (shard.Stored == current.Sets[i]) shard.Stored = before.Sets[i];
+        }
+
+        Replace(new Catalog(this, before.Sets, before.Index));
+        return true;
+    }
+
+    /// <inheritdoc/>
     public IScrub? BeginScrub(int part) => Current?.Sets[part] is { Runs.Length: > 0 } set ? new ShardScrub(this, part, set) : null;
 
     /// <inheritdoc/>

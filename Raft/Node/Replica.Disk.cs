@@ -21,7 +21,8 @@ internal sealed partial class Replica : IDiskHost
     private bool _cannotEvict; // until the state changes
     private ICheckpoint? _checkpoint;
     private int _merges;
-    private bool _foundNoMerge, _lookedForSpace;
+    private bool _foundNoMerge;
+    private long _spaceAtLastLook = -1; // -1 unless the disk was short of space
     private long _nextMergeTick;
     private int _retryMergeMs = FirstRetryMs;
 
@@ -40,8 +41,8 @@ internal sealed partial class Replica : IDiskHost
     /// <summary>Whether it is time to look for a merge.</summary>
     internal bool MayMerge => Failure is null && _diskUse.MostRuns > 0 && (_node.Ticks >= _nextMergeTick || MustLookForSpace);
 
-    /// <summary>Whether the disk has become short of space since the last look. Merges with small gains are then due, too.</summary>
-    private bool MustLookForSpace => !_lookedForSpace && MergeFailure is null && _node.IsShortOfSpace;
+    /// <summary>Whether the last look is outdated: a shortage of space makes more merges due, and freed space lets more fit.</summary>
+    private bool MustLookForSpace => _node.Log.AvailableBytes > _spaceAtLastLook && MergeFailure is null && _node.IsShortOfSpace;
 
     private bool HasNoMergeDue => _foundNoMerge && !MustLookForSpace;
 
@@ -92,9 +93,10 @@ internal sealed partial class Replica : IDiskHost
     internal void BeginMerge()
     {
         // A merge frees its inputs only with the next checkpoint, which must fit beside it.
-        long room = _node.Log.MeasureSpace() - _node.LargestCheckpoint();
-        _lookedForSpace = _node.IsShortOfSpace;
-        IMerge? merge = _disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null, _lookedForSpace);
+        long space = _node.Log.MeasureSpace(), room = space - _node.LargestCheckpoint();
+        bool isShortOfSpace = _node.IsShortOfSpace;
+        _spaceAtLastLook = isShortOfSpace ? space : -1;
+        IMerge? merge = _disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null, isShortOfSpace);
         _foundNoMerge = merge is null;
         if (merge is null)
         {

@@ -156,6 +156,7 @@ internal sealed partial class Replica
         _nextSnapshotTick = _node.Ticks + ((_hasDeleted ? FirstRetryMs : _retrySnapshotMs) / _node.Options.Raft.TickMilliseconds);
         _retrySnapshotMs = Math.Min(2 * _retrySnapshotMs, LastRetryMs);
         _node.ReportSnapshotFailure(Group, reason);
+        if (reason is DiskFullException) UndoMerges(reason);
     }
 
     private void OnTaken(SnapshotMetadata snapshot, string file, long bytes)

@@ -76,6 +76,20 @@ internal sealed partial class Replica
     private bool IsCopy(ReadOnlyMemory<byte> payload) => UsesFiles && _disk!.IsCopy(payload);
 
     /// <summary>
+    /// Frees the outputs of merges after a checkpoint has found no space. Only a checkpoint frees their inputs, so with both on the disk
+    /// nothing would ever be freed again.
+    /// </summary>
+    private void UndoMerges(Exception reason)
+    {
+        if (_installedFiles is not null || _snapshots is not [.., { Files: { } last }] || !_disk!.UndoMerges(last)) return;
+        OnMergeFailed(reason);
+        OnFilesChanged();
+
+        // Before the next merge takes the space again.
+        _nextSnapshotTick = (_node.Ticks + _nextMergeTick) / 2;
+    }
+
+    /// <summary>
     /// Stops a follower that cannot catch up because its own outdated files fill the disk. Its rebuild deletes them. Until then it could
     /// not help to commit anything.
     /// </summary>

@@ -94,7 +94,8 @@ public sealed class HandoffDriverTests
         driver.Poked(9, new ShardId(0));
         for (int chunk = 0; chunk < 3; chunk++)
         {
-            driver.Answered(101 + (2 * chunk), new PullAnswer { Kind = PullKind.Chunk, Move = 9, Number = chunk }, effects);
+            PullAnswer answer = new() { Kind = PullKind.Chunk, Move = 9, Shard = default, Number = chunk };
+            driver.Answered(101 + (2 * chunk), answer, effects);
             effects.Clear();
             driver.Step(102 + (2 * chunk), isLeader: true, [copying with { Next = chunk + 1 }], View(), effects);
             Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
@@ -109,7 +110,7 @@ public sealed class HandoffDriverTests
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
-        driver.Answered(100 + options.RetryMs, new PullAnswer { Kind = PullKind.Chunk, Move = 9 }, effects);
+        driver.Answered(100 + options.RetryMs, new PullAnswer { Kind = PullKind.Chunk, Move = 9, Shard = default }, effects);
 
         effects.Clear();
         driver.Step(99 + (2 * options.RetryMs), isLeader: true, [copying], View(), effects);

@@ -34,6 +34,26 @@ public sealed partial class EngineTests
         Settle();
     }
 
+    [Fact]
+    public void Merge_IsUndone_IfItsCheckpointFindsNoSpace()
+    {
+        StartSmall(nodes: 1);
+        SimulatedNode node = Leader;
+        int count = Fill(Capacity / 2, out _);
+        Settle();
+        _world.AfterEvent = () =>
+        {
+            if (FilesOf(node).Current!.MergedBytes < 10 * LongValueBytes) return;
+            node.Disk.Capacity = node.Disk.List().Sum(node.Disk.LengthOf);
+            _world.AfterEvent = null;
+        };
+        Delete(count, step: 2);
+        Assert.Null(_world.AfterEvent);
+        _world.RunFor(TimeSpan.FromSeconds(30));
+        Write(count, count / 4);
+        ReadAll();
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -85,7 +105,8 @@ public sealed partial class EngineTests
     }
 
     // The log may keep one segment more on one node than on another. A real segment is a much smaller part of its disk, too.
-    private void StartSmall(int nodes = 3, ulong seed = 1) => Start(nodes, seed: seed, shards: 16, segmentBytes: 64 << 10);
+    private void StartSmall(int nodes = 3, ulong seed = 1) =>
+        Start(nodes, seed: seed, shards: 16, segmentBytes: 64 << 10, retainedBytes: LogBytes);
 
     /// <summary>Writes long values until they have a size, or one is refused.</summary>
     /// <returns>Their number.</returns>

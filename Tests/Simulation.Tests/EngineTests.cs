@@ -274,7 +274,7 @@ public sealed partial class EngineTests
 
     private void Start(
         int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1, int shards = 4, int? scrubSeconds = null,
-        int timeoutSeconds = 60, int segmentBytes = 256 << 10)
+        int timeoutSeconds = 60, int segmentBytes = 256 << 10, long retainedBytes = 0)
     {
         _world = new World(seed);
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
@@ -283,7 +283,8 @@ public sealed partial class EngineTests
             {
                 ClusterVersion = version,
             },
-            SnapshotThresholdBytes = LogBytes, RetainedBytes = 0, SnapshotChunkBytes = 16_000, LogSegmentBytes = segmentBytes,
+            SnapshotThresholdBytes = LogBytes, RetainedBytes = retainedBytes, SnapshotChunkBytes = 16_000,
+            LogSegmentBytes = segmentBytes,
             Engine = new EngineSizes(CacheBytes, FileBytes: 30_000)
             {
                 ScrubPeriod = scrubSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : null,

@@ -42,6 +42,10 @@ internal interface IDiskState
     /// <param name="isShortOfSpace">Whether to merge for small gains of space, too.</param>
     IMerge? BeginMerge(long roomBytes, bool isSending, bool isShortOfSpace = false);
 
+    /// <summary>Returns to the files of the last checkpoint, which frees the outputs of later merges. No checkpoint may be open.</summary>
+    /// <returns>False if there were no such merges.</returns>
+    bool UndoMerges(ISnapshotFiles last);
+
     /// <summary>The number of parts that are scrubbed separately; at least 1.</summary>
     int ScrubParts { get; }
 

@@ -103,6 +103,19 @@ public sealed class MessageCodecTests
         Assert.Equal(MessageError.Malformed, MessageCodec.TryDecode(Cluster, Group, bytes, out _));
     }
 
+    [Theory]
+    [InlineData(true, (int)DiskRoom.Enough)]
+    [InlineData(false, (int)DiskRoom.Freeing)]
+    [InlineData(true, (int)DiskRoom.Full)]
+    public void Shortages_ReachTheLeader(bool isMemoryFull, int disk)
+    {
+        RaftMessage reply = Build((int)MessageKind.AppendEntriesReply, (9, 5, 1, 7), (true, true, true), [], null!, [])
+            .WithShortage(isMemoryFull, (DiskRoom)disk);
+        byte[] bytes = MessageCodec.Encode(Cluster, Group, reply);
+        Assert.Equal(MessageError.None, MessageCodec.TryDecode(Cluster, Group, bytes, out RaftMessage? decoded));
+        AssertSame(reply, decoded!);
+    }
+
     [Fact]
     public void MessagesOfVersion1_AreUnderstood_WhateverVersionIsWritten()
     {
@@ -196,7 +209,6 @@ public sealed class MessageCodecTests
             Kind = k, From = new MemberId(1 + (int)(n.B % 9)), To = new MemberId(7), Term = new Term(20 + n.C), Sequence = n.D,
             PreVote = vote && flags.A, Forced = k == MessageKind.RequestVote && flags.B, Accepted = kind % 2 == 0 && flags.C,
             Removed = k == MessageKind.RequestVoteReply && flags.B,
-            IsMemoryFull = appendReply && flags.A, DiskRoom = appendReply ? (DiskRoom)(n.D % 3) : default,
             NodeId = k == MessageKind.Join ? new Guid((int)(n.A & int.MaxValue), 1, 2, new byte[8]) : default, Initial = k == MessageKind.Join ? membership : null,
             Index = k is MessageKind.RequestVote or MessageKind.ReadIndexReply || request || appendReply ? new LogIndex(n.A) : default,
             IndexTerm = k == MessageKind.RequestVote || request ? new Term(n.B % 6) : default, Entries = request ? entries : [],
