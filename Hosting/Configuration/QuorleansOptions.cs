@@ -100,8 +100,9 @@ public sealed class QuorleansOptions
     public int SpareThreads { get; set; } = 16;
 
     /// <summary>
-    /// The memory for the node's data and logs in bytes, from 16 MiB to the heap's limit. At three quarters of it, writes that add data
-    /// fail with <see cref="ClerkError.MemoryFull"/>. Default: that of the <see cref="ClusterFile"/>, or 40 % of the heap's limit.
+    /// The memory for the node's cache, tables and logs in bytes, from 16 MiB to the heap's limit. If the data that must stay in memory,
+    /// such as keys that expire, reaches three quarters of it, writes that add more fail with <see cref="ClerkError.MemoryFull"/>.
+    /// Default: that of the <see cref="ClusterFile"/>, or 40 % of the heap's limit.
     /// </summary>
     public long? MemoryBudgetBytes { get; set; }
 

@@ -43,8 +43,14 @@ public sealed partial class KeyValueStateMachine
     }
 
     /// <summary>The files that captures keep. Their clients decide for how long.</summary>
-    internal IEnumerable<IDisposable> CapturedFiles =>
-        _pins.Where(static pin => pin.IsCapture).Select(static pin => pin.Files).OfType<IDisposable>();
+    internal IEnumerable<IDisposable> CapturedFiles
+    {
+        get
+        {
+            foreach (StatePin pin in _pins)
+                if (pin is { IsCapture: true, Files: IDisposable files }) yield return files;
+        }
+    }
 
     /// <inheritdoc/>
     public MemoryGrowth GrowthOf(ReadOnlyMemory<byte> payload)

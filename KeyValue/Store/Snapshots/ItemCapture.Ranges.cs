@@ -66,10 +66,15 @@ public sealed partial class ItemCapture
     {
         ExecuteCommitted();
         rest = null;
-        if (range.From.IsEmpty && range.To.IsEmpty) return Served(shards).Sum(static shard => (long)shard.Keys - shard.CountOver());
+        long count = 0, work = 0;
+        if (range.From.IsEmpty && range.To.IsEmpty)
+        {
+            foreach (Shard shard in Served(shards)) count += shard.Keys - shard.CountOver();
+            return count;
+        }
+
         using var scope = new CursorScope();
         PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = Open(shards, range, isReverse: false, scope);
-        long count = 0, work = 0;
         while (next.TryDequeue(out (Shard Shard, ItemCursor Cursor) first, out Slice key) && range.Contains(key.Span))
         {
             if (work > mostWork)
