@@ -37,6 +37,9 @@ internal static class RatesPart
 
         // It would move leaders during the measurement, which the earlier program does not.
         ours.Cluster.DisableAutopilot();
+
+        // The earlier program has only this transport, and the comparison is about the stores.
+        if (plan.Baseline is not null) ours.Cluster.AddSettings("\"raftTransport\": \"direct\"");
         await ours.StartAsync(usesRuns: true, cancellationToken);
         await other.StartAsync(usesRuns: false, cancellationToken);
         List<Mark> marks = [];
