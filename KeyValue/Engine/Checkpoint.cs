@@ -21,7 +21,7 @@ internal sealed class Checkpoint : ICheckpoint
     private Catalog? _written;
 
     /// <summary>Captures the state, on the loop.</summary>
-    public Checkpoint(StoreFiles files, long index)
+    public Checkpoint(StoreFiles files, long index, bool mayRewrite)
     {
         StoreState state = files.Store.State;
         (_files, _index, _clone, _pin) = (files, index, state.Clone(), files.Store.Pin());
@@ -33,6 +33,7 @@ internal sealed class Checkpoint : ICheckpoint
             // A shard without keys needs none of its runs.
             Shard shard = state.DataOf(i);
             bool continues = shard.Keys > 0 && _before is not null && shard.Stored == _before.Sets[i];
+            if (mayRewrite && IsMostlyChanged(shard)) continues = false;
             _parts[i] = new Part(shard, shard.BeginCheckpoint(), continues);
         }
     }
@@ -115,6 +116,10 @@ internal sealed class Checkpoint : ICheckpoint
         _written?.Dispose();
         _before?.Dispose();
     }
+
+    /// <summary>Whether a shard is all in memory, and a whole merge would follow a run with its changes at once.</summary>
+    private static bool IsMostlyChanged(Shard shard) =>
+        !shard.IsPartial && 2 * shard.ChangedKeys >= shard.Keys && 2 * shard.ChangedBytes >= shard.Bytes;
 
     /// <returns>The last key that was written; null if the shard needs no run.</returns>
     private byte[]? Write(int number, Shard shard, RunOutput output, CancellationToken cancellationToken)

@@ -110,7 +110,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     }
 
     /// <inheritdoc/>
-    public ICheckpoint BeginCheckpoint(LogIndex index) => new Checkpoint(this, index.Value);
+    public ICheckpoint BeginCheckpoint(LogIndex index, bool mayRewrite = false) => new Checkpoint(this, index.Value, mayRewrite);
 
     /// <inheritdoc/>
     public IMerge? BeginMerge(long roomBytes, bool isSending, bool isShortOfSpace = false)

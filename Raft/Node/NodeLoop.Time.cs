@@ -107,7 +107,7 @@ internal sealed partial class NodeLoop
         else Plan(replica);
     }
 
-    private bool HasLittleSpace => Log.AvailableBytes < (4 * Log.KeptFree) + (16L * Options.LogSegmentBytes);
+    internal bool HasLittleSpace => Log.AvailableBytes < (4 * Log.KeptFree) + (16L * Options.LogSegmentBytes);
 
     private long LargestReserve()
     {

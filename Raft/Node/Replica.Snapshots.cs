@@ -93,7 +93,8 @@ internal sealed partial class Replica
         ISnapshotView view;
         try
         {
-            view = UsesFiles ? _checkpoint = _disk!.BeginCheckpoint(snapshot.Index) : Machine.Capture();
+            bool mayRewrite = Core.OldestSnapshotInUse is null && !_node.HasLittleSpace;
+            view = UsesFiles ? _checkpoint = _disk!.BeginCheckpoint(snapshot.Index, mayRewrite) : Machine.Capture();
         }
         catch (Exception e)
         {

@@ -34,7 +34,8 @@ internal interface IDiskState
 
     /// <summary>Captures the changes since the last checkpoint. The previous checkpoint must have ended.</summary>
     /// <param name="index">The last applied entry.</param>
-    ICheckpoint BeginCheckpoint(LogIndex index);
+    /// <param name="mayRewrite">Whether it may write up to twice the changes, if that saves merges.</param>
+    ICheckpoint BeginCheckpoint(LogIndex index, bool mayRewrite = false);
 
     /// <summary>Chooses the most urgent merge of files; null if none is due or possible.</summary>
     /// <param name="roomBytes">The disk space that it may use.</param>

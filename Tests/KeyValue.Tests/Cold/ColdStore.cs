@@ -99,7 +99,8 @@ internal sealed class ColdStore : IDiskHost, IDisposable
         while (Files.Evict(long.MaxValue)) Files.Measure();
     });
 
-    public void BeginCheckpoint() => _checkpoint = (OnLoop(() => Files.BeginCheckpoint(new LogIndex(Index))), Index, null);
+    public void BeginCheckpoint(bool mayRewrite = false) =>
+        _checkpoint = (OnLoop(() => Files.BeginCheckpoint(new LogIndex(Index), mayRewrite)), Index, null);
 
     /// <summary>Writes the files of the checkpoint; the next call ends it.</summary>
     public void ContinueCheckpoint(bool fails = false)

@@ -77,7 +77,7 @@ public sealed class ColdStorePropertyTests
             Assert.Equal(step.Result, Store.Apply(step.Entry));
             Reach("fetched key", Store.Files.Cache.FetchedKeys - fetched);
             Assert.Equal(step.Digest, Store.Machine.Digest);
-            if (Store.Files.IsActive && !Store.IsWritingCheckpoint && _random.Next(6) == 0) Store.BeginCheckpoint();
+            if (Store.Files.IsActive && !Store.IsWritingCheckpoint && _random.Next(6) == 0) Store.BeginCheckpoint(_random.Next(2) == 0);
             if (!Store.Files.IsActive && _random.Next(10) == 0) Store.Checkpoint();
             Disturb();
             foreach ((byte[] read, byte[] answer) in step.Reads) Check(read, answer);

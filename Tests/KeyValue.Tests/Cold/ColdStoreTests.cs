@@ -39,6 +39,24 @@ public sealed class ColdStoreTests : IDisposable
         Assert.InRange(_cold.Engine.Runs.BytesWritten - before, 50 * 1024, 50 * 1024 * 1.2);
     }
 
+    [Theory]
+    [InlineData(300, false, 2)]
+    [InlineData(700, true, 2)]
+    [InlineData(700, false, 1)]
+    public void Checkpoint_RewritesShardsInMemory_IfHalfOfThemHasChanged(int changed, bool isCold, int runs)
+    {
+        Fill(0, 1000);
+        _cold.Checkpoint();
+        if (isCold) _cold.EvictAll();
+        Fill(0, changed);
+        _cold.BeginCheckpoint(mayRewrite: true);
+        _cold.EvictAll();
+        _cold.Checkpoint();
+        Assert.All(_cold.Files.Current!.Sets, set => Assert.Equal(runs, set.Runs.Length));
+        _cold.EvictAll();
+        for (int i = 0; i < 1000; i++) Assert.Equal(Kilobyte, Get($"key-{i}"));
+    }
+
     [Fact]
     public void Restart_ReadsNoRun_AndKnowsTheSums()
     {
