@@ -61,11 +61,13 @@ internal sealed class DelCommand : ClusterCommand
     {
         CaptureScan range = new() { Prefix = Bytes(parsed.GetValue(_prefix)), From = Bytes(parsed.GetValue(_from)), To = Bytes(parsed.GetValue(_to)), KeysOnly = true };
         long removed;
+        int portions = 0;
         try
         {
             removed = await cluster.Clerk.DeleteAllAsync(ReportAsync(CaptureExtensions.ReadKeysAsync(range, ScanAsync)), cancellationToken);
         }
-        catch (Exception e) when (e is ClerkException { Outcome: OperationOutcome.Unknown } or InvalidOperationException or OperationCanceledException)
+        catch (Exception e) when (e is ClerkException { Outcome: OperationOutcome.Unknown } or InvalidOperationException
+            or OperationCanceledException || (portions > 1 && e is ClerkException or TimeoutException or ClientException))
         {
             string problem = e is OperationCanceledException ? "interrupted; some keys may have been removed" : e.Message.TrimEnd('.');
             bool isReserved = e is ClerkException { Error: ClerkError.KeyReserved };
@@ -79,6 +81,7 @@ internal sealed class DelCommand : ClusterCommand
 
         async IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan rest)
         {
+            portions++;
             await using IStoreReader store = await cluster.CaptureAsync(CaptureTimeout, cancellationToken);
             await foreach (ScanItem item in store.ScanAsync(rest, cancellationToken)) yield return item;
         }

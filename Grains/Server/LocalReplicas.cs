@@ -73,7 +73,7 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         try
         {
             IDisk disk = options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk;
-            knownGroups = [.. ReplicaLedger.Read(disk).Entries.Select(static entry => entry.Group)];
+            knownGroups = [.. ReplicaLedger.Read(disk).Entries.Where(static entry => !entry.Removed).Select(static entry => entry.Group)];
             StorageEngine engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
             Engine = engine;
             Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, group => createMachine(group, engine), logger);

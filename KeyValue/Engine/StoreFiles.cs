@@ -119,10 +119,14 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         if (Current is not { } catalog) return null;
         foreach (ShardMerge running in _merges) roomBytes -= running.InputBytes;
 
-        // A merge of runs that a capture reads would take space and free none.
+        // A merge of runs that a capture or a move reads would take space and free none.
         _pinned.Clear();
         if (isShortOfSpace)
-            _pinned.UnionWith(store.CapturedFiles.Cast<Catalog>().SelectMany(static held => held.Sets).SelectMany(static set => set.Runs));
+        {
+            IEnumerable<RunSet> captured = store.CapturedFiles.Cast<Catalog>().SelectMany(static held => held.Sets);
+            _pinned.UnionWith(captured.Concat(store.ExportedItems.Cast<RunSet>()).SelectMany(static set => set.Runs));
+        }
+
         (int Shard, MergePlan Plan)? best = isShortOfSpace ? PlanForSpace(catalog, roomBytes) : null;
         for (int i = 0, count = best is null ? catalog.Sets.Length : 0; i < count; i++)
         {

@@ -115,7 +115,10 @@ public sealed partial class HandoffDriver
                 Log(nowMs, HandoffKind.ImportDelta, work, answer, answer.From, effects);
                 work.Next = answer.To;
                 work.NextPullMs = nowMs;
-                work.IsFullDelta = answer.Content.Length > options.Limits.DeltaBytes / 2;
+
+                // Still larger ones belong to a long lag, during which writes are delayed.
+                int bytes = answer.Content.Length;
+                work.IsFullDelta = bytes > options.Limits.DeltaBytes / 2 && bytes <= 2L * options.Limits.DeltaBytes;
                 break;
             case PullKind.Frozen when isSame && work.Stage == ImportStage.CatchingUp && answer.From == work.Next:
                 Log(nowMs, HandoffKind.Activate, work, answer, answer.From, effects);

@@ -2,6 +2,9 @@ namespace Quorleans.KeyValue.Handoff;
 
 public sealed partial class HandoffDriver
 {
+    // A long lag falls in large steps, so its samples are longer. Its writes may be delayed more, because it would otherwise last for ever.
+    private const int LongLagBytes = 4 << 20, LongSampleTimes = 10, LongSlowTimes = 8;
+
     private void StepSource(long nowMs, in MoveOrder order, ShardStatus shard, List<HandoffEffect> effects)
     {
         ShardMove move = order.Move;
@@ -58,15 +61,20 @@ public sealed partial class HandoffDriver
         else if (shard.Asked > 0 || shard.LagBytes > shard.Bytes + options.Limits.BufferBytes) WatchLag(nowMs, work, shard, effects);
     }
 
-    /// <summary>Doubles the delay of writes while the lag does not shrink, halves it while it does.</summary>
+    /// <summary>
+    /// Doubles the delay of writes while the lag does not shrink, lowers it while it does. A long lag must shrink at least as fast as
+    /// clients write, so the destination catches up in about twice the time that it needs without them.
+    /// </summary>
     private void WatchLag(long nowMs, MoveWork work, ShardStatus shard, List<HandoffEffect> effects)
     {
-        if (nowMs - work.LagAtMs < options.LagSampleMs) return;
+        bool isLong = shard.Asked > 0 && shard.LagBytes > LongLagBytes;
+        if (nowMs - work.LagAtMs < options.LagSampleMs * (isLong ? LongSampleTimes : 1)) return;
         bool first = work.LagAtMs == MoveWork.Never;
-        bool shrinks = shard.LagBytes < work.LagBytes;
-        work.LagAtMs = nowMs;
-        work.LagBytes = shard.LagBytes;
-        if (!first) Slow(work, shrinks ? work.SlowMs / 2 : Math.Clamp(work.SlowMs * 2, 1, options.MaxSlowMs), effects);
+        bool shrinks = work.LagBytes - shard.LagBytes > (isLong ? shard.RecordedBytes - work.RecordedBytes : 0);
+        (work.LagAtMs, work.LagBytes, work.RecordedBytes) = (nowMs, shard.LagBytes, shard.RecordedBytes);
+        if (first) return;
+        int scale = isLong ? LongSlowTimes : 1, lessMs = isLong ? work.SlowMs * 3 / 4 : work.SlowMs / 2;
+        Slow(work, shrinks ? lessMs : Math.Clamp(work.SlowMs * 2, scale, options.MaxSlowMs * scale), effects);
     }
 
     private static void Slow(MoveWork work, int delayMs, List<HandoffEffect> effects)

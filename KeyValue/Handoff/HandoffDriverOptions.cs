@@ -61,7 +61,10 @@ public sealed record HandoffDriverOptions
     /// <summary>Milliseconds between two samples of the lag. Default: 100.</summary>
     public int LagSampleMs { get; init; } = 100;
 
-    /// <summary>The maximum delay of each write to a shard whose lag does not shrink, in milliseconds. Default: 16.</summary>
+    /// <summary>
+    /// The maximum delay of each write to a shard whose lag does not shrink, in milliseconds. A lag of over 4 MiB allows eight times as
+    /// much. Default: 16.
+    /// </summary>
     public int MaxSlowMs { get; init; } = 16;
 
     /// <summary>

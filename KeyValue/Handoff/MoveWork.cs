@@ -61,6 +61,8 @@ internal sealed class MoveWork(ShardMove move)
     /// <summary>Source: the lag at the last sample, and its time.</summary>
     public long LagBytes { get; set; }
 
+    public long RecordedBytes { get; set; }
+
     public long LagAtMs { get; set; } = Never;
 
     public int SlowMs { get; set; }

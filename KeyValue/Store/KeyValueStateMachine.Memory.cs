@@ -42,6 +42,9 @@ public sealed partial class KeyValueStateMachine
         }
     }
 
+    /// <summary>The stored items that moves keep. A move may wait for space itself.</summary>
+    internal IEnumerable<StoredItems> ExportedItems => _handoff.ExportedItems;
+
     /// <summary>The files that captures keep. Their clients decide for how long.</summary>
     internal IEnumerable<IDisposable> CapturedFiles
     {

@@ -238,7 +238,11 @@ public static class MessageCodec
             case MessageKind.RequestVoteReply:
             {
                 (bool preVote, bool accepted, int removed) = reader.Flags(mostNumber: 1);
-                return new RaftMessage { Kind = kind, From = from, To = to, Term = term, Sequence = sequence, PreVote = preVote, Accepted = accepted, Removed = removed == 1 };
+                return new RaftMessage
+                {
+                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence, PreVote = preVote, Accepted = accepted,
+                    Removed = removed == 1,
+                };
             }
 
             case MessageKind.AppendEntries:

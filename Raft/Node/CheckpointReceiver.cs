@@ -21,6 +21,9 @@ internal sealed class CheckpointReceiver(SnapshotStore snapshots, GroupId group,
     /// <summary>The length of the leader's manifest.</summary>
     internal long ManifestBytes { get; private set; }
 
+    /// <summary>Whether the manifest has arrived, and its files fit on the disk.</summary>
+    internal bool ReceivesFiles => _files is not null;
+
     /// <summary>The offset of the next chunk that is needed; the total length if there is none.</summary>
     internal long Next => CheckpointTransfer.HeaderBytes + (_files is null ? _manifest!.NextOffset : ManifestBytes + _files.Next);
 

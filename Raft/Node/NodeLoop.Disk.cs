@@ -11,6 +11,7 @@ internal sealed partial class NodeLoop
     private const int MostEvictionsInLateTurn = 32;
 
     private int _deletionsUnderWay;
+    private long _spaceCheckedAt = -1;
     private bool _hasMoreToEvict;
     private bool _looksForMerges = true;
 
@@ -23,6 +24,15 @@ internal sealed partial class NodeLoop
 
     /// <summary>Whether checkpoints and merges should free whatever space they can.</summary>
     internal bool IsShortOfSpace => Log.State == Storage.LogState.Full || LacksReserve;
+
+    /// <summary>Like <see cref="LacksReserve"/>, but asks the disk again once in a tick, because other programs free space, too.</summary>
+    internal bool StillLacksReserve()
+    {
+        if (!LacksReserve) return false;
+        if (_spaceCheckedAt != Ticks) Log.MeasureSpace();
+        _spaceCheckedAt = Ticks;
+        return LacksReserve;
+    }
 
     /// <summary>Updates the free space and the reserve, because files have changed.</summary>
     internal void MeasureSpace()

@@ -7,7 +7,7 @@ namespace Quorleans.Raft.Node;
 internal sealed partial class NodeLoop
 {
     private const int MaximumIdleTicks = 100;
-    private const int ElectionsWithoutSpace = 8;
+    internal const int ElectionsWithoutSpace = 8;
     private const int LookTicks = 100;
     private readonly List<InboundBundle> _open = [];
     private int _stalledTicks;

@@ -219,7 +219,7 @@ internal sealed partial class Replica
         _node.ReportSnapshotFailure(Group, reason);
         if (_heldChunk is null) HoldChunk(request);
         else if (_requests.TryRemove(request.Context, out InboundRequest? waiting)) waiting.Abandon(reason.Message);
-        StopIfOwnFilesPreventTransfer(request, reason);
+        if (reason is DiskFullException) NoteTransferWithoutSpace(request, reason);
     }
 
     private void OnLoaded(RaftMessage request, string file, object state, long bytes)
@@ -280,6 +280,7 @@ internal sealed partial class Replica
         internal override void Run(Replica replica)
         {
             replica._chunkBusy = false;
+            if (replica._checkpointReceiver is { ReceivesFiles: true }) replica._transferWithoutSpace = null;
             replica.Core.OnSnapshotChunk(request, next);
             replica.ReleaseChunk();
         }

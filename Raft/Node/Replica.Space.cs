@@ -9,19 +9,37 @@ internal sealed partial class Replica
     // Another program may have filled the disk for a moment only.
     private const int PatienceWithoutSpaceMs = 30_000;
 
-    private (LogIndex Applied, long Tick)? _lacksSpaceSince;
+    private (LogIndex Applied, long Tick, string? Report)? _transferWithoutSpace;
+    private int _ticksWithoutReserve;
 
     /// <summary>Whether clients' writes would take the space that merges need. A log that reuses its segments would never notice.</summary>
-    private bool LacksReserve => _diskUse.MergeReserve > 0 && _node.LacksReserve && _node.Log.MeasureSpace() < _node.Log.KeptFree;
+    private bool LacksReserve => _diskUse.MergeReserve > 0 && _node.StillLacksReserve();
 
     // It looks twice, because a deletion of files may end in between.
     private DiskRoom DiskRoom => !LacksReserve ? DiskRoom.Enough : _node.MakesSpace || !LacksReserve ? DiskRoom.Freeing : DiskRoom.Full;
 
-    /// <summary>Whether another leader could take writes, because no other voter is short of space.</summary>
-    private bool IsOnlyFullVoter => DiskRoom == DiskRoom.Full && FindFollowerWithoutReserve() is null;
-
     /// <summary>Whether this disk is about as full as an equal one without a reserve. Replicas differ by their dead data.</summary>
     private bool IsNearlyFull => _node.Log.MeasureSpace() < (2 * _node.Log.KeptFree) + (_diskUse.FileBytes / 16);
+
+    /// <summary>
+    /// The reason to rebuild a follower whose own outdated files leave no space to catch up; or null. It keeps voting and trying
+    /// meanwhile, because its group may be unable to remove it.
+    /// </summary>
+    private string? TransferObstacle => _transferWithoutSpace is { } known && known.Applied == Core.Applied ? known.Report : null;
+
+    /// <summary>Counts the time without a reserve.</summary>
+    /// <returns>Whether this replica should leave the leadership to others.</returns>
+    private bool WatchReserve(int ticks)
+    {
+        DiskRoom room = DiskRoom;
+        _ticksWithoutReserve = room == DiskRoom.Enough ? 0 : Math.Min(_ticksWithoutReserve, int.MaxValue / 2) + ticks;
+
+        // Other groups and other programs may keep the node freeing space for ever.
+        bool isFull = room == DiskRoom.Full || _ticksWithoutReserve > NodeLoop.ElectionsWithoutSpace * _node.Options.Raft.ElectionTicks;
+        if (Core.Role != RaftRole.Leader) return isFull;
+        isFull |= FindFollowerWithoutReserve() is { Room: DiskRoom.Full } && IsNearlyFull;
+        return isFull && IsMajority(CountFollowersWithRoom(out _));
+    }
 
     /// <summary>Answers a proposal if it would take a reserve.</summary>
     private bool TryRefuseForSpace(Proposal proposal)
@@ -48,18 +66,27 @@ internal sealed partial class Replica
     private (string Node, DiskRoom Room)? FindFollowerToWaitFor()
     {
         if (FindFollowerWithoutReserve() is not { } worst) return null;
-        (string Node, DiskRoom Room)? freeing = null;
-        int withRoom = 1;
+        if (!IsMajority(1 + CountFollowersWithRoom(out string? freeing)) || IsNearlyFull) return worst;
+        return freeing is null ? null : (freeing, DiskRoom.Freeing);
+    }
+
+    /// <param name="freeing">The node of a voter that is up to date and frees space; or null.</param>
+    private int CountFollowersWithRoom(out string? freeing)
+    {
+        int count = 0;
+        freeing = null;
         foreach (MemberProgress other in Core.DescribeMembers())
         {
             if (other is not { Kind: MemberKind.Voter, IsActive: true } || other.Member.Id == Core.Self) continue;
             DiskRoom room = RoomOf(other.Member.Id);
-            if (room == DiskRoom.Enough) withRoom++;
-            else if (room == DiskRoom.Freeing && other.IsCaughtUp) freeing = (other.Member.Node, room);
+            if (room == DiskRoom.Enough) count++;
+            else if (room == DiskRoom.Freeing && other.IsCaughtUp) freeing = other.Member.Node;
         }
 
-        return 2 * withRoom <= Core.Membership.Voters.Length || IsNearlyFull ? worst : freeing;
+        return count;
     }
+
+    private bool IsMajority(int voters) => 2 * voters > Core.Membership.Voters.Length;
 
     private DiskRoom RoomOf(MemberId id) => _shortages.Find(shortage => shortage.Member == id && !IsOutdated(shortage.Tick)).Disk;
 
@@ -89,16 +116,15 @@ internal sealed partial class Replica
         _nextSnapshotTick = (_node.Ticks + _nextMergeTick) / 2;
     }
 
-    /// <summary>
-    /// Stops a follower that cannot catch up because its own outdated files fill the disk. Its rebuild deletes them. Until then it could
-    /// not help to commit anything.
-    /// </summary>
-    private void StopIfOwnFilesPreventTransfer(RaftMessage chunk, Exception failure)
+    /// <summary>Sets <see cref="TransferObstacle"/> if transfers keep failing, and the leader's data would fit after a rebuild.</summary>
+    private void NoteTransferWithoutSpace(RaftMessage chunk, Exception failure)
     {
-        if (failure is not DiskFullException || _diskUse.FileBytes == 0) return;
-        if (_lacksSpaceSince is not { } since || since.Applied != Core.Applied) _lacksSpaceSince = since = (Core.Applied, _node.Ticks);
-        if ((_node.Ticks - since.Tick) * _node.Options.Raft.TickMilliseconds < PatienceWithoutSpaceMs || IsIndispensable) return;
-        if (chunk.TotalBytes > _node.Log.MeasureSpace() + _diskUse.FileBytes) return;
-        throw new DiskFullException($"{failure.Message} They fit without this replica's outdated files. {DamageRemedy}");
+        long since = _transferWithoutSpace is { } known && known.Applied == Core.Applied ? known.Tick : _node.Ticks;
+        bool isLasting = (_node.Ticks - since) * _node.Options.Raft.TickMilliseconds >= PatienceWithoutSpaceMs;
+        bool wouldFit = _diskUse.FileBytes > 0 && chunk.TotalBytes <= _node.Log.MeasureSpace() + _diskUse.FileBytes;
+        string? report = isLasting && wouldFit && !IsIndispensable
+            ? $"It cannot catch up: {failure.Message} They fit without this replica's outdated files. {DamageRemedy}"
+            : null;
+        _transferWithoutSpace = (Core.Applied, since, report);
     }
 }

@@ -175,7 +175,7 @@ internal sealed partial class Replica : ReplicaPort
         _waitsToApply = false;
         if (_disk is not null) Preload(_disk);
         Core.OnStorageStalled(isDiskStalled);
-        Core.OnStorageFull((isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)) || IsOnlyFullVoter);
+        Core.OnStorageFull(WatchReserve(ticks) || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
         for (int i = 0; i < ticks; i++) Core.Tick();
         PassTime(ticks);
     }
@@ -344,7 +344,7 @@ internal sealed partial class Replica : ReplicaPort
     {
         Group = Core.Group,
         Self = Core.Self,
-        Failure = Failure,
+        Failure = Failure ?? TransferObstacle,
         Damage = Damage,
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.
         DiskFull = !HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead),

@@ -9,7 +9,7 @@ public sealed record ReplicaState
     /// <summary>Its member id.</summary>
     public required MemberId Self { get; init; }
 
-    /// <summary>The reason why it has stopped, or null while it runs.</summary>
+    /// <summary>The reason why it has stopped, or why it must be rebuilt to catch up; otherwise null.</summary>
     public string? Failure { get; init; }
 
     /// <summary>Whether the log has too little space for large writes.</summary>

@@ -174,6 +174,27 @@ public sealed class HandoffDriverTests
         Assert.Equal(slows, effects.Exists(static effect => effect is { Kind: HandoffEffectKind.SlowWrites, DelayMs: > 0 }));
     }
 
+    [Theory]
+    [InlineData(4)]
+    [InlineData(24)]
+    public void LongLag_IsCaughtUp_AlthoughClientsWriteAsFastAsItIsSent(int clients)
+    {
+        const int StepMs = 10, DeltaBytes = 1 << 20, DeltaMs = 150, WriteMs = 10, ValueBytes = 16 << 10;
+        HandoffDriver driver = new(Source, HandoffDriverOptions.Default);
+        List<HandoffEffect> effects = [];
+        long lag = 500L * DeltaBytes, recorded = lag, asked = 1;
+        for (int now = 0, delayMs = 0; lag > 4 * DeltaBytes; now += StepMs)
+        {
+            Assert.InRange(now, 0, 3 * 500 * DeltaMs);
+            long written = (long)clients * ValueBytes * StepMs / (WriteMs + delayMs);
+            (lag, recorded) = (lag + written, recorded + written);
+            if (now % DeltaMs == 0) (lag, asked) = (lag - DeltaBytes, asked + 1);
+            effects.Clear();
+            driver.Step(now, isLeader: true, [Exporting(lag)[0] with { Asked = asked, RecordedBytes = recorded }], View(), effects);
+            foreach (HandoffEffect slow in effects.Where(static one => one.Kind == HandoffEffectKind.SlowWrites)) delayMs = slow.DelayMs;
+        }
+    }
+
     [Fact]
     public void TheLastChunkIsNotFollowedByARest()
     {

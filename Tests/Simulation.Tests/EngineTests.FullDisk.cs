@@ -70,6 +70,15 @@ public sealed partial class EngineTests
     }
 
     [Fact]
+    public void TwoSmallDisksOfFive_DoNotStopTheGroup_AlthoughOneLeads()
+    {
+        StartSmall(nodes: 5);
+        foreach (SimulatedNode node in (SimulatedNode[])[Leader, Follower]) node.Disk.Capacity = Capacity / 4;
+        Fill(Capacity / 2, out string? refusal, retries: 5);
+        Assert.Null(refusal);
+    }
+
+    [Fact]
     public void TwoSmallFollowers_StopTheWrites_WhileTheyCanStillDelete()
     {
         StartSmall();
@@ -85,7 +94,7 @@ public sealed partial class EngineTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void FollowerWithoutSpaceForWhatItMissed_StopsForARebuild_OnlyIfThatWouldFit(bool wouldFit)
+    public void FollowerWithoutSpaceForWhatItMissed_AsksForARebuild_OnlyIfThatWouldFit(bool wouldFit)
     {
         StartSmall();
         int count = Fill(Capacity / 2, out _);
@@ -97,11 +106,16 @@ public sealed partial class EngineTests
         Fill(wouldFit ? Capacity / 3 : Capacity, out _);
         Assert.True(_cluster.Start(away));
         _world.RunFor(TimeSpan.FromSeconds(20));
-        Assert.Null(away.Failure("g1"));
+        Assert.Null(Failure());
         _world.RunFor(TimeSpan.FromSeconds(60));
-        if (wouldFit) Assert.Contains("They fit without this replica's outdated files", away.Failure("g1"), StringComparison.Ordinal);
-        else Assert.Null(away.Failure("g1"));
-        ReadAll();
+        if (wouldFit) Assert.Contains("They fit without this replica's outdated files", Failure(), StringComparison.Ordinal);
+        else Assert.Null(Failure());
+
+        away.Disk.Capacity = 10 * Capacity;
+        Settle();
+        Assert.Null(Failure());
+
+        string? Failure() => away.ReplicaOf("g1")!.Describe().Failure;
     }
 
     // The log may keep one segment more on one node than on another. A real segment is a much smaller part of its disk, too.

@@ -220,6 +220,21 @@ public sealed partial class EngineTests
     }
 
     [Fact]
+    public void OneOfTwoVoters_KeepsItsVote_WithADamagedBlock()
+    {
+        Start(nodes: 2, scrubSeconds: 4);
+        Write(0, 400);
+        Settle();
+        SimulatedNode node = Follower;
+        Damage(node, shard: 0);
+        Assert.True(_world.RunUntil(() => node.ReplicaOf("g1")!.Damage is not null, Limit));
+        Assert.Contains($"remove-replica g1 {node.Name}", node.ReplicaOf("g1")!.Damage, StringComparison.Ordinal);
+        Write(5000, 200);
+        ReadAll();
+        Assert.Null(node.Failure("g1"));
+    }
+
+    [Fact]
     public void BelowVersion4_NoRunIsWritten_AndTheMigrationSurvivesAPowerFailureAtAnyOperation()
     {
         for (int crashAt = 0; Migrate(crashAt); crashAt += Depth.IsThorough ? 1 : 3) Assert.InRange(crashAt, 0, 2000);

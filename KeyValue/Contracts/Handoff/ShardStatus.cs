@@ -69,6 +69,9 @@ public sealed record ShardStatus
     /// <summary>Source, this replica only: the bytes of those operations.</summary>
     public long LagBytes { get; init; }
 
+    /// <summary>Source, this replica only: the bytes of all operations since the attempt began.</summary>
+    internal long RecordedBytes { get; init; }
+
     /// <summary>Source, this replica only: whether the destination said that the attempt failed.</summary>
     public bool PeerFailed { get; init; }
 }

@@ -30,6 +30,9 @@ internal sealed class OperationBacklog(long bufferBytes, long shardBytes) : IDis
     /// <summary>The next operations, if they are on disk; otherwise null.</summary>
     public StoredOperations? Stored => _stored.TryPeek(out StoredOperations? next) ? next : null;
 
+    /// <summary>The size of all operations since the start, in bytes.</summary>
+    public long AddedBytes { get; private set; }
+
     /// <summary>The size of the operations in memory, in bytes.</summary>
     public long MemoryBytes => _memoryBytes;
 
@@ -53,6 +56,7 @@ internal sealed class OperationBacklog(long bufferBytes, long shardBytes) : IDis
         _operations.Add(new RecordedOperation(new Slice(_block, _used, operation.Length), valueBytes));
         _used += operation.Length;
         _memoryBytes += operation.Length;
+        AddedBytes += operation.Length;
     }
 
     /// <summary>Drops the operations that the destination has.</summary>

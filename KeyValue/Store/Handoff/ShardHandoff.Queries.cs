@@ -110,6 +110,7 @@ internal sealed partial class ShardHandoff
             Owner = slot.Owner, OwnerEpoch = slot.OwnerEpoch, Keys = data.Keys, Bytes = data.Bytes, Seal = data.Seal,
             HasView = view is not null || IsOwnView(slot, phase), Asked = view?.Asked ?? 0,
             LagOperations = view is null ? 0 : view.Operations.Count - view.Operations.First, LagBytes = view?.Operations.Bytes ?? 0,
+            RecordedBytes = view?.Operations.AddedBytes ?? 0,
             PeerFailed = slot.Attempt > 0 && _failed[shard] == slot.Attempt && IsSource(phase),
         };
     }

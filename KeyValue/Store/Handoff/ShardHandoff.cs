@@ -31,6 +31,16 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
         return [.. unstored];
     }
 
+    /// <summary>The stored items that the views keep on disk.</summary>
+    public IEnumerable<StoredItems> ExportedItems
+    {
+        get
+        {
+            foreach (ExportView? view in _views)
+                if (view?.Image.Stored is { } items) yield return items;
+        }
+    }
+
     /// <summary>The memory that only the views keep in use, and the highest <see cref="OperationBacklog.Fill"/>.</summary>
     public (long PinnedBytes, double Fill) MeasureViews()
     {

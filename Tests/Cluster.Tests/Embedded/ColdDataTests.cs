@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,10 +50,30 @@ public sealed class ColdDataTests
         await Eventually.Holds("the shards have moved", async () =>
             (await controller.GetMapAsync(cancel)).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
         await CheckAsync(running, clerk);
+        string[] metrics = ["cache.size", "cache.hits", "cache.misses", "cache.cold_keys", "storage.reads", "storage.merges"];
+        Assert.Empty(metrics.Select(static name => $"quorleans.{name}").Except(MetricsAboveZero()));
 
         foreach (string node in Nodes) await running.Cluster.StopNodeAsync(node, abrupt: true, cancel);
         await Task.WhenAll(Nodes.Select(node => running.Cluster.StartNodeAsync(node, cancel)));
         await CheckAsync(running, clerk);
+    }
+
+    private static HashSet<string> MetricsAboveZero()
+    {
+        HashSet<string> names = [];
+        using MeterListener listener = new();
+        listener.InstrumentPublished = static (instrument, self) =>
+        {
+            if (instrument.IsObservable && instrument.Name.StartsWith("quorleans.", StringComparison.Ordinal))
+                self.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((instrument, value, _, _) =>
+        {
+            if (value > 0) names.Add(instrument.Name);
+        });
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return names;
     }
 
     private static string Key(int i) => string.Create(CultureInfo.InvariantCulture, $"k/{i:0000}");

@@ -131,6 +131,14 @@ public sealed class ClusterAssessmentTests
     }
 
     [Fact]
+    public void DamagedReplica_ThatKeepsServing_RaisesAnAlarmWithTheCause()
+    {
+        ClusterOverview overview = Healthy().Change("n2", static one => one with { Detail = "a block is damaged" }, "g1").Assess();
+        Assert.Equal(["replica-damaged"], overview.Kinds());
+        Assert.EndsWith("a block is damaged", overview.Alarms[0].Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Replica_HasNoVote_AfterItsRemoval_ThoughItStillRuns()
     {
         ClusterOverview overview = Healthy().Change("n1", static leader => leader with { Members = [Member("n1")] }, "g1").Assess();
