@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using Quorleans.Tests.Shared;
 using Spectre.Console;
 
 namespace Quorleans.Benchmarks.Handoff;
@@ -33,7 +34,18 @@ internal sealed class HandoffCommand : Command
         {
             if (result.GetValueOrDefault<int?>() is < 1 or > 100) result.AddError("--rounds must be 1 to 100.");
         });
-        SetAction(RunAsync);
+        SetAction(async (parsed, _) =>
+        {
+            using Interruption interruption = new();
+            try
+            {
+                return await RunAsync(parsed, interruption.Token);
+            }
+            catch (Exception) when (interruption.IsRequested)
+            {
+                return Interruption.ExitCode;
+            }
+        });
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
