@@ -1,5 +1,3 @@
-using Quorleans.Raft.Storage;
-
 namespace Quorleans.Raft.Node;
 
 // The reserve on the disks of a group with files. Deletions free space only through checkpoints and merges, which need the reserve. So the

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
+using Quorleans.GrainInterfaces;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -25,7 +26,7 @@ public sealed class AppsettingsTests : IDisposable
                 "Clustering": { "ProviderType": "Quorleans" },
                 "GrainStorage": { "Default": { "ProviderType": "Quorleans" } },
                 "Endpoints": { "AdvertisedIPAddress": "127.0.0.1", "SiloPort": {{port}}, "GatewayPort": {{port + 1}} },
-                "Quorleans": { "Nodes": ["127.0.0.1:{{port + 2}}"] }
+                "Quorleans": { "Nodes": ["127.0.0.1:{{port + 2}}"], "Zone": "west" }
               }
             }
             """), TestContext.Current.CancellationToken);
@@ -39,6 +40,7 @@ public sealed class AppsettingsTests : IDisposable
         await client.Services.GetRequiredService<IClerk>().PutAsync("greeting", "hello");
         Assert.Equal("hello", await silo.Services.GetRequiredService<IClerk>().GetStringAsync("greeting"));
         Assert.True(Directory.Exists(Path.Combine(_folder.Path, "quorleans", "n1")));
+        Assert.Equal("west", (await silo.Services.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>("n1").GetDetails()).Zone);
         await client.StopAsync(TestContext.Current.CancellationToken);
         await silo.StopAsync(TestContext.Current.CancellationToken);
     }

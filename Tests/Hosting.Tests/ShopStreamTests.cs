@@ -57,7 +57,7 @@ public sealed class ShopStreamTests : IDisposable
                 await Eventually.Holds("the shop answers", async () =>
                 {
                     Assert.False(processes[copy].HasExited, processes[copy].ToString());
-                    return (await _http.GetStringAsync(Page(copy, "/process"), Cancel)).Length > 0;
+                    return (await _http.GetStringAsync(Page(copy, "/readyz"), Cancel)).Length > 0;
                 });
             }
 

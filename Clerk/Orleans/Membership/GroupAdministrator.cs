@@ -14,7 +14,7 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StateTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
-    private const int RefusalsBelieved = 5;
+    private const int RefusalsBelieved = 5, QuestionsForADisk = 5;
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly HedgedCalls _calls = new(grains, gateways, time);
 
@@ -86,7 +86,14 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
 
     private async Task<Guid> FindDiskAsync(string group, string node, CancellationToken cancellationToken)
     {
-        ReplicaStatus? status = await AskAsync(group, node, cancellationToken).ConfigureAwait(false);
+        // A busy node, or one that has just started, may miss the first questions.
+        ReplicaStatus? status = null;
+        for (int i = 0; i < QuestionsForADisk && status is null; i++)
+        {
+            if (i > 0) await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
+            status = await AskAsync(group, node, cancellationToken).ConfigureAwait(false);
+        }
+
         if (status is null) throw new MembershipException($"Node {node} is not up, or there is no such node. Start it first: its replica must be able to catch up.");
         if (status.Condition == ReplicaCondition.Corrupt) throw new MembershipException($"Node {node} cannot take a replica: {status.Detail}");
         return status.NodeId;

@@ -11,7 +11,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>Silos of an application in the tests' process that no list of nodes names, and their common log.</summary>
 internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
 {
-    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan Limit = Eventually.Timeout;
     private readonly TestDirectory _root = TestDirectory.OnDisk();
     private readonly ConcurrentDictionary<Silo, bool> _silos = [];
     private readonly ConcurrentQueue<string> _log = [];
