@@ -19,7 +19,11 @@ internal sealed class HandoffCommand : Command
     private readonly Option<int?> _moves = new("--moves") { Description = "How many moves: by default 20 of the large shard, 100 under crashes.", HelpName = "N" };
     private readonly Option<double?> _seconds = new("--seconds") { Description = "How long each throughput round lasts: by default 5 where the disk sets the pace, 3 where the processors do.", HelpName = "S" };
     private readonly Option<int?> _rounds = new("--rounds") { Description = "How many throughput rounds of each; medians count. By default 5 where the disk sets the pace, 15 where the processors do.", HelpName = "N" };
-    private readonly Option<int?> _clients = new("--clients") { Description = "How many callers write in the throughput rounds, 256 by default.", HelpName = "N" };
+    private readonly Option<int?> _clients = new("--clients")
+    {
+        Description = "How many callers write: by default 256 in the throughput rounds, 4 during the large move.", HelpName = "N",
+    };
+
 
     public HandoffCommand()
         : base("handoff", "Measure moves of shards and the throughput of several groups, on three nodes in this process. About fifteen minutes; status 1 when a mark is missed.")
@@ -29,6 +33,10 @@ internal sealed class HandoffCommand : Command
         _moves.Validators.Add(static result =>
         {
             if (result.GetValueOrDefault<int?>() is <= 0) result.AddError("--moves must be 1 or more.");
+        });
+        _clients.Validators.Add(static result =>
+        {
+            if (result.GetValueOrDefault<int?>() is < 1 or > 10_000) result.AddError("--clients must be 1 to 10000.");
         });
         _rounds.Validators.Add(static result =>
         {
@@ -62,7 +70,8 @@ internal sealed class HandoffCommand : Command
             marks.AddRange(await pause.RunAsync(cancellationToken));
         }
 
-        if (only.Contains("large")) marks.AddRange(await new LargeMove(quick ? 200 : 2000, Say).RunAsync(cancellationToken));
+        if (only.Contains("large"))
+            marks.AddRange(await new LargeMove(quick ? 200 : 2000, parsed.GetValue(_clients) ?? 4, Say).RunAsync(cancellationToken));
         if (only.Contains("crashes"))
         {
             MovesUnderCrashes crashes = new() { Moves = parsed.GetValue(_moves) ?? (quick ? 10 : 100), Say = Say };

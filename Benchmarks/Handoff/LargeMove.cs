@@ -8,10 +8,11 @@ namespace Quorleans.Benchmarks.Handoff;
 
 /// <summary>Moves a shard that is many times larger than each node's memory while callers overwrite it, and checks every value.</summary>
 /// <param name="megabytes">The size of the shard.</param>
+/// <param name="writers">The number of callers.</param>
 /// <param name="say">Receives progress messages.</param>
-internal sealed class LargeMove(int megabytes, Action<string> say)
+internal sealed class LargeMove(int megabytes, int writers, Action<string> say)
 {
-    private const int Shard = 5, ValueBytes = 16_000, Loaders = 64, Writers = 4;
+    private const int Shard = 5, ValueBytes = 16_000, Loaders = 64;
     private const long NodeBudget = 256 << 20;
 
     private readonly string _tag = KeyPicker.TagOf(Shard);
@@ -31,11 +32,11 @@ internal sealed class LargeMove(int megabytes, Action<string> say)
         ParallelOptions parallel = new() { MaxDegreeOfParallelism = Loaders, CancellationToken = cancellationToken };
         await Parallel.ForAsync(0, _rounds.Length, parallel, async (i, cancel) => await clerk.PutAsync(KeyOf(i), ValueOf(i), cancel));
 
-        say($"moving it while {Writers} callers overwrite it");
+        say($"moving it while {writers} callers overwrite it");
         int owner = (await cluster.Client.Shards.GetMapAsync(cancellationToken)).Shards[Shard].Owner;
         long started = Stopwatch.GetTimestamp();
         Task move = cluster.MoveAsync(new ShardId(Shard), owner == 1 ? 2 : 1, TimeSpan.FromHours(1), cancellationToken);
-        List<double>[] waits = await Task.WhenAll(Enumerable.Range(0, Writers).Select(n => WriteAsync(clerk, n, move, cancellationToken)));
+        List<double>[] waits = await Task.WhenAll(Enumerable.Range(0, writers).Select(n => WriteAsync(clerk, n, move, cancellationToken)));
         await move;
         TimeSpan took = Stopwatch.GetElapsedTime(started);
 
@@ -60,11 +61,11 @@ internal sealed class LargeMove(int megabytes, Action<string> say)
         List<double> waits = [];
         for (Random random = new(writer); !move.IsCompleted;)
         {
-            int i = (random.Next(_rounds.Length / Writers) * Writers) + writer;
+            int i = (random.Next(_rounds.Length / writers) * writers) + writer;
             _rounds[i]++;
             long started = Stopwatch.GetTimestamp();
             await clerk.PutAsync(KeyOf(i), ValueOf(i), cancellationToken);
-            if (writer == 0 && waits.Count % 2000 == 1999) say($"about {(long)waits.Count * Writers * ValueBytes / 1_000_000} MB written");
+            if (writer == 0 && waits.Count % 2000 == 1999) say($"about {(long)waits.Count * writers * ValueBytes / 1_000_000} MB written");
             waits.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         }
 

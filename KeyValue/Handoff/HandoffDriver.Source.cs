@@ -67,7 +67,8 @@ public sealed partial class HandoffDriver
     /// </summary>
     private void WatchLag(long nowMs, MoveWork work, ShardStatus shard, List<HandoffEffect> effects)
     {
-        bool isLong = shard.Asked > 0 && shard.LagBytes > LongLagBytes;
+        // The stricter rule holds until the freeze. The lag would otherwise stay at the border between the two.
+        bool isLong = work.HadLongLag = shard.Asked > 0 && (work.HadLongLag || shard.LagBytes > LongLagBytes);
         if (nowMs - work.LagAtMs < options.LagSampleMs * (isLong ? LongSampleTimes : 1)) return;
         bool first = work.LagAtMs == MoveWork.Never;
         bool shrinks = work.LagBytes - shard.LagBytes > (isLong ? shard.RecordedBytes - work.RecordedBytes : 0);

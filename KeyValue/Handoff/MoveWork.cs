@@ -65,6 +65,9 @@ internal sealed class MoveWork(ShardMove move)
 
     public long LagAtMs { get; set; } = Never;
 
+    /// <summary>Source: whether the lag of this attempt was long at any time after the copy.</summary>
+    public bool HadLongLag { get; set; }
+
     public int SlowMs { get; set; }
 
     /// <summary>Destination: whether the source has reported progress since the pending request was sent.</summary>

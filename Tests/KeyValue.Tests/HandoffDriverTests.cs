@@ -176,21 +176,23 @@ public sealed class HandoffDriverTests
 
     [Theory]
     [InlineData(4)]
-    [InlineData(24)]
-    public void LongLag_IsCaughtUp_AlthoughClientsWriteAsFastAsItIsSent(int clients)
+    [InlineData(16)]
+    public void LongLag_EndsInTheFreeze_AlthoughClientsWriteAsFastAsItIsSent(int clients)
     {
-        const int StepMs = 10, DeltaBytes = 1 << 20, DeltaMs = 150, WriteMs = 10, ValueBytes = 16 << 10;
+        // A delta is a part of the lag. Large ones carry 7 MB a second, and the smallest ones 3 MB.
+        const int StepMs = 10, WriteMs = 4, ValueBytes = 16 << 10;
         HandoffDriver driver = new(Source, HandoffDriverOptions.Default);
         List<HandoffEffect> effects = [];
-        long lag = 500L * DeltaBytes, recorded = lag, asked = 1;
-        for (int now = 0, delayMs = 0; lag > 4 * DeltaBytes; now += StepMs)
+        long lag = 500 << 20, recorded = lag, asked = 1;
+        for (int now = 0, sentAt = 0, delayMs = 0; !effects.Exists(static one => one.Kind == HandoffEffectKind.Propose); now += StepMs)
         {
-            Assert.InRange(now, 0, 3 * 500 * DeltaMs);
-            long written = (long)clients * ValueBytes * StepMs / (WriteMs + delayMs);
+            Assert.InRange(now, 0, 300_000);
+            long written = (long)clients * ValueBytes * StepMs / (WriteMs + delayMs), delta = Math.Clamp(lag / 128, 30_000, 1 << 20);
             (lag, recorded) = (lag + written, recorded + written);
-            if (now % DeltaMs == 0) (lag, asked) = (lag - DeltaBytes, asked + 1);
+            if (now - sentAt >= Math.Max(StepMs, delta / 7000)) (lag, asked, sentAt) = (Math.Max(0, lag - delta), asked + 1, now);
+            ShardStatus status = Exporting(lag)[0] with { Asked = asked, RecordedBytes = recorded, LagOperations = lag / ValueBytes };
             effects.Clear();
-            driver.Step(now, isLeader: true, [Exporting(lag)[0] with { Asked = asked, RecordedBytes = recorded }], View(), effects);
+            driver.Step(now, isLeader: true, [status], View(), effects);
             foreach (HandoffEffect slow in effects.Where(static one => one.Kind == HandoffEffectKind.SlowWrites)) delayMs = slow.DelayMs;
         }
     }
