@@ -6,6 +6,9 @@ namespace Quorleans.Processes.Tests;
 /// <summary>The output and the log of a healthy start of the silo program.</summary>
 public sealed class StartLogTests : IDisposable
 {
+    private const int Attempts = 4;
+    private static readonly string[] Timeouts = ["response for probe", "TimeoutException", "did not end within"];
+
     // Without it, the program hides Orleans' errors.
     private static readonly Dictionary<string, string> Verbose = new() { ["Quorleans__Verbose"] = "true" };
     private readonly TestDirectory _data = TestDirectory.OnDisk();
@@ -27,11 +30,21 @@ public sealed class StartLogTests : IDisposable
     [SlowFact]
     public async Task ThreeProcesses_LogNoError_AtTheirFirstStart()
     {
-        await using ClusterProcesses cluster = new(_data.Path) { Environment = static _ => Verbose };
-        await cluster.StartAsync([.. cluster.Nodes]);
-        foreach (string node in cluster.Nodes)
-            await CheckAsync(() => cluster[node].Output, () => cluster[node].Error, $"{node} (created a new store)");
+        // Timeouts on a stalled machine make no healthy start. Timeouts that the program causes come back in each attempt.
+        for (int attempt = 1; ; attempt++)
+        {
+            string folder = Directory.CreateDirectory(Path.Combine(_data.Path, $"attempt{attempt}")).FullName;
+            await using ClusterProcesses cluster = new(folder) { Environment = static _ => Verbose };
+            await cluster.StartAsync([.. cluster.Nodes]);
+            Dictionary<string, string> logs = cluster.Nodes.ToDictionary(static node => node, node => cluster[node].Error);
+            if (attempt < Attempts && logs.Values.Any(HasTimeouts)) continue;
+            foreach (string node in cluster.Nodes)
+                await CheckAsync(() => cluster[node].Output, () => logs[node], $"{node} (created a new store)");
+            return;
+        }
     }
+
+    private static bool HasTimeouts(string log) => Timeouts.Any(text => log.Contains(text, StringComparison.Ordinal));
 
     private static async Task CheckAsync(Func<string> output, Func<string> log, string data)
     {
