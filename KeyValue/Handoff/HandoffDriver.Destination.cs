@@ -116,7 +116,7 @@ public sealed partial class HandoffDriver
                 work.Next = answer.To;
                 work.NextPullMs = nowMs;
 
-                // Still larger ones belong to a long lag, during which writes are delayed.
+                // Deltas above twice the usual size mean a long lag. They do not pause, because clients are being delayed.
                 int bytes = answer.Content.Length;
                 work.IsFullDelta = bytes > options.Limits.DeltaBytes / 2 && bytes <= 2L * options.Limits.DeltaBytes;
                 break;

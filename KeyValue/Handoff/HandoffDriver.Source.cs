@@ -2,7 +2,7 @@ namespace Quorleans.KeyValue.Handoff;
 
 public sealed partial class HandoffDriver
 {
-    // A long lag falls in large steps, so its samples are longer. Its writes may be delayed more, because it would otherwise last for ever.
+    // A long lag falls in large steps, so it is sampled less often. Writes may be delayed more, or the move would never end.
     private const int LongLagBytes = 4 << 20, LongSampleTimes = 10, LongSlowTimes = 8;
 
     private void StepSource(long nowMs, in MoveOrder order, ShardStatus shard, List<HandoffEffect> effects)
@@ -67,7 +67,7 @@ public sealed partial class HandoffDriver
     /// </summary>
     private void WatchLag(long nowMs, MoveWork work, ShardStatus shard, List<HandoffEffect> effects)
     {
-        // The stricter rule holds until the freeze. The lag would otherwise stay at the border between the two.
+        // The rule for long lags holds until the freeze. Heavy writers would otherwise keep the lag near LongLagBytes.
         bool isLong = work.HadLongLag = shard.Asked > 0 && (work.HadLongLag || shard.LagBytes > LongLagBytes);
         if (nowMs - work.LagAtMs < options.LagSampleMs * (isLong ? LongSampleTimes : 1)) return;
         bool first = work.LagAtMs == MoveWork.Never;

@@ -13,7 +13,7 @@ internal sealed partial class Replica
     /// <summary>Whether clients' writes would take the space that merges need. A log that reuses its segments would never notice.</summary>
     private bool LacksReserve => _diskUse.MergeReserve > 0 && _node.StillLacksReserve();
 
-    // It looks twice, because a deletion of files may end in between.
+    // LacksReserve is read twice, because a deletion of files may end in between.
     private DiskRoom DiskRoom => !LacksReserve ? DiskRoom.Enough : _node.MakesSpace || !LacksReserve ? DiskRoom.Freeing : DiskRoom.Full;
 
     /// <summary>Whether this disk is about as full as an equal one without a reserve. Replicas differ by their dead data.</summary>
