@@ -13,6 +13,7 @@ public sealed class DiskFullTests(ITestOutputHelper output)
     public async Task ASmallDisk_LastsForManyWrites_AndAFullOneTakesWritesAgainAfterDeletions_AlsoAfterARestart(int nodes, int mebibytes)
     {
         const int bytes = 600_000;
+        int kept = 0;
         using TestDirectory home = TestDirectory.OnDisk();
         TestDirectory[] disks = [.. Enumerable.Range(0, nodes).Select(_ => TestDirectory.OnSmallFileSystem(mebibytes))];
         try
@@ -20,7 +21,6 @@ public sealed class DiskFullTests(ITestOutputHelper output)
             await using HostedCluster cluster = new(home.Path, [.. NodePlace.OnLoopback(nodes).Select((place, i) => place with { Data = Path.Combine(disks[i].Path, "data") })]);
             string[] all = [.. cluster.Nodes];
             await cluster.StartAsync(all);
-            int kept = 0;
             await using (TestClient client = await TestClient.ConnectAsync(cluster))
             {
                 // More than the disk's size, but only 3 MB are alive.
@@ -28,26 +28,19 @@ public sealed class DiskFullTests(ITestOutputHelper output)
                 for (int i = 0; i < 150; i += 5) await Task.WhenAll(Enumerable.Range(0, 5).Select(key => client.Clerk.PutAsync(Key(key), new byte[bytes])));
                 output.WriteLine($"150 writes took {Stopwatch.GetElapsedTime(start).TotalSeconds:F1} s");
 
-                ClerkException? refusal = null;
-                while (refusal is null)
+                // A merge may free some space between a refusal and the status.
+                await Eventually.Holds("writes are refused, and the status says why", async () =>
                 {
-                    Assert.InRange(kept, 0, 2 * mebibytes);
-                    try
-                    {
-                        await client.Clerk.PutAsync(Key(kept), new byte[bytes]);
-                        kept++;
-                    }
-                    catch (ClerkException e) when (e.Error == ClerkError.DiskFull)
-                    {
-                        refusal = e;
-                    }
-                }
+                    string refusal = await FillAsync(client.Clerk);
+                    output.WriteLine($"{kept} values were taken, then: {refusal}");
 
-                output.WriteLine($"{kept} values were taken, then: {refusal.Message}");
-                Assert.Contains(disks, disk => refusal.Message.Contains(disk.Path, StringComparison.Ordinal));
-                Assert.Equal(bytes, (await client.Clerk.GetAsync(Key(1))).Value.Length);
-                ClientRun status = await cluster.ClientAsync("status");
-                Assert.True(status.Output.Contains("DiskFull", StringComparison.Ordinal), status.Output + status.Error);
+                    // The leader knows its own folder, and of a follower only the name.
+                    Assert.True(all.Zip(disks).Any(node =>
+                        refusal.Contains($"Node {node.First} has no space left for its log in {node.Second.Path}", StringComparison.Ordinal)
+                        || refusal.Contains($"Node {node.First}, which has a replica of", StringComparison.Ordinal)), refusal);
+                    Assert.Equal(bytes, (await client.Clerk.GetAsync(Key(1))).Value.Length);
+                    return (await cluster.ClientAsync("status")).Output.Contains("DiskFull", StringComparison.Ordinal);
+                });
                 for (int i = 2; i < kept; i += 2) Assert.True(await client.Clerk.DeleteAsync(Key(i)));
             }
 
@@ -70,6 +63,22 @@ public sealed class DiskFullTests(ITestOutputHelper output)
         finally
         {
             foreach (TestDirectory disk in disks) disk.Dispose();
+        }
+
+        async Task<string> FillAsync(IClerk clerk)
+        {
+            for (; ; kept++)
+            {
+                Assert.InRange(kept, 0, 2 * mebibytes);
+                try
+                {
+                    await clerk.PutAsync(Key(kept), new byte[bytes]);
+                }
+                catch (ClerkException e) when (e.Error == ClerkError.DiskFull)
+                {
+                    return e.Message;
+                }
+            }
         }
 
         static byte[] Key(int number) => BitConverter.GetBytes(number);
