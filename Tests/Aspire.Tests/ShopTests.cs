@@ -14,6 +14,8 @@ namespace Quorleans.Aspire.Tests;
 /// <summary>The Shop's AppHost with real processes.</summary>
 public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
 {
+    // Aspire's own range overlaps the ports that other test projects have claimed but do not listen on at the moment.
+    private const string OwnPorts = "ASPIRE_PROXYLESS_ENDPOINT_PORT_RANGE=31100-32767";
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
     private readonly ConcurrentQueue<string> _log = [];
 
@@ -59,13 +61,24 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
     void ILogger.Log<TState>(LogLevel level, EventId id, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         _log.Enqueue($"{formatter(state, exception)} {exception?.Message}");
 
-    private static async Task AddAsync(HttpClient shop, string product)
+    // A request may reach a replica that is still starting: the resource is healthy as soon as one replica is.
+    private static Task<TimeSpan> AddAsync(HttpClient shop, string product) => Eventually.Holds($"the shop adds {product}", async () =>
     {
         using HttpResponseMessage response = await shop.PostAsync(new Uri($"/carts/ada/items/{product}", UriKind.Relative), null, Stop);
-        response.EnsureSuccessStatusCode();
-    }
+        return response.EnsureSuccessStatusCode().IsSuccessStatusCode;
+    });
 
-    private static Task<string> ReadAsync(HttpClient shop) => shop.GetStringAsync(new Uri("/carts/ada", UriKind.Relative), Stop);
+    // Only a failed request is repeated. The first cart that the shop shows counts.
+    private static async Task<string> ReadAsync(HttpClient shop)
+    {
+        string cart = "";
+        await Eventually.Holds("the shop shows the cart", async () =>
+        {
+            cart = await shop.GetStringAsync(new Uri("/carts/ada", UriKind.Relative), Stop);
+            return true;
+        });
+        return cart;
+    }
 
     // The test's process takes the place of a client's project. SettingsTests shows that clients get these settings.
     private static async Task UseClientAsync(IResource web, DistributedApplicationExecutionContext mode, int processes)
@@ -76,6 +89,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
         builder.Configuration.AddInMemoryCollection(settings.Where(setting => common.Contains(setting.Key)));
         builder.Configuration["Orleans:Quorleans:Join"] = $"127.0.0.1:{settings["Orleans:Quorleans:Port"]}";
         builder.UseOrleansClient();
+        builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = Eventually.Timeout);
         using IHost client = builder.Build();
         await client.StartAsync(Stop);
         await client.Services.GetRequiredService<IClerk>().PutAsync("from", "client", Stop);
@@ -88,7 +102,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
     {
         await using IDistributedApplicationTestingBuilder builder = await DistributedApplicationTestingBuilder
             .CreateAsync<Projects.Quorleans_Samples_Shop_AppHost>(
-                [$"Replicas={replicas}", $"Quorleans:shop:DataDirectory={_folder.Path}"], Stop);
+                [$"Replicas={replicas}", $"Quorleans:shop:DataDirectory={_folder.Path}", OwnPorts], Stop);
         builder.Services.AddLogging(logging => logging.ClearProviders().AddProvider(this));
         await using DistributedApplication app = await builder.BuildAsync(Stop);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(Stop);
