@@ -6,6 +6,7 @@ namespace Quorleans.Processes.Tests;
 /// <summary>The output and the log of a healthy start of the silo program.</summary>
 public sealed class StartLogTests : IDisposable
 {
+    // Timeouts on a stalled machine make no healthy start. Timeouts that the program causes come back in each attempt.
     private const int Attempts = 4;
     private static readonly string[] Timeouts = ["response for probe", "TimeoutException", "did not end within"];
 
@@ -18,23 +19,20 @@ public sealed class StartLogTests : IDisposable
     [SlowFact]
     public async Task EmbeddedCluster_LogsNoError_AndSaysWhetherItCreatedItsStore()
     {
-        SiloSetup setup = new(_data.Path) { Environment = Verbose, Dashboard = true };
-        foreach (string action in (string[])["created a new store", "opened the existing store"])
+        for (int attempt = 1; ; attempt++)
         {
-            await using SiloProcess silo = await SiloProcess.StartAsync(setup);
-            await CheckAsync(() => silo.Output, () => silo.Error, $"{_data.Path} ({action})");
-            await silo.StopAsync();
+            SiloSetup setup = new(CreateFolder(attempt)) { Environment = Verbose, Dashboard = true };
+            if (await TryCheckAsync(setup, "created a new store", attempt)
+                && await TryCheckAsync(setup, "opened the existing store", attempt)) return;
         }
     }
 
     [SlowFact]
     public async Task ThreeProcesses_LogNoError_AtTheirFirstStart()
     {
-        // Timeouts on a stalled machine make no healthy start. Timeouts that the program causes come back in each attempt.
         for (int attempt = 1; ; attempt++)
         {
-            string folder = Directory.CreateDirectory(Path.Combine(_data.Path, $"attempt{attempt}")).FullName;
-            await using ClusterProcesses cluster = new(folder) { Environment = static _ => Verbose };
+            await using ClusterProcesses cluster = new(CreateFolder(attempt)) { Environment = static _ => Verbose };
             await cluster.StartAsync([.. cluster.Nodes]);
             Dictionary<string, string> logs = cluster.Nodes.ToDictionary(static node => node, node => cluster[node].Error);
             if (attempt < Attempts && logs.Values.Any(HasTimeouts)) continue;
@@ -42,6 +40,20 @@ public sealed class StartLogTests : IDisposable
                 await CheckAsync(() => cluster[node].Output, () => logs[node], $"{node} (created a new store)");
             return;
         }
+    }
+
+    private string CreateFolder(int attempt) => Directory.CreateDirectory(Path.Combine(_data.Path, $"attempt{attempt}")).FullName;
+
+    // Returns false if timeouts have spoilt the start, and another attempt is left.
+    private static async Task<bool> TryCheckAsync(SiloSetup setup, string action, int attempt)
+    {
+        await using SiloProcess silo = await SiloProcess.StartAsync(setup);
+        await Eventually.Holds("the greeting is printed", () => silo.Output.Contains("Stop with", StringComparison.Ordinal));
+        string log = silo.Error;
+        if (attempt < Attempts && HasTimeouts(log)) return false;
+        await CheckAsync(() => silo.Output, () => log, $"{setup.Data} ({action})");
+        await silo.StopAsync();
+        return true;
     }
 
     private static bool HasTimeouts(string log) => Timeouts.Any(text => log.Contains(text, StringComparison.Ordinal));

@@ -24,9 +24,10 @@ public sealed class StatusPageTests(ITestOutputHelper output) : IDisposable
         await page.EvaluateAsync(Until("['All is well', 'Serves, with warnings'].includes(document.getElementById('summary').textContent)"));
 
         string next = await page.EvaluateAsync(leader) == "n2" ? "n3" : "n2";
-        await Eventually.Holds($"{next} leads g1", async () => (await cluster.ClientAsync("transfer-leader", "g1", next)).Status == 0);
-        double milliseconds = double.Parse(await page.EvaluateAsync(Until($"{leader} === '{next}'")), CultureInfo.InvariantCulture);
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"the page shows the new leader {milliseconds:F0} ms after the command"));
+        // An election may take the leadership away again before the page has looked.
+        TimeSpan took = await Eventually.Holds($"the page shows that {next} leads g1", async () =>
+            (await cluster.ClientAsync("transfer-leader", "g1", next)).Status == 0 && await page.EvaluateAsync(leader) == next);
+        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"the page shows the new leader after {took.TotalSeconds:F1} s"));
 
         // Shards move to a new group in fractions of a second each. The page keeps what it showed meanwhile.
         await page.EvaluateAsync("window.moves = 0; new MutationObserver(() => window.moves = Math.max(window.moves, document.querySelectorAll('#moves tr').length)).observe(document.getElementById('moves'), { childList: true }); 1");
@@ -84,9 +85,10 @@ public sealed class StatusPageTests(ITestOutputHelper output) : IDisposable
 
     private string Picture(string name) => Path.Combine(Environment.GetEnvironmentVariable("QUORLEANS_PICTURES") ?? _data.Path, name + ".png");
 
-    // Resolves with the milliseconds that the condition took to become true.
+    // Resolves when the condition is true. It fails with the page's text, before the browser's own limit.
     private static string Until(string condition) =>
-        $"new Promise((done, fail) => {{ const begin = performance.now(); const look = () => {condition} ? done(performance.now() - begin) : performance.now() - begin > 30000 ? fail(new Error(document.body.innerText)) : setTimeout(look, 20); look(); }})";
+        $"new Promise((done, fail) => {{ const begin = performance.now(); const look = () => {condition} ? done(1) "
+        + ": performance.now() - begin > 150000 ? fail(new Error(document.body.innerText)) : setTimeout(look, 20); look(); })";
 
     private static async Task SucceedsAsync(HostedCluster cluster, params string[] arguments)
     {

@@ -177,8 +177,9 @@ public sealed class TlsTests : IDisposable
         await RefusesAsync(cluster, shop, "User shop has the role write", ["node", "remove", "n2", "--force"], ["mr", "run", "--app", "wordcount", "--input", cluster.Config, "--output", Path.Combine(_data.Path, "out")]);
         await RefusesAsync(cluster, "bob:wrong", "the password is wrong", ["get", "k"]);
 
-        // The leader itself needs no transfer, so one of two nodes is refused.
-        ClientRun[] transfers = [await RunAsync(cluster, shop, "transfer-leader", "g1", "n1"), await RunAsync(cluster, shop, "transfer-leader", "g1", "n2")];
+        // The leader itself needs no transfer, and the autopilot may move the leadership to the next node between two commands.
+        List<ClientRun> transfers = [];
+        foreach (string node in cluster.Nodes) transfers.Add(await RunAsync(cluster, shop, "transfer-leader", "g1", node));
         Assert.Contains(transfers, static run => run.Error.Contains("User shop has the role write", StringComparison.Ordinal));
 
         // Nodes still recognize each other, also one that starts later.

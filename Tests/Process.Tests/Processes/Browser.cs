@@ -11,7 +11,7 @@ namespace Quorleans.Processes.Tests.Processes;
 internal sealed class Browser : IAsyncDisposable
 {
     private static readonly string[] Programs = ["chromium", "chromium-browser", "google-chrome"];
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = Eventually.Timeout;
     private readonly ChildProcess _process;
     private readonly ClientWebSocket _socket = new();
     private int _next;
