@@ -30,11 +30,13 @@ dotnet tool install quorleans --tool-path "$folder/tools" --configfile nuget.con
 program=$(find bin/Debug -name Counter -o -name Counter.exe | head -1)
 console() { "$folder/tools/quorleans" --gateway "localhost:$((port + 1))" "$@"; }
 for expected in 1 2 3; do
+  # The background job may empty the file later than the first grep reads the line of the last run.
+  : > output
   "$program" --Orleans:Endpoints:SiloPort=$port --Orleans:Endpoints:GatewayPort=$((port + 1)) > output & pid=$! pids=($!)
-  for _ in $(seq 300); do grep -q '^The counter is' output && break; sleep 0.1; done
+  for _ in $(seq 1200); do grep -q '^The counter is' output && break; kill -0 "$pid" 2>/dev/null || break; sleep 0.1; done
   grep -qx "The counter is $expected." output || { echo "The counter should be $expected."; cat output; exit 1; }
-  [ "$expected" = 1 ] || [ "$(console get runs)" = $((expected - 1)) ] || { echo "The console does not read its last write."; exit 1; }
-  console put runs "$expected"
+  [ "$expected" = 1 ] || [ "$(console --timeout 60 get runs)" = $((expected - 1)) ] || { echo "The console does not read its last write."; exit 1; }
+  console --timeout 60 put runs "$expected"
   kill -9 "$pid"
   wait "$pid" 2>/dev/null || true
 done
@@ -61,7 +63,7 @@ wait_for() {
   echo "Copy $1 does not count."; tail "output$1"; exit 1
 }
 pids=()
-for i in 1 2 3; do start $i; done
+for i in 1 2 3; do : > "output$i"; start $i; done
 for i in 1 2 3; do wait_for $i; done
 for i in 1 2 3; do
   kill -9 "${pids[$i]}"
@@ -74,9 +76,11 @@ if console backup refused.qbackup 2> refusal || ! grep 'uses TLS' refusal; then
   echo "A backup without the secret should fail, and say why."; cat refusal; exit 1
 fi
 export QUORLEANS_SECRET=$secret
-console backup saved.qbackup
+console --timeout 60 backup saved.qbackup
 ! grep -F -- "$secret" output[123] saved.qbackup || { echo "The secret is in a log or in the backup."; exit 1; }
-console put cluster works && [ "$(console get cluster)" = works ] && console status
+console --timeout 60 put cluster works
+[ "$(console --timeout 60 get cluster)" = works ] || { echo "The console does not read its write to the cluster."; exit 1; }
+console --timeout 60 status
 for pid in "${pids[@]}"; do kill -9 "$pid"; wait "$pid" 2>/dev/null || true; done
 
 # Each call returns the counter after its increment. Two equal numbers show a lost increment. A number that no call returned belongs to a call whose answer was lost.
