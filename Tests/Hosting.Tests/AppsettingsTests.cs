@@ -50,6 +50,7 @@ public sealed class AppsettingsTests : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { ContentRootPath = _folder.Path });
         // Their lines would hide the tests' results on the console.
         builder.Logging.ClearProviders();
+        builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = Eventually.Timeout);
         return builder;
     }
 }

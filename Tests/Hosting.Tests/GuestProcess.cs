@@ -47,11 +47,15 @@ internal sealed class GuestProcess : IAsyncDisposable
         return guest;
     }
 
-    /// <summary>Waits until it answers.</summary>
+    /// <summary>Waits until it answers from the store. The first operation may take longer than the application's Clerk waits.</summary>
     public async Task WaitReadyAsync()
     {
-        bool isUp = await Quorleans.Tests.Shared.Poll.UntilAsync(async () => _process.HasExited || await TryGetAsync("/greetings/x") is not null, Look, Quorleans.Tests.Shared.Eventually.Timeout);
+        bool isUp = await Quorleans.Tests.Shared.Poll.UntilAsync(
+            async () => _process.HasExited || (await AnswersAsync("/greetings/x") && await AnswersAsync("/counters/ready")),
+            Look, Quorleans.Tests.Shared.Eventually.Timeout);
         Assert.True(isUp && !_process.HasExited, $"The application is not up.\n{_process}");
+
+        async Task<bool> AnswersAsync(string path) => await TryGetAsync(path) is not null;
     }
 
     /// <summary>Adds a mark to a list.</summary>

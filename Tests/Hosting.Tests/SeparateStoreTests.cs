@@ -31,7 +31,7 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
     public async Task ApplicationWithoutOrleans_ReachesTheStoreByItsGateway()
     {
         ServiceCollection services = new();
-        services.AddQuorleansClerk(store.Gateway, static options => (options.ClusterId, options.ServiceId) = ("store", "store"));
+        services.AddQuorleansClerk(store.Gateway, UseStore);
         await using ServiceProvider provider = services.BuildServiceProvider();
         IClerk clerk = provider.GetRequiredService<IClerk>();
         await clerk.PutAsync("greeting", "hello");
@@ -60,7 +60,7 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
     public async Task MembershipTable_WithRowsOfManyDeadSilos_CanBeCleaned()
     {
         ServiceCollection services = new();
-        services.AddQuorleansClerk(store.Gateway, static options => (options.ClusterId, options.ServiceId) = ("store", "store"));
+        services.AddQuorleansClerk(store.Gateway, UseStore);
         await using ServiceProvider provider = services.BuildServiceProvider();
         ClerkMembershipTable table = new(provider.GetRequiredService<IClerk>(), new ClusterOptions { ClusterId = "many", ServiceId = "many" });
         await table.InitializeMembershipTable(tryInitTableVersion: true);
@@ -81,7 +81,7 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
     public async Task StoppingSilo_DoesNotWaitForAMembershipTableThatCannotBeReached()
     {
         ServiceCollection services = new();
-        services.AddQuorleansClerk(store.Gateway, static options => (options.ClusterId, options.ServiceId) = ("store", "store"));
+        services.AddQuorleansClerk(store.Gateway, UseStore);
         await using ServiceProvider provider = services.BuildServiceProvider();
         bool isLeaving = false;
         ClerkMembershipTable table = new(provider.GetRequiredService<IClerk>(), new ClusterOptions { ClusterId = "leaving", ServiceId = "leaving" }, () => isLeaving);
@@ -108,4 +108,7 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
         });
         Assert.Equal((0, "1 \n", ""), await ConsoleProcess.RunAsync(store.GatewayPort, "--cluster-id", "store", "get", "marks/console"));
     }
+
+    private static void UseStore(ClerkConnectionOptions options) =>
+        (options.ClusterId, options.ServiceId, options.Clerk.OperationTimeout) = ("store", "store", Eventually.Timeout);
 }

@@ -24,8 +24,9 @@ public sealed class ServiceIdTests
             IGrainStorage storage = silo.Services.GetRequiredService<IGrainStorage>();
             (GrainId cart, GrainState<string> state) = (GrainId.Create("cart", "ada"), new GrainState<string>("tea"));
             await storage.ReadStateAsync("state", cart, new GrainState<List<string>>());
-            if (writes) await storage.WriteStateAsync("state", GrainId.Create("cart", "bob"), state);
+            // The check runs in the background, and a state of the own service that overtakes its scan silences it.
             if (warning is not null) await silos.LogsAsync(warning);
+            if (writes) await storage.WriteStateAsync("state", GrainId.Create("cart", "bob"), state);
             await silo.StopAsync();
         }
     }

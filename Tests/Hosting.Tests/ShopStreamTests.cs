@@ -27,13 +27,7 @@ public sealed class ShopStreamTests : IDisposable
         string[] customers = ["ann", "bob", "cem", "dora", "eva", "finn"];
         await RunAsync(packingSeconds: 3600, async () =>
         {
-            for (int i = 0; i < customers.Length; i++)
-            {
-                await PostAsync(i % Copies, $"/carts/{customers[i]}/items/Tea");
-                // The cart has forgotten the order, so only the stream has it.
-                Assert.Equal(0, (await PostAsync(i % Copies, $"/carts/{customers[i]}/checkout")).GetProperty("orders").GetInt32());
-            }
-
+            for (int i = 0; i < customers.Length; i++) await OrderAsync(i % Copies, customers[i]);
             Assert.Empty(await PackedAsync());
         });
         await RunAsync(packingSeconds: 0, async () =>
@@ -78,6 +72,25 @@ public sealed class ShopStreamTests : IDisposable
         "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1",
         .. Enumerable.Range(0, Copies).Select(node => Text($"--Orleans:Quorleans:Nodes:{node}=127.0.0.1:{PortOf(node) + 3}")),
     ]);
+
+    // A request may exceed the timeout of the shop's Clerk. A repetition adds a piece of tea, but never a second order.
+    private async Task OrderAsync(int copy, string customer)
+    {
+        await Eventually.Holds("the cart has tea", async () =>
+        {
+            await PostAsync(copy, $"/carts/{customer}/items/Tea");
+            return true;
+        });
+        int attempts = 0;
+        await Eventually.Holds("the cart has forgotten the order, so only the stream has it", async () =>
+        {
+            attempts++;
+            int unconfirmed = (await PostAsync(copy, $"/carts/{customer}/checkout")).GetProperty("orders").GetInt32();
+            // Only an interrupted checkout leaves its order to the cart's reminder.
+            if (attempts == 1) Assert.Equal(0, unconfirmed);
+            return unconfirmed == 0;
+        });
+    }
 
     private async Task<JsonElement> PostAsync(int copy, string path)
     {

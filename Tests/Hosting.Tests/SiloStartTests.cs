@@ -202,6 +202,7 @@ public sealed class SiloStartTests : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { ContentRootPath = _folder.Path });
         builder.Logging.ClearProviders();
         if (log is not null) builder.Logging.AddProvider(log);
+        builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = Eventually.Timeout);
         builder.Configuration["Orleans:Endpoints:AdvertisedIPAddress"] = "127.0.0.1";
         builder.Configuration["Orleans:Endpoints:SiloPort"] = port.ToString(CultureInfo.InvariantCulture);
         builder.Configuration["Orleans:Endpoints:GatewayPort"] = (port + 1).ToString(CultureInfo.InvariantCulture);

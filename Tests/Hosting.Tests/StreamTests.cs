@@ -22,7 +22,7 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
     {
         await using GuestCluster cluster = new(_folder.Path) { Settings = ["Orleans:Streaming:Events:ProviderType=Quorleans"] };
         await cluster.StartAsync(0, 1, 2);
-        for (int stream = 0; stream < Streams; stream++) await cluster[0].PostAsync(Text($"/events/s{stream}/subscribe"));
+        for (int stream = 0; stream < Streams; stream++) await SubscribeAsync(cluster[0], stream);
         using CancellationTokenSource stop = new();
         Task[] producers = [.. Enumerable.Range(0, Streams).Select(stream => Task.Run(() => ProduceAsync(cluster, stream, stop.Token)))];
         try
@@ -73,6 +73,13 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
     }
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+
+    // The first requests may time out. A second subscription only repeats events, which every stream may do.
+    private static Task<TimeSpan> SubscribeAsync(GuestProcess guest, int stream) => Eventually.Holds("the grain subscribes", async () =>
+    {
+        await guest.PostAsync(Text($"/events/s{stream}/subscribe"));
+        return true;
+    });
 
     private static async Task<int[]> ReadAsync(GuestCluster cluster, string kind, int stream) =>
         Array.ConvertAll(

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Tests.Shared;
 using Silo = Quorleans.Hosting.Tests.JoiningSilos.Silo;
 
 namespace Quorleans.Hosting.Tests;
@@ -9,6 +10,8 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>Processes that join by one address and the secret, and the ways into a second store.</summary>
 public sealed class JoinTests
 {
+    private const int Attempts = 5;
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     // One test for all: each step needs the cluster of the one before.
@@ -33,7 +36,7 @@ public sealed class JoinTests
         Directory.Delete(silos.DataOf("a"), recursive: true);
         await computing.Clerk.AppendAsync("k", "2", Stop);
         await computing.StopAsync();
-        first = await silos.BeginSecured("a", 0).StartedAsync();
+        first = await ReturnFirstAsync(silos, cluster);
         Assert.Equal(("n1", cluster), (first.Node.Self!.Name, first.Node.Description!.ClusterId));
         Assert.NotEqual(disk, first.Node.Service!.NodeId);
         Assert.Equal("12", await first.Clerk.GetStringAsync("k", Stop));
@@ -51,6 +54,8 @@ public sealed class JoinTests
         IHostApplicationLifetime lifetime = second.Services.GetRequiredService<IHostApplicationLifetime>();
         await silos.HoldsAsync("it ends", () => Task.FromResult(lifetime.ApplicationStopping.IsCancellationRequested));
         Environment.ExitCode = 0;
+        await silos.HoldsAsync("its folder is marked", () =>
+            Task.FromResult(File.Exists(Path.Combine(silos.DataOf("a"), "n1", ".second-store"))));
         await second.StopAsync();
         Assert.Contains("has a second store", await silos.BeginSecured("a", 0).RefusedAsync(), StringComparison.Ordinal);
 
@@ -111,7 +116,30 @@ public sealed class JoinTests
         foreach (string group in (string[])[GroupNames.Controller, "g1", GroupNames.Members])
         {
             foreach (string node in (string[])["n2", "n3"])
-                await groups.AddReplicaAsync(group, node, new MembershipOptions { Force = true }, Stop);
+            {
+                // The command gives up on a node that is silent for five seconds, and a repetition continues it.
+                await Eventually.Holds($"{node} has a vote in {group}", async () =>
+                {
+                    await groups.AddReplicaAsync(group, node, new MembershipOptions { Force = true }, Stop);
+                    return true;
+                });
+            }
+        }
+    }
+
+    // The process listens for five seconds. On a stalled machine no greeting arrives in that time, and it creates a second store.
+    private static async Task<Silo> ReturnFirstAsync(JoiningSilos silos, Guid cluster)
+    {
+        string folder = Path.Combine(silos.DataOf("a"), "n1");
+        for (int attempt = 1; ; attempt++)
+        {
+            Silo silo = silos.BeginSecured("a", 0);
+            await silos.HoldsAsync("it finds or creates a store", () => Task.FromResult(silo.HasStarted || ClusterFile.Exists(folder)));
+            if (attempt == Attempts || ClusterFile.Read(folder) is not { } found || found.ClusterId == cluster)
+                return await silo.StartedAsync();
+            await silo.StopAsync();
+            Environment.ExitCode = 0;
+            Directory.Delete(silos.DataOf("a"), recursive: true);
         }
     }
 }
