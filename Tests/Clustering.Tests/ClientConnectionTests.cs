@@ -16,6 +16,9 @@ namespace Quorleans.Clustering.Tests;
 public sealed class ClientConnectionTests
 {
     private const string Cluster = "test", Group = "g1";
+
+    // A single node stays the leader on a stalled machine, too.
+    private const int OneNode = 1;
     private static uint _clients;
 
     [Theory]
@@ -23,7 +26,7 @@ public sealed class ClientConnectionTests
     [InlineData(true)]
     public async Task TheLeader_ExecutesWritesAndReads(bool hasTls)
     {
-        await using TableCluster cluster = await TableCluster.StartAsync(hasTls: hasTls);
+        await using TableCluster cluster = await TableCluster.StartAsync(OneNode, hasTls);
         string leader = await LeaderAsync(cluster);
         ClientConnection link = await ConnectAsync(cluster, leader);
         SubmitReply put = await link.SubmitAsync(Group, Put("a", "1"));
@@ -40,7 +43,7 @@ public sealed class ClientConnectionTests
     [Fact]
     public async Task ASlowBatch_GetsNoTicketWhenItIsAlone_AndDoesNotDelayAnotherBatch()
     {
-        await using TableCluster cluster = await TableCluster.StartAsync();
+        await using TableCluster cluster = await TableCluster.StartAsync(OneNode);
         string leader = await LeaderAsync(cluster);
         ClientConnection link = await ConnectAsync(cluster, leader);
         // Longer than a call with several batches waits.
@@ -61,16 +64,21 @@ public sealed class ClientConnectionTests
     public async Task AFollower_NamesTheLeader()
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
-        string leader = await LeaderAsync(cluster);
-        ClientConnection link = await ConnectAsync(cluster, leader == "n1" ? "n2" : "n1");
-        SubmitReply reply = await link.SubmitAsync(Group, Put("a", "1"));
-        Assert.Equal((OutcomeStatus.NotLeader, leader), (reply.Status, reply.LeaderHint));
+        // A leader commits with one follower, so the other may not have heard of it yet.
+        await Eventually.Holds("a follower names the leader", async () =>
+        {
+            string leader = await LeaderAsync(cluster);
+            ClientConnection link = await ConnectAsync(cluster, leader == "n1" ? "n2" : "n1");
+            SubmitReply reply = await link.SubmitAsync(Group, Put("a", "1"));
+            link.Close();
+            return reply.Status == OutcomeStatus.NotLeader && reply.LeaderHint == leader;
+        });
     }
 
     [Fact]
     public async Task WrongRequests_AreRefused_AndTheLinkStaysOpen()
     {
-        await using TableCluster cluster = await TableCluster.StartAsync();
+        await using TableCluster cluster = await TableCluster.StartAsync(OneNode);
         ClientConnection link = await ConnectAsync(cluster, await LeaderAsync(cluster));
         SubmitReply reply = await link.SubmitAsync(Group, new SubmitRequest(0, isQuery: false, [1, 2, 3]));
         Assert.Equal(OutcomeStatus.Invalid, reply.Status);

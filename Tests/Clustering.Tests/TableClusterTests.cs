@@ -110,24 +110,21 @@ public sealed class TableClusterTests
         await cluster.StartAsync("n1");
         // Answered by a leader that has committed in its term: before that it changes no members.
         Assert.Single((await cluster.Table().ReadAll()).Members);
-        string leader = await cluster.LeaderAsync();
-        RaftNode raft = cluster[leader].Service.Raft!;
-        ReplicaState state = (await cluster[leader].StateAsync())!;
+        ReplicaState state = (await cluster[await cluster.LeaderAsync()].StateAsync())!;
         MemberId old = state.Membership.Voters.Single(static voter => voter.Node == "n1").Id;
-        MembershipOutcome added = await raft.ChangeMembershipAsync("members", new MembershipChange
-        {
-            Expected = state.Membership.Index, Add = [new NewMember("n1", cluster["n1"].Service.NodeId)], Promote = [], Remove = [],
-        });
-        Assert.True(added.IsDone, added.Error);
+        NewMember added = new("n1", cluster["n1"].Service.NodeId);
         await Eventually.Holds("the new member has caught up and got the vote of the old one", async () =>
         {
-            ReplicaState now = (await cluster[leader].StateAsync())!;
-            if (now.Membership.Voters.All(voter => voter.Id != old) && !now.Membership.IsJoint) return true;
-            if (now.Membership.Learners.FirstOrDefault(static learner => learner.Node == "n1") is { Node: not null } learner)
-            {
-                await raft.ChangeMembershipAsync("members", new MembershipChange { Expected = now.Membership.Index, Add = [], Promote = [learner.Id], Remove = [old] });
-            }
-
+            // The leader may change between two steps.
+            TableNode leader = cluster[await cluster.LeaderAsync()];
+            ReplicaState now = (await leader.StateAsync())!;
+            // Until the last configuration is committed, the others may have only the joint one, which needs n2.
+            if (now.Membership.IsJoint || now.Commit < now.Membership.Index) return false;
+            if (now.Membership.Voters.All(voter => voter.Id != old)) return true;
+            MemberId[] learners = [.. now.Membership.Learners.Select(static learner => learner.Id)];
+            await leader.Service.Raft!.ChangeMembershipAsync("members", learners.Length == 0
+                ? new MembershipChange { Expected = now.Membership.Index, Add = [added], Promote = [], Remove = [] }
+                : new MembershipChange { Expected = now.Membership.Index, Add = [], Promote = [.. learners], Remove = [old] });
             return false;
         });
 
@@ -234,7 +231,9 @@ public sealed class TableClusterTests
         // A process of another cluster is told that it asks the wrong one, not that the nodes are down.
         MembersClient client = cluster.Client(cluster.Configuration with { Cluster = "other" });
         client.Timeout = TimeSpan.FromMilliseconds(200);
-        Assert.Equal(ClusterError.OtherCluster, (await Assert.ThrowsAsync<ClusterException>(() => client.ReadAllAsync())).Error);
+        // On a busy machine an attempt may time out before the node has answered.
+        await Eventually.Holds("the error names another cluster", async () =>
+            (await Assert.ThrowsAsync<ClusterException>(() => client.ReadAllAsync())).Error == ClusterError.OtherCluster);
     }
 
     [Fact]

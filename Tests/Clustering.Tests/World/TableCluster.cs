@@ -17,6 +17,7 @@ internal sealed class TableCluster : IAsyncDisposable
     public TableCluster(int nodes = 3)
     {
         int first = Ports.FindRun(4 * nodes);
+        string[] founders = [.. Enumerable.Range(1, Math.Min(nodes, 3)).Select(static i => $"n{i}")];
         Configuration = new ClusterConfiguration
         {
             Cluster = "test",
@@ -24,8 +25,8 @@ internal sealed class TableCluster : IAsyncDisposable
             {
                 Name = $"n{i + 1}", Silo = first + (4 * i), Gateway = first + (4 * i) + 1, Http = first + (4 * i) + 2, Peer = first + (4 * i) + 3, Data = Path.Combine(_folder, $"n{i + 1}"),
             })],
-            Members = ["n1", "n2", "n3"],
-            Replicas = ["n1", "n2", "n3"],
+            Members = [.. founders],
+            Replicas = [.. founders],
         };
     }
 
