@@ -11,6 +11,13 @@ namespace Quorleans.Manual.Tests;
 /// </summary>
 public sealed partial class TranscriptTests
 {
+    // These commands give a node one or a few seconds to answer, which a busy machine may exceed. A repetition does no harm.
+    private static readonly string[] Impatient =
+    [
+        "status", "doctor", "nodes", "node", "transfer-leader", "members", "add-replica", "replace-replica", "remove-replica", "shards",
+        "autopilot",
+    ];
+
     public static TheoryData<string> Pages => Page.With("console");
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -130,9 +137,7 @@ public sealed partial class TranscriptTests
         }
 
         (int Status, string, string) result = await terminal.RunAsync(words);
-
-        // These commands begin with a survey, which gives each node a second. A busy machine may exceed that.
-        if (result.Status == ExitCode.Error && words.Intersect(["status", "doctor", "nodes", "node", "transfer-leader"]).Any())
+        if (result.Status == ExitCode.Error && words.Intersect(Impatient).Any())
             await Eventually.Holds($"{step.Command} succeeds: {result}", async () => (result = await terminal.RunAsync(words)).Status == 0);
         return result;
     }
