@@ -27,7 +27,7 @@ public sealed class ColdDataTests
             MemoryBudgetBytes = 3 * NodeBudget,
             ConfigureNode = static node => node with { Handoff = node.Handoff with { ChunkPauseMs = 0, ChunkRestTimes = 0 } },
         });
-        OrleansClerk clerk = await running.ConnectAsync(static options => options.OperationTimeout = Eventually.Timeout);
+        OrleansClerk clerk = await running.ConnectAsync();
         await WriteAsync(clerk, Enumerable.Range(0, Keys), 'a');
 
         // The node misses more than the others keep of their logs.

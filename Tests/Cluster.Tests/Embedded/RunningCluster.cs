@@ -44,7 +44,12 @@ internal sealed class RunningCluster : IAsyncDisposable
             client.Configure<ClusterOptions>(options => (options.ClusterId, options.ServiceId) = (OrleansIds.ClusterId, OrleansIds.ServiceId));
             client.Configure<GatewayOptions>(options => options.GatewayListRefreshPeriod = TimeSpan.FromSeconds(1));
         });
-        builder.Services.AddQuorleansClerk(configure);
+        builder.Services.AddQuorleansClerk(options =>
+        {
+            // On a busy machine, a fail-over or the move of a shard may outlast the default.
+            options.OperationTimeout = Eventually.Timeout;
+            configure?.Invoke(options);
+        });
         IHost host = builder.Build();
         await host.StartAsync();
         _clients.Add(host);
@@ -71,9 +76,9 @@ internal sealed class RunningCluster : IAsyncDisposable
         _clients.Single(host => host.Services.GetRequiredService<OrleansClerk>() == clerk).Services.GetRequiredService<IGrainFactory>()
             .GetGrain<IJobCoordinatorGrain>(IJobCoordinatorGrain.Key).GetState();
 
-    public ReplicaReader Reader(OrleansClerk clerk) => new(
+    public ReplicaReader Reader(OrleansClerk clerk, TimeSpan timeout) => new(
         _clients.Single(host => host.Services.GetRequiredService<OrleansClerk>() == clerk).Services.GetRequiredService<IGrainFactory>(),
-        new ClerkOptions { OperationTimeout = TimeSpan.FromSeconds(3) });
+        new ClerkOptions { OperationTimeout = timeout });
 
     /// <summary>The node that leads g1, once there is one.</summary>
     public async Task<string> LeaderAsync()

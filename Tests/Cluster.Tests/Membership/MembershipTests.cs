@@ -60,7 +60,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
     {
         await using RunningCluster cluster = await RunningCluster.StartAsync();
         OrleansClerk clerk = await cluster.ConnectAsync();
-        ReplicaReader reader = cluster.Reader(clerk);
+        ReplicaReader reader = cluster.Reader(clerk, Eventually.Timeout), hasty = cluster.Reader(clerk, TimeSpan.FromSeconds(3));
         for (int i = 0; i < 20; i++)
         {
             await clerk.PutAsync("key", $"{i}");
@@ -69,7 +69,8 @@ public sealed class MembershipTests(ITestOutputHelper output)
         }
 
         Assert.False((await reader.GetAsync("n2", "none"u8.ToArray())).Found);
-        Assert.Contains("n9", (await Assert.ThrowsAsync<ClerkException>(() => reader.GetAsync("n9", "key"u8.ToArray()))).Message, StringComparison.Ordinal);
+        ClerkException unknown = await Assert.ThrowsAsync<ClerkException>(() => hasty.GetAsync("n9", "key"u8.ToArray()));
+        Assert.Contains("n9", unknown.Message, StringComparison.Ordinal);
     }
 
     [Fact]

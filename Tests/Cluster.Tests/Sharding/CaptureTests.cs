@@ -32,7 +32,8 @@ public sealed class CaptureTests
         long highest = 0;
         for (int i = 0; i < Captures; i++)
         {
-            await using StoreCapture capture = await StoreCapture.OpenAsync(running.Grains(clerk), controller, gateways: null, TimeSpan.FromSeconds(20), cancellationToken: cancel);
+            await using StoreCapture capture = await StoreCapture.OpenAsync(
+                running.Grains(clerk), controller, gateways: null, Eventually.Timeout, cancellationToken: cancel);
             Assert.Equal(Enumerable.Range(0, 64), capture.Shards.Select(static shard => shard.Shard));
             Dictionary<string, long> counts = new(StringComparer.Ordinal);
             foreach (ShardReport shard in capture.Shards)

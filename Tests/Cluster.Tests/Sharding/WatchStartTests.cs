@@ -19,7 +19,7 @@ public sealed class WatchStartTests
     public async Task WatchFromNow_HasNoEarlierChange_WhenATransactionWasJustAcknowledged()
     {
         await using RunningCluster running = await RunningCluster.StartAsync();
-        OrleansClerk clerk = await ConnectAsync(running);
+        OrleansClerk clerk = await running.ConnectAsync();
         (string low, string high) = (Tag(Low) + "k", Tag(High) + "k");
         for (int i = 0; i < 50; i++)
         {
@@ -35,7 +35,7 @@ public sealed class WatchStartTests
     public async Task WatchesOfOtherKeys_Begin_WhileATransactionWaitsForAGroupWithoutMajority()
     {
         await using RunningCluster running = await RunningCluster.StartAsync();
-        OrleansClerk clerk = await ConnectAsync(running), holder = await ConnectAsync(running);
+        OrleansClerk clerk = await running.ConnectAsync(), holder = await running.ConnectAsync();
         IShardController controller = running.Controller(clerk);
         await controller.JoinAsync([new JoiningGroup(2, ["n3"])]);
         await controller.MoveAsync(Low, 1);
@@ -64,9 +64,6 @@ public sealed class WatchStartTests
         Assert.Equal(("Put 2", "Ready"), (await NextAsync(resumed), await NextAsync(resumed)));
         Assert.True(await IsPreparedAsync(running));
     }
-
-    private static Task<OrleansClerk> ConnectAsync(RunningCluster running) =>
-        running.ConnectAsync(static options => options.OperationTimeout = Eventually.Timeout);
 
     private static Task<bool> IsPreparedAsync(RunningCluster running) =>
         running.Cluster.GetServices("n1")!.GetRequiredService<NodeService>().Raft!.LookAsync(

@@ -61,8 +61,7 @@ public sealed class WatchTests(ITestOutputHelper output)
     {
         const int Count = 10_000;
         await using RunningCluster running = await RunningCluster.StartAsync();
-        // On a loaded machine the first answers to so many watches take longer than one call may.
-        OrleansClerk clerk = await running.ConnectAsync(static options => options.OperationTimeout = Eventually.Timeout);
+        OrleansClerk clerk = await running.ConnectAsync();
         using CancellationTokenSource stop = new();
         int ready = 0, seen = 0;
         long start = Stopwatch.GetTimestamp();
