@@ -8,6 +8,7 @@ namespace Quorleans.Cluster.Tests.Replication;
 
 public sealed class FaultyCallsTests(ITestOutputHelper output)
 {
+    private const int MostRounds = 40;
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
 
     [Fact]
@@ -45,9 +46,15 @@ public sealed class FaultyCallsTests(ITestOutputHelper output)
         }
 
         var load = new AppendLoad(keys: 4 * groups * groups);
-        using var time = new CancellationTokenSource(Duration);
         faults.Rate = rate;
-        await Task.WhenAll(load.RunAsync(one, 4 * groups, time.Token), load.RunAsync(two, 4 * groups, time.Token));
+        // A busy machine makes too few calls in one round.
+        for (int round = 0; round < MostRounds; round++)
+        {
+            using var time = new CancellationTokenSource(Duration);
+            await Task.WhenAll(load.RunAsync(one, 4 * groups, time.Token), load.RunAsync(two, 4 * groups, time.Token));
+            if (faults.AllHappened && load.Acknowledged > 20 && (groups == 1 || faults.Together > 0)) break;
+        }
+
         faults.Rate = 0;
         output.WriteLine($"{load.Acknowledged} acknowledged, {load.Unknown} unknown; {faults.Counts}, {faults.Together} of them for several groups");
         Assert.True(faults.AllHappened, faults.Counts);

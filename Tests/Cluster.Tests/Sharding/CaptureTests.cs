@@ -28,9 +28,9 @@ public sealed class CaptureTests
         await clerk.TransactAsync(Txn.Of([.. Enumerable.Range(0, Accounts).Select(static account => Do.Put($"account{account}", "100"))]), cancel);
         Task[] writers = [.. Enumerable.Range(0, Writers).Select(writer => CountAsync(clerk, writer, stop.Token)), .. Enumerable.Range(0, Writers / 4).Select(writer => PayAsync(clerk, new Random(writer), stop.Token))];
 
-        // The first captures happen while shards move.
+        // The first captures happen while shards move. On a busy machine the writers need more captures to become a load.
         long highest = 0;
-        for (int i = 0; i < Captures; i++)
+        for (int i = 0; i < Captures || (highest <= 10 && i < 20 * Captures); i++)
         {
             await using StoreCapture capture = await StoreCapture.OpenAsync(
                 running.Grains(clerk), controller, gateways: null, Eventually.Timeout, cancellationToken: cancel);

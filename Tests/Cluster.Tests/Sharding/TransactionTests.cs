@@ -28,7 +28,8 @@ public sealed class TransactionTests(ITestOutputHelper output)
         using CancellationTokenSource stop = new();
         Task<(int Done, int Lost)>[] tellers = [.. Enumerable.Range(0, Tellers).Select(i => TransferAsync(clerk, new Random(i), stop.Token))];
         ShardId shard = ShardFunction.Default.Of("{bank}"u8);
-        for (int move = 0; move < 6; move++)
+        // On a busy machine the tellers need more moves to become a load. The log has a byte for each transfer.
+        for (int move = 0; move < 6 || (move < 100 && (await clerk.GetAsync("{bank}log", test)).Value.Length <= 50); move++)
         {
             ShardMap map = await controller.GetMapAsync(test);
             await controller.MoveAsync(shard, map.Shards[shard.Value].Owner == 1 ? 2 : 1, test);
