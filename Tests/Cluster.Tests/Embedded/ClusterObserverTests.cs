@@ -20,11 +20,16 @@ public sealed class ClusterObserverTests
             () => [.. cluster.Nodes.Select(static node => new NodeOverview(node.Node, node.State.ToString(), null, node.Detail, null))],
             () => "n1", cluster: null, TimeProvider.System);
         for (int i = 0; i < 10; i++) await clerk.PutAsync($"k{i}", "v", TestContext.Current.CancellationToken);
-        string leader = await running.LeaderAsync();
-        ClusterOverview all = await LookAsync(observer, overview => overview.Jobs is not null
-            && overview.Groups is [{ Name: "members" }, { Name: "ctl" }, { Name: "g1", Shards: 64 }]
-            && overview.Nodes.All(static node => node.Details is not null) && !overview.Alarms.Any(static alarm => alarm.IsSerious));
-        Assert.Equal(leader, all.Groups[2].Leader);
+        string leader = "";
+        ClusterOverview all = null!;
+        await Eventually.Holds("the overview names the leader", async () =>
+        {
+            all = await LookAsync(observer, static overview => overview.Jobs is not null
+                && overview.Groups is [{ Name: "members" }, { Name: "ctl" }, { Name: "g1", Shards: 64 }]
+                && overview.Nodes.All(static node => node.Details is not null) && !overview.Alarms.Any(static alarm => alarm.IsSerious));
+            leader = await running.LeaderAsync();
+            return all.Groups[2].Leader == leader;
+        });
         Assert.Equal(["n1 Running", "n2 Running", "n3 Running"], all.Nodes.Select(static node => $"{node.Name} {node.State}"));
         Assert.True(all.Nodes.Sum(static node => node.Details!.Writes) >= 10);
         Assert.All(all.Nodes, static node => Assert.True(node.Details is { DiskFreeBytes: > 0, SyncUs: > 0, MemoryBytes: > 0 }));

@@ -81,6 +81,7 @@ public sealed class DataDirectoryTests(ITestOutputHelper output)
         // With one of the two whole ones gone there is no majority: n2's vote would make one.
         await cluster.Cluster.StopNodeAsync("n1", abrupt: true);
         await Assert.ThrowsAsync<ClerkException>(() => hasty.PutAsync("refused", "x"));
+        await Eventually.Holds("n3 does not lead", async () => (await cluster.ReplicaAsync("n3")).Role != "Leader");
         Assert.DoesNotContain("Leader", new[] { (await cluster.ReplicaAsync("n2")).Role, (await cluster.ReplicaAsync("n3")).Role });
         await cluster.Cluster.StartNodeAsync("n1");
         for (int i = 0; i < 50; i++) Assert.Equal(1000, (await clerk.GetStringAsync($"key{i}"))?.Length);

@@ -60,14 +60,18 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         {
             MemoryBudgetBytes = 3 * (6 << 20), Autopilot = new AutopilotOptions { TimeUntilDead = Shortest },
         });
-        IClerk clerk = Service<IClerk>(cluster);
+        OrleansClerk clerk = await cluster.ConnectAsync();
         foreach (int[] some in Enumerable.Range(0, keys).Chunk(50))
             await Task.WhenAll(some.Select(i => clerk.PutAsync($"key{i}", ValueOf(i))));
-        ReplicaStatus damaged = ReplicaStatus.FindLeader(await cluster.Cluster.GetReplicasAsync("g1"))!;
+        ReplicaStatus damaged = await cluster.ReplicaAsync(await cluster.LeaderAsync());
 
         // A merge may replace a file, and a cached key hides its block.
         await Eventually.Holds("the replica stops", async () =>
         {
+            // Only the leader reads, and a pause of the machine may have caused an election.
+            string leader = await cluster.LeaderAsync();
+            if (leader != damaged.Node)
+                await Service<IGrainFactory>(cluster).GetGrain<IRaftReplicaGrain>($"g1/{leader}").TransferLeadership(damaged.Node);
             foreach (string run in Directory.GetFiles(Path.Combine(cluster.Data, damaged.Node), "run-g1-*")) DamageOneByte(run);
             await ReadAllAsync();
             return (await cluster.ReplicaAsync(damaged.Node)).Condition == ReplicaCondition.Failed;
@@ -99,7 +103,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
     {
         await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>
             options with { Nodes = 4, Autopilot = new AutopilotOptions { Enabled = true, TimeUntilDead = Shortest } });
-        IClerk clerk = Service<IClerk>(cluster);
+        OrleansClerk clerk = await cluster.ConnectAsync();
         IShardController controller = Service<IShardController>(cluster);
         for (int i = 0; i < 100; i++) await clerk.PutAsync($"key{i}", $"{i}");
         await Eventually.Holds("n4 owns three quarters of the shards", async () => await controller.GetMapAsync() is var map
@@ -116,8 +120,11 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         ClusterOverview overview = null!;
         await Eventually.Holds("nobody waits for n3", async () => (overview = await observer.LookAsync()).Nodes.Count == 3
             && overview.Autopilot?.Planner is not null && (await controller.GetMapAsync()).Nodes.Length == 3);
-        Assert.DoesNotContain(overview.Alarms, static alarm => alarm.Kind is "node-down" or "no-spare-vote");
         Assert.Equal(["n3"], StatusPage.Read(JsonSerializer.SerializeToUtf8Bytes(overview, JsonSerializerOptions.Web)).Autopilot!.Departed);
+        // A live node that answers one survey late raises these alarms, too.
+        await Eventually.Holds("no alarm misses a node", async () => (overview = await observer.LookAsync()).Nodes.Count == 3
+            && overview.Groups.All(static group => group.Leader is not null)
+            && !overview.Alarms.Any(static alarm => alarm.Kind is "node-down" or "no-spare-vote"));
         for (int i = 0; i < 100; i++) Assert.Equal($"{i}", await clerk.GetStringAsync($"key{i}"));
 
         await SwitchAsync(cluster, isOn: false);
@@ -177,9 +184,11 @@ public sealed class AutopilotTests(ITestOutputHelper output)
             foreach (string group in FirstGroups.Union(map.Groups.Select(static place => GroupNames.Of(place.Gid))))
             {
                 IReadOnlyList<ReplicaStatus> replicas = await cluster.Cluster.GetReplicasAsync(group);
-                IEnumerable<string>? working = ReplicaStatus.FindLeader(replicas)?.Members.Select(member =>
+                ReplicaStatus? leader = ReplicaStatus.FindLeader(replicas);
+                IEnumerable<string>? working = leader?.Members.Select(member =>
                     member.IsVoter && replicas.Any(one => one.IsRunning && one.MemberId == member.Id) ? member.Node : "none");
-                if (working?.Order(StringComparer.Ordinal).SequenceEqual(nodes) != true)
+                // Until a change is committed, the group may still need a node that the test destroys next.
+                if (leader is { IsChanging: true } || working?.Order(StringComparer.Ordinal).SequenceEqual(nodes) != true)
                     throw new InvalidOperationException($"{group}: {JsonSerializer.Serialize(await (await PlannerAsync(cluster)).Plan())}");
             }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Cluster.Tests.Embedded;
 using Quorleans.GrainInterfaces;
@@ -47,17 +48,28 @@ public sealed class FailoverTests(SharedCluster shared, ITestOutputHelper output
     public async Task LeadershipMoves_WhenAskedTo()
     {
         RunningCluster cluster = await shared.AllUpAsync();
-        string leader = await cluster.LeaderAsync();
-        string target = leader == "n3" ? "n1" : "n3";
-        var grains = (IGrainFactory)cluster.Cluster.GetServices(target)!.GetService(typeof(IGrainFactory))!;
-        Assert.Contains("is not the leader", await grains.GetGrain<IRaftReplicaGrain>($"g1/{target}").TransferLeadership(leader), StringComparison.Ordinal);
-        Assert.Contains("no vote", await grains.GetGrain<IRaftReplicaGrain>($"g1/{leader}").TransferLeadership("n9"), StringComparison.Ordinal);
+        string target = "";
+        await Eventually.Holds("one leader has outlasted both refusals", async () =>
+        {
+            ReplicaStatus before = await cluster.ReplicaAsync(await cluster.LeaderAsync());
+            target = before.Node == "n3" ? "n1" : "n3";
+            string? ofFollower = await Replica(target).TransferLeadership(before.Node);
+            string? ofLeader = await Replica(before.Node).TransferLeadership("n9");
+            ReplicaStatus after = await cluster.ReplicaAsync(before.Node);
+            if (!before.IsLeader || !after.IsLeader || after.Term != before.Term) return false;
+            Assert.Contains("is not the leader", ofFollower, StringComparison.Ordinal);
+            Assert.Contains("no vote", ofLeader, StringComparison.Ordinal);
+            return true;
+        });
         await Eventually.Holds($"{target} leads", async () =>
         {
-            if ((await grains.GetGrain<IRaftReplicaGrain>($"g1/{target}").GetState()).IsLeader) return true;
-            await grains.GetGrain<IRaftReplicaGrain>($"g1/{leader}").TransferLeadership(target);
+            if ((await Replica(target).GetState()).IsLeader) return true;
+            await Replica(await cluster.LeaderAsync()).TransferLeadership(target);
             return false;
         });
+
+        IRaftReplicaGrain Replica(string node) =>
+            cluster.Cluster.GetServices(target)!.GetRequiredService<IGrainFactory>().GetGrain<IRaftReplicaGrain>($"g1/{node}");
     }
 
     [Fact]
