@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
 using Quorleans.Cluster.Tests.Embedded;
 using Quorleans.GrainInterfaces;
@@ -18,8 +19,12 @@ public sealed class AutopilotTests(ITestOutputHelper output)
     [Fact]
     public async Task Cluster_Grows_AndRebuildsACorruptAndAnEmptyNode_AfterResume_WithTls()
     {
-        await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>
-            options with { Replicas = 1, Secret = Secret, Autopilot = new AutopilotOptions { TimeUntilDead = Shortest } });
+        using AutopilotLog log = new();
+        await using RunningCluster cluster = await RunningCluster.StartAsync(options => options with
+        {
+            Replicas = 1, Secret = Secret, Autopilot = new AutopilotOptions { TimeUntilDead = Shortest },
+            ConfigureLogging = logging => logging.AddProvider(log),
+        });
         IClerk clerk = Service<IClerk>(cluster);
         for (int i = 0; i < 50; i++) await clerk.PutAsync($"key{i}", new string('x', 1000));
         AutopilotStatus off = await UntilAsync(cluster, "it shows its first step", static status => status.Steps.Length > 0);
@@ -28,6 +33,8 @@ public sealed class AutopilotTests(ITestOutputHelper output)
 
         await SwitchAsync(cluster, isOn: true);
         await HasVotersAsync(cluster, "n1", "n2", "n3");
+        // A step that times out may take effect without its line, so each pattern fits several steps.
+        await log.HasAsync(200, LogLevel.Information, "(Add a learner of|Give n[23], n[23] a vote in) .+, because it has 1 of 3 voters");
 
         await cluster.SettledAsync(running: 3);
         await cluster.Cluster.StopNodeAsync("n2");
@@ -35,11 +42,13 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         await cluster.Cluster.StartNodeAsync("n2");
         await HasVotersAsync(cluster, "n1", "n2", "n3");
         Assert.True(File.Exists(Path.Combine(cluster.Data, "n2", "damaged", segment)));
+        await log.HasAsync(201, LogLevel.Warning, "(Begin to rebuild .+ on n2|Set the files of n2 aside), because .+ is damaged.*");
 
         await cluster.Cluster.StopNodeAsync("n3");
         Directory.Delete(Path.Combine(cluster.Data, "n3"), recursive: true);
         await cluster.Cluster.StartNodeAsync("n3");
         await HasVotersAsync(cluster, "n1", "n2", "n3");
+        await log.HasAsync(200, LogLevel.Information, "(Add a learner of .+ on n3|Give n3 its vote in .+ back), because n3 has a new disk");
         Guid disk = (await cluster.ReplicaAsync("n3")).NodeId;
         await Eventually.Holds("the controller has the new disk", async () =>
             (await Service<IShardController>(cluster).GetMapAsync()).Nodes.Contains(new ControllerNode("n3", disk)));
@@ -50,6 +59,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         await Eventually.Holds("n2 and n3 serve", async () =>
             await Service<IClerk>(cluster, "n2").GetStringAsync("key7") is { Length: 1000 });
         await UntilAsync(cluster, "it is still on", static status => status.State == AutopilotStatus.On);
+        Assert.All(log.Steps, static line => Assert.Matches("^Autopilot: .+, because .+[.]$", line));
     }
 
     [Fact]
