@@ -19,14 +19,15 @@ internal sealed record Ran(int Status, byte[] Bytes, string Error)
     public JsonElement[] Json => [.. Lines.Select(static line => JsonDocument.Parse(line).RootElement)];
 
     /// <summary>Runs a command line with a console of its own.</summary>
-    public static async Task<Ran> OfAsync(IClusterConnector connector, string[] args, byte[]? input = null, bool isTerminal = false)
+    public static async Task<Ran> OfAsync(
+        IClusterConnector connector, string[] args, byte[]? input = null, bool isTerminal = false, TimeProvider? time = null)
     {
         using MemoryStream output = new();
         await using StringWriter error = new();
         using ClientOutput both = new(output, error, isTerminal);
         ClientContext context = new()
         {
-            Output = both, Connector = connector, Input = () => new MemoryStream(input ?? []),
+            Output = both, Connector = connector, Input = () => new MemoryStream(input ?? []), Time = time ?? TimeProvider.System,
             NodeAdmin = static _ => throw new NotSupportedException(), DemoCluster = static () => throw new NotSupportedException(),
         };
         int status = await new ClientApplication(context).RunCommandAsync(args, Interrupts.None());
@@ -59,6 +60,9 @@ internal sealed class GrainBench : IDisposable
 
     public GrainStore Store { get; }
 
+    /// <summary>The console's clock.</summary>
+    public TimeProvider Time { get; set; } = PacedTime.Still;
+
     public static GrainId Cart(string key) => GrainId.Create("cart", key);
 
     public static ReminderEntry Reminder(GrainId grain, string name = "care", int minutes = 1) => new()
@@ -69,9 +73,10 @@ internal sealed class GrainBench : IDisposable
 
     public string PathOf(string name) => Path.Combine(_folder.Path, name);
 
-    public Task<Ran> RunAsync(params string[] args) => Ran.OfAsync(Cluster, args);
+    public Task<Ran> RunAsync(params string[] args) => Ran.OfAsync(Cluster, args, time: Time);
 
-    public Task<Ran> PipeAsync(string input, params string[] args) => Ran.OfAsync(Cluster, args, Encoding.UTF8.GetBytes(input));
+    public Task<Ran> PipeAsync(string input, params string[] args) =>
+        Ran.OfAsync(Cluster, args, Encoding.UTF8.GetBytes(input), time: Time);
 
     public Task<string> WriteAsync(GrainId grain, string? json, string name = "cart", StateScope? scope = null) =>
         WriteBytesAsync(grain, json is null ? null : Encoding.UTF8.GetBytes(json), name, scope);

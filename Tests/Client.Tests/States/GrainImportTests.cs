@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Quorleans.Clerk;
 using Quorleans.Client.Tests.Fakes;
 using Quorleans.Providers.States;
@@ -127,6 +128,39 @@ public sealed class GrainImportTests : IDisposable
 
         Assert.EndsWith(", 0 skipped\n", (await _to.PipeAsync(export, "grains", "import", "-")).Succeeds().Out, StringComparison.Ordinal);
         Assert.Equal(1500, (await _to.RunAsync("grains", "list", "cart", "--limit", "0")).Lines.Length);
+    }
+
+    [Fact]
+    public async Task Import_ShowsProgressOfReadingAndWriting_OnlyIfItTakesLong()
+    {
+        string mebibyte = $"\"{new string('x', (1 << 20) - 2)}\"";
+        string lines = Export(2001, ["a", "b", "c"], mebibyte)
+            + "\n{" + Names + ",\"reminder\":\"r\",\"startAt\":\"2030-01-01T00:00:00Z\",\"period\":\"00:01:00\"}";
+        string[] reading =
+        [
+            "1 states and reminders read, 1 MiB", "2 states and reminders read, 2 MiB",
+            "3 states and reminders read, 3 MiB", "4 states and reminders read, 3 MiB",
+        ];
+        string[] both =
+        [
+            .. reading, "33 %, 1 states and reminders imported, 1 MiB", "66 %, 2 states and reminders imported, 2 MiB",
+            "99 %, 3 states and reminders imported, 3 MiB", "100 %, 4 states and reminders imported, 3 MiB",
+        ];
+
+        // Outside of a terminal a line is due every ten seconds, so each item gets one.
+        _to.Time = new PacedTime(TimeSpan.FromSeconds(10));
+        Ran check = (await _to.PipeAsync(lines, "grains", "import", "-", "--dry-run")).Succeeds();
+        Ran slow = (await _to.PipeAsync(lines, "grains", "import", "-")).Succeeds();
+        _to.Time = PacedTime.Still;
+        Ran quick = (await _to.PipeAsync(lines, "grains", "import", "-")).Succeeds();
+
+        Assert.Equal(reading, WithoutRates(check));
+        Assert.Equal(both, WithoutRates(slow));
+        Assert.Equal("ok, 3 states and 1 reminder: 4 written, 0 already equal, 0 skipped\n", slow.Out);
+        Assert.Empty(quick.Error);
+
+        static string[] WithoutRates(Ran ran) =>
+            Regex.Replace(ran.Error, @", [0-9]+\.[0-9] MiB/s\r?\n", "\n").Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
     [Fact]
