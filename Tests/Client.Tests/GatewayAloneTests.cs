@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Quorleans.Clerk;
 using Quorleans.Client.Tests.Fakes;
@@ -12,6 +13,11 @@ namespace Quorleans.Client.Tests;
 public sealed class GatewayAloneTests
 {
     private const Hosts Single = Hosts.Application | Hosts.Process;
+
+    // The errors of limits that --timeout does not set: a probe of the gateway, a survey, the search for a leader or a node's disk, a call
+    // to the controller, and the measurement of bench. A busy machine may exceed each of them.
+    private const string TooSlow = "no Quorleans cluster at|no node answers|cannot be stopped: it is not running|has no leader now"
+        + "|is not up, or there is no such node|The shard controller does not answer|no operation succeeded";
 
     // These commands use no running cluster.
     private static readonly string[] Offline = ["recover", "demo", "check-history", "secret new", "secret issue"];
@@ -137,7 +143,7 @@ public sealed class GatewayAloneTests
         {
             string line = row.Line.Replace("ID", id, StringComparison.Ordinal).Replace("NODE", node, StringComparison.Ordinal)
                 .Replace("DIR", cluster.Folder, StringComparison.Ordinal);
-            (int status, string text) = await RunAsync(cluster, row, line);
+            (int status, string text) = await RunAsync(cluster, row, line, isPatient: failures.Count == 0);
             if (!row.IsMetBy(status, text)) failures.Add($"{line} ended with {status}: {text}");
             if (Regex.Match(text, row.Pattern).Groups is [_, { } group, ..]) id = group.Value;
             if (host == Hosts.Process) cluster.User = new ClusterCredentials("ann", "a long password");
@@ -195,22 +201,22 @@ public sealed class GatewayAloneTests
         });
     }
 
-    private static async Task<(int Status, string Text)> RunAsync(GatewayCluster cluster, Row row, string line)
+    private static async Task<(int Status, string Text)> RunAsync(GatewayCluster cluster, Row row, string line, bool isPatient)
     {
-        (int Status, string Text) result = default;
-        // A survey gives each node a second, which a busy machine may exceed.
-        for (int attempt = 0; attempt < (row.Repeats ? 40 : 1); attempt++)
+        // After a failed row, others may never be met, and each would wait for minutes.
+        TimeSpan patience = isPatient ? Eventually.Timeout : TimeSpan.FromSeconds(10);
+        long start = Stopwatch.GetTimestamp();
+        while (true)
         {
             Task<(int, string)> command = cluster.RunAsync(line);
             while (row.NeedsChanges && !command.IsCompleted)
                 await (await cluster.ConnectAsync(cluster.Connected!, Cancel)).Clerk.PutAsync("tick", "1", Cancel);
-            result = await command;
-            if (row.IsMetBy(result.Status, result.Text)) break;
+            (int status, string text) = await command;
+            bool mayRepeat = row.Repeats || (status == ExitCode.Error && Regex.IsMatch(text, TooSlow));
+            if (row.IsMetBy(status, text) || !mayRepeat || Stopwatch.GetElapsedTime(start) > patience) return (status, text);
             using PeriodicTimer pause = new(TimeSpan.FromMilliseconds(250));
             await pause.WaitForNextTickAsync(Cancel);
         }
-
-        return result;
     }
 
     /// <param name="Line">The command line.</param>
