@@ -2,8 +2,10 @@ using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Streams;
 using Quorleans.Clerk;
+using Quorleans.Client.Tests.Fakes;
 using Quorleans.Hosting;
 using Quorleans.Tests.Shared;
 
@@ -151,8 +153,8 @@ public sealed class StreamsCommandTests : IDisposable
         using ClientOutput output = new(lines, error, false);
         ClientApplication console = new(new ClientContext
         {
-            Output = output, Connector = new OrleansConnector(), NodeAdmin = static _ => throw new NotSupportedException(),
-            DemoCluster = static () => throw new NotSupportedException(),
+            Output = output, Connector = new PatientConnector(), NodeAdmin = static _ => throw new NotSupportedException(),
+            DemoCluster = static () => throw new NotSupportedException(), Time = PacedTime.Still,
         });
         string[] all = [.. arguments, "--gateway", cluster.Gateways[0].ToString(), "--timeout", "120"];
         return (await console.RunCommandAsync(all, Interrupts.None()), Encoding.UTF8.GetString(lines.ToArray()), error.ToString());
@@ -165,7 +167,8 @@ public sealed class StreamsCommandTests : IDisposable
             DataDirectory = Path.Combine(_folder.Path, name), Nodes = 1, SiloPort = 0, GatewayPort = 0,
             ConfigureSilo = static (_, silo) =>
             {
-                silo.Services.AddQuorleansClerk();
+                silo.Services.AddQuorleansClerk(static clerk => clerk.OperationTimeout = Eventually.Timeout);
+                silo.Services.Configure<SiloMessagingOptions>(static calls => calls.ResponseTimeout = TimeSpan.FromMinutes(1));
                 silo.AddQuorleansGrainStorage("PubSubStore");
                 silo.AddQuorleansStreams(
                     "orders", static options => (options.Queues, options.MaxDeliveryTime) = (1, TimeSpan.FromSeconds(1)));
@@ -173,5 +176,17 @@ public sealed class StreamsCommandTests : IDisposable
         });
         await cluster.StartAsync(Cancel);
         return cluster;
+    }
+
+    /// <summary>Repeats the connection, whose probe gives a gateway only two seconds.</summary>
+    private sealed class PatientConnector : IClusterConnector
+    {
+        public async Task<ICluster> ConnectAsync(ConnectOptions options, CancellationToken cancellationToken)
+        {
+            ICluster? connected = null;
+            await Eventually.Holds("the console connects", async () =>
+                (connected = await new OrleansConnector().ConnectAsync(options, cancellationToken)) is not null);
+            return connected!;
+        }
     }
 }

@@ -119,6 +119,7 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
             HostApplicationBuilder builder =
                 Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { ContentRootPath = _folder.Path });
             builder.Logging.ClearProviders();
+            builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = Eventually.Timeout);
             builder.Configuration["Orleans:Endpoints:AdvertisedIPAddress"] = "127.0.0.1";
             builder.Configuration["Orleans:Endpoints:SiloPort"] = _port.ToString(CultureInfo.InvariantCulture);
             builder.Configuration["Orleans:Endpoints:GatewayPort"] = (_port + 1).ToString(CultureInfo.InvariantCulture);

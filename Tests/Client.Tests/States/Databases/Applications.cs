@@ -3,7 +3,9 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Configuration;
 using Orleans.Storage;
+using Quorleans.Clerk;
 using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Processes;
 
@@ -130,6 +132,8 @@ internal sealed class NewApplication : IAsyncDisposable
         builder.Configuration["Orleans:Endpoints:SiloPort"] = _port.ToString(CultureInfo.InvariantCulture);
         builder.Configuration["Orleans:Endpoints:GatewayPort"] = (_port + 1).ToString(CultureInfo.InvariantCulture);
         builder.Configuration["Orleans:Quorleans:Secret"] = Secret;
+        builder.Services.Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = Eventually.Timeout);
+        builder.Services.Configure<SiloMessagingOptions>(static calls => calls.ResponseTimeout = Eventually.Timeout);
         builder.UseOrleans(configure);
         _silo = builder.Build();
         await _silo.StartAsync();

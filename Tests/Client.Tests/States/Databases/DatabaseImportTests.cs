@@ -77,7 +77,7 @@ public sealed class DatabaseImportTests : IDisposable
     {
         await using RedisServer redis = await DatabaseServer.StartAsync<RedisServer>();
         await HalfReadAsync(
-            redis, selection => new RedisSource(redis.Connection, selection, new([])), () =>
+            redis, selection => new RedisSource(redis.PatientConnection, selection, new([])), () =>
                 redis.ExecuteAsync("CLIENT", "KILL", "TYPE", "normal"));
     }
 
@@ -161,12 +161,15 @@ public sealed class DatabaseImportTests : IDisposable
             await Task.WhenAll(keys.Select(key => _store.ReadAsync(GrainBench.Cart(key)))));
 
         await server.StopAsync();
-        (await ImportAsync(server, shop)).Fails(ExitCode.Error, "Nothing was imported");
+        (await ImportFromAsync(server.Option, server.Connection, shop)).Fails(ExitCode.Error, "Nothing was imported");
     }
 
-    private async Task<Ran> ImportAsync(DatabaseServer server, params string[] flags)
+    private Task<Ran> ImportAsync(DatabaseServer server, params string[] flags) =>
+        ImportFromAsync(server.Option, server.PatientConnection, flags);
+
+    private async Task<Ran> ImportFromAsync(string option, string connection, string[] flags)
     {
-        Ran ran = await _store.RunAsync(["grains", "import", server.Option, server.Connection, .. flags]);
+        Ran ran = await _store.RunAsync(["grains", "import", option, connection, .. flags]);
         Assert.DoesNotContain(DatabaseServer.Password, ran.Out + ran.Error, StringComparison.Ordinal);
         return ran;
     }

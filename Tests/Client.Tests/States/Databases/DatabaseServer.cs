@@ -17,6 +17,9 @@ internal abstract class DatabaseServer : IAsyncDisposable
 
     public abstract string Connection { get; }
 
+    /// <summary>For a connection that must succeed. With it, one that must fail may take minutes.</summary>
+    public virtual string PatientConnection => Connection;
+
     protected TestDirectory Folder { get; } = TestDirectory.OnDisk();
 
     protected string Port { get; } = Ports.FindRun(1).ToString(CultureInfo.InvariantCulture);
@@ -83,6 +86,8 @@ internal sealed class RedisServer : DatabaseServer
 
     public override string Connection => $"127.0.0.1:{Port},password={Password},defaultDatabase=2";
 
+    public override string PatientConnection => Connection + ",connectTimeout=120000";
+
     protected override string Signal => "KILL";
 
     public override void AddStorage(ISiloBuilder silo, string name, bool isBinary = false)
@@ -109,7 +114,7 @@ internal sealed class RedisServer : DatabaseServer
     }
 
     private ConfigurationOptions Patient() =>
-        ConfigurationOptions.Parse(Connection + ",connectTimeout=120000,asyncTimeout=120000,syncTimeout=120000,allowAdmin=true");
+        ConfigurationOptions.Parse(PatientConnection + ",asyncTimeout=120000,syncTimeout=120000,allowAdmin=true");
 }
 
 internal sealed class PostgresServer : DatabaseServer

@@ -61,7 +61,8 @@ public sealed class MigrationTests(ITestOutputHelper output)
         await using NewApplication application = new();
         await application.DeployAsync(static silo => silo.UseQuorleans());
         Done("started");
-        Ran import = await application.RunAsync(["grains", "import", database.Option, database.Connection, "--service", "shop", .. flags]);
+        Ran import = await application.RunAsync(
+            ["grains", "import", database.Option, database.PatientConnection, "--service", "shop", .. flags]);
         int states = States + Accounts.Length;
         Assert.Equal(
             $"ok, {states} states and {Reminders} reminders: {states + Reminders} written, 0 already equal, 0 skipped\n",
