@@ -53,11 +53,11 @@ internal sealed partial class OldProvider(string name, IServiceProvider services
             (services.GetProviderClusterOptions(one).Value.ServiceId, all.Get(one).KeyPrefix, all.Get(one).ClerkKey?.ToString());
     }
 
-    /// <summary>Reads a state. Its object is never null.</summary>
+    /// <summary>Reads a state. A missing one is an <see cref="EmptyState"/>.</summary>
     /// <exception cref="QuorleansStorageException">The provider has failed.</exception>
     public async Task<GrainState<T>> ReadAsync<T>(string stateName, GrainId grain, CancellationToken cancellationToken)
     {
-        GrainState<T> state = new(_activators.GetActivator<T>().Create());
+        GrainState<T> state = new(EmptyState.Create<T>(_activators));
         try
         {
             await Storage.ReadStateAsync(stateName, grain, state, cancellationToken);
@@ -67,7 +67,7 @@ internal sealed partial class OldProvider(string name, IServiceProvider services
             throw Failed("read", stateName, grain, e);
         }
 
-        state.State ??= _activators.GetActivator<T>().Create();
+        state.State ??= EmptyState.Create<T>(_activators);
         return state;
     }
 

@@ -158,6 +158,6 @@ public sealed partial class GrainStates
         }
 
         return new StoredState<T>(
-            grainId, state ?? _services.GetRequiredService<IActivatorProvider>().GetActivator<T>().Create(), etag.Text!);
+            grainId, state ?? EmptyState.Create<T>(_services.GetRequiredService<IActivatorProvider>()), etag.Text!);
     }
 }

@@ -31,7 +31,7 @@ internal sealed class QuorleansGrainStorage(
         T? state = content is { } bytes ? serializer.Deserialize<T>(BinaryData.FromBytes(bytes)) : default;
 
         // Grains rely on a state that is never null.
-        grainState.State = content is null || state is null ? Create<T>() : state;
+        grainState.State = content is null || state is null ? EmptyState.Create<T>(activators) : state;
         grainState.RecordExists = content is not null;
         grainState.ETag = etag.Text;
     }
@@ -64,10 +64,13 @@ internal sealed class QuorleansGrainStorage(
     {
         ArgumentNullException.ThrowIfNull(grainState);
         StateKey key = keys.Of(grainId, stateName);
+
+        // A constructor that throws must not leave the caller with the ETag of a record that is already cleared.
+        T empty = EmptyState.Create<T>(activators);
         StateETag etag = default;
         if (deleteOnClear) await store.DeleteAsync(key, grainState, grainState.ETag, cancellationToken).ConfigureAwait(false);
         else etag = await store.WriteAsync(key, grainState, grainState.ETag, content: null, cancellationToken).ConfigureAwait(false);
-        grainState.State = Create<T>();
+        grainState.State = empty;
         grainState.RecordExists = false;
         grainState.ETag = etag.Text;
     }
@@ -84,6 +87,4 @@ internal sealed class QuorleansGrainStorage(
                 + "The state was not written. Change the member, exclude it with [JsonIgnore], or set the option GrainStorageSerializer.");
         }
     }
-
-    private T Create<T>() => activators.GetActivator<T>().Create();
 }

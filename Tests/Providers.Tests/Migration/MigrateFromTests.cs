@@ -81,6 +81,22 @@ public sealed class MigrateFromTests(OneNode node) : IDisposable
     }
 
     [Fact]
+    public async Task String_IsCopiedAndCleared_AndItsClearIsCopiedBack()
+    {
+        IGrainStorage storage = Start(static options => options.MigrateFrom("old"));
+        await _old.WriteStateAsync(StorageCalls.Name, _grain, new GrainState<string>("tea"));
+        GrainState<string> state = new();
+
+        await storage.ReadStateAsync(StorageCalls.Name, _grain, state);
+        Assert.Equal("tea", state.State);
+        await storage.ClearStateAsync(StorageCalls.Name, _grain, state);
+
+        Assert.Equal("", state.State);
+        Assert.Equal(1, await QuorleansMigration.CopyStatesBackAsync<string>(_hosts[0].Services, "cart", StorageCalls.Name));
+        Assert.False((await _old.ReadAsync(_grain)).RecordExists);
+    }
+
+    [Fact]
     public async Task UnreachableOldProvider_FailsTheRead_AndLeavesTheState()
     {
         IGrainStorage storage = Start(static options => options.MigrateFrom("old"));
