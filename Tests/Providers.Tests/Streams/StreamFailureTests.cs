@@ -49,6 +49,29 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         Assert.All(failures, static failure => Assert.Contains("The grain cannot start.", failure.Error, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task Metric_OfEventsThatAreSetAside_CountsEachEventOfABatch()
+    {
+        (StreamId stream, Inbox inbox) = NewListened();
+        inbox.Handler = static note => note.Number < 4 ? throw new InvalidDataException("No such product.") : Task.CompletedTask;
+        await cluster.DrainAsync(Strict);
+        long events = 0;
+        using MeterListener listener = ListenerOf("quorleans.streams.set_aside");
+        listener.SetMeasurementEventCallback<long>((_, value, tags, _) =>
+        {
+            if (tags[0].Value is Strict) Interlocked.Add(ref events, value);
+        });
+        listener.Start();
+
+        await cluster.Get(Strict, stream).OnNextBatchAsync([Note.Of(0), Note.Of(1), Note.Of(2)]);
+        await cluster.SendAsync(Strict, stream, 3, 2);
+        await inbox.HasAsync(4);
+
+        // A record is counted before the delivered position passes it.
+        await cluster.DrainAsync(Strict);
+        Assert.Equal((2, 4L), ((await ListAsideAsync(Strict, stream)).Count, Interlocked.Read(ref events)));
+    }
+
     [Theory]
     [InlineData(Strict)]
     [InlineData(Batched)]
@@ -56,6 +79,7 @@ public sealed class StreamFailureTests(StreamCluster cluster)
     {
         ((StreamId stream, Inbox inbox), (StreamId otherStream, Inbox other)) = (NewListened(), NewListened());
         inbox.Handler = static _ => throw new SiloUnavailableException("The silo is down.");
+        long start = (await cluster.QueueOf(provider).ReadPositionsAsync(Cancel)).End.Sequence;
         await cluster.SendAsync(provider, stream, 0, 6);
         // Orleans reports the end of each round of attempts, after which it would skip the event.
         await Eventually.Holds("three rounds have failed", () => inbox.Errors.Count >= 3);
@@ -63,12 +87,18 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         await other.HasAsync(0, 1);
         await Eventually.Holds("the metrics show the backlog", () =>
             Measure("quorleans.streams.backlog", provider) == 8 && Measure("quorleans.streams.lag", provider) > 0);
+        List<StreamRecord> records = await cluster.QueueOf(provider).ReadAsync(start, long.MaxValue - 1, QueueLog.PageRecords, Cancel);
+        int bytes = records.SkipWhile(record => record.Stream != stream).Sum(static record => record.Value.Length);
+        Assert.True(bytes > 0);
+        // An earlier record without events may still count for the size.
+        await Eventually.Holds($"the backlog has {bytes} bytes", () => Measure("quorleans.streams.backlog_size", provider) == bytes);
 
         inbox.Handler = static _ => Task.CompletedTask;
         await inbox.HasAsync(0, 1, 2, 3, 4, 5);
         await cluster.DrainAsync(provider);
         Assert.Empty(await ListAsideAsync(provider, stream));
         Assert.Equal((0.0, 0.0), (Measure("quorleans.streams.backlog", provider), Measure("quorleans.streams.lag", provider)));
+        Assert.Equal(0.0, Measure("quorleans.streams.backlog_size", provider));
     }
 
     [Fact]
@@ -144,16 +174,18 @@ public sealed class StreamFailureTests(StreamCluster cluster)
     private IEnumerable<LossyClerk> LossyClerks =>
         cluster.Silos.Select(static silo => (LossyClerk)silo.GetRequiredKeyedService<IClerk>(Lossy));
 
+    private static MeterListener ListenerOf(string name) => new()
+    {
+        InstrumentPublished = (instrument, self) =>
+        {
+            if (instrument.Name == name) self.EnableMeasurementEvents(instrument);
+        },
+    };
+
     private static double Measure(string name, string provider)
     {
         double sum = 0;
-        using MeterListener listener = new()
-        {
-            InstrumentPublished = (instrument, self) =>
-            {
-                if (instrument.Name == name) self.EnableMeasurementEvents(instrument);
-            },
-        };
+        using MeterListener listener = ListenerOf(name);
         listener.SetMeasurementEventCallback<double>((_, value, tags, _) => sum += provider.Equals(tags[0].Value) ? value : 0);
         listener.Start();
         listener.RecordObservableInstruments();
