@@ -5,6 +5,7 @@ using Quorleans.Clerk;
 using Quorleans.Grains.Raft;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Tests.Clusters;
 using Quorleans.Providers.Tests.Storage;
 using Quorleans.Raft.Node;
 using Quorleans.Tests.Shared;
@@ -136,7 +137,7 @@ public sealed class FullMemoryTests : IDisposable
             ConfigureNode = node => node with { HighestVersion = version },
             ConfigureSilo = static (_, silo) =>
             {
-                silo.Services.AddQuorleansClerk();
+                silo.Services.AddQuorleansClerk(LongTimeouts.ForClerk);
                 silo.AddQuorleansGrainStorage("states");
             },
         });

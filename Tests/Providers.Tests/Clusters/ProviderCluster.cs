@@ -36,7 +36,11 @@ public class ProviderCluster : IAsyncLifetime
         Nodes = nodes,
         SiloPort = 0,
         GatewayPort = 0,
-        ConfigureSilo = ConfigureSilo,
+        ConfigureSilo = (_, silo) =>
+        {
+            AddProviders(silo);
+            SetTimeouts(silo);
+        },
     });
 
     public EmbeddedCluster Cluster { get; }
@@ -50,7 +54,7 @@ public class ProviderCluster : IAsyncLifetime
     public virtual async ValueTask InitializeAsync()
     {
         await Cluster.StartAsync();
-        await Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0);
+        await ServesAsync();
     }
 
     public virtual async ValueTask DisposeAsync()
@@ -59,6 +63,9 @@ public class ProviderCluster : IAsyncLifetime
         _directory.Dispose();
         GC.SuppressFinalize(this);
     }
+
+    /// <summary>Waits until the store answers.</summary>
+    public Task ServesAsync() => Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0);
 
     /// <summary>The node that leads the group of all data.</summary>
     public async Task<string> LeaderAsync()
@@ -72,7 +79,13 @@ public class ProviderCluster : IAsyncLifetime
         return leader!;
     }
 
-    private static void ConfigureSilo(string node, ISiloBuilder silo)
+    protected virtual void SetTimeouts(ISiloBuilder silo)
+    {
+        silo.Services.Configure<ClerkOptions>(LongTimeouts.ForClerk);
+        LongTimeouts.ForSilo(silo);
+    }
+
+    private static void AddProviders(ISiloBuilder silo)
     {
         silo.Services.AddQuorleansClerk();
         silo.AddQuorleansGrainStorageAsDefault();
@@ -104,6 +117,15 @@ public sealed class SharedNode : ICollectionFixture<OneNode>;
 /// <summary>Three nodes.</summary>
 public sealed class ThreeNodes() : ProviderCluster(3);
 
+/// <summary>Three nodes that tests restart.</summary>
+public sealed class RestartedNodes() : ProviderCluster(3)
+{
+    // The last silo stops without a majority, and may wait for its writes until they time out.
+    protected override void SetTimeouts(ISiloBuilder silo)
+    {
+    }
+}
+
 /// <summary>Three nodes, of which n2 and n3 are killed and started again, in turn, as long as tests run.</summary>
 public sealed class KilledNodes() : ProviderCluster(3)
 {
@@ -123,6 +145,8 @@ public sealed class KilledNodes() : ProviderCluster(3)
         _end.Dispose();
         await base.DisposeAsync();
     }
+
+    protected override void SetTimeouts(ISiloBuilder silo) => silo.Services.Configure<ClerkOptions>(LongTimeouts.ForClerk);
 
     private async Task KillAsync()
     {

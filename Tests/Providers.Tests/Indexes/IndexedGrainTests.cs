@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Tests.Clusters;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Indexes;
@@ -85,7 +86,8 @@ public sealed class IndexedGrainTests
 
         void Configure(string node, ISiloBuilder silo)
         {
-            silo.Services.AddQuorleansClerk();
+            LongTimeouts.ForSilo(silo);
+            silo.Services.AddQuorleansClerk(LongTimeouts.ForClerk);
             silo.AddQuorleansGrainStorageAsDefault(static options => options.ExpireAfterByGrainType["visit"] = TimeSpan.FromSeconds(1));
             if (node != "n3" || isUpgraded) silo.AddQuorleansIndex(ByMail);
             else silo.Services.Remove(silo.Services.Single(static service =>

@@ -9,7 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>Grains with persistent states, as applications write them.</summary>
-public sealed class GrainTests(ThreeNodes cluster) : IClassFixture<ThreeNodes>
+public sealed class GrainTests(RestartedNodes cluster) : IClassFixture<RestartedNodes>
 {
     [Fact]
     public async Task Conflict_ThatLeavesTheGrain_DeactivatesItSoThatTheNextCallReadsAfresh()
@@ -28,6 +28,7 @@ public sealed class GrainTests(ThreeNodes cluster) : IClassFixture<ThreeNodes>
         Guid[] keys = [.. Enumerable.Range(0, 10).Select(static _ => Guid.NewGuid())];
         foreach (Guid key in keys) await cluster.Grains.GetGrain<ICounterGrain>(key).Add();
         await cluster.Cluster.RestartAsync();
+        await cluster.ServesAsync();
         foreach (Guid key in keys) Assert.Equal(2, await cluster.Grains.GetGrain<ICounterGrain>(key).Add());
     }
 
@@ -38,6 +39,7 @@ public sealed class GrainTests(ThreeNodes cluster) : IClassFixture<ThreeNodes>
         await cluster.Grains.GetGrain<IListenerGrain>(stream).Subscribe();
         await PublishAsync(stream, "before");
         await cluster.Cluster.RestartAsync();
+        await cluster.ServesAsync();
         await PublishAsync(stream, "after");
     }
 

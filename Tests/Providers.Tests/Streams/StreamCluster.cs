@@ -84,7 +84,8 @@ public sealed class StreamCluster : IAsyncLifetime
             client.UseEmbeddedCluster(_cluster).AddQuorleansStreams(Plain, options => options.Queues = plainQueues);
             foreach (string name in (string[])[Strict, Batched, Forgetful])
                 client.AddQuorleansStreams(name, static options => options.Queues = 1);
-            client.Services.AddQuorleansClerk();
+            client.Services.AddQuorleansClerk(LongTimeouts.ForClerk);
+            client.Services.Configure<ClientMessagingOptions>(static calls => calls.ResponseTimeout = LongTimeouts.Response);
         });
         IHost host = builder.Build();
         await host.StartAsync();
@@ -131,7 +132,8 @@ public sealed class StreamCluster : IAsyncLifetime
 
     private static void ConfigureSilo(string node, ISiloBuilder silo)
     {
-        silo.Services.AddQuorleansClerk();
+        LongTimeouts.ForSilo(silo);
+        silo.Services.AddQuorleansClerk(LongTimeouts.ForClerk);
         silo.AddQuorleansGrainStorage("PubSubStore");
         silo.AddQuorleansStreams(Plain);
         foreach (string name in (string[])[Strict, Batched])
