@@ -39,11 +39,12 @@ public sealed class LockTests(OneNode cluster)
         FakeTimeProvider stopped = new();
         HeldLock dead = await new DistributedLock(cluster.Clerk, "dead", Short, stopped).AcquireAsync();
         DistributedLock mutex = new(cluster.Clerk, "dead", Long);
-        Assert.Null(await mutex.TryAcquireAsync());
-        await using HeldLock next = await mutex.AcquireAsync();
+        // On a busy machine the lease may have ended already.
+        await using HeldLock next = await mutex.TryAcquireAsync() ?? await mutex.AcquireAsync();
         Assert.True(next.Token > dead.Token);
         Assert.False((await cluster.Clerk.TransactAsync(Txn.If(dead.IsHeld))).Succeeded);
         Assert.True((await cluster.Clerk.TransactAsync(Txn.If(next.IsHeld))).Succeeded);
+        Assert.Null(await mutex.TryAcquireAsync());
 
         // The process notices it as soon as its clock goes on.
         Assert.False(dead.Lost.IsCancellationRequested);

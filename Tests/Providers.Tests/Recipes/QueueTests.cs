@@ -67,8 +67,9 @@ public sealed class QueueTests(OneNode cluster)
         await queue.AddAsync("work");
         await (await dying.TakeAsync()).DisposeAsync();
         QueueItem dead = await dying.TakeAsync();
-        Assert.Null(await queue.TryTakeAsync());
-        await using QueueItem again = await queue.TakeAsync();
+        // On a busy machine the lease may have ended already.
+        await using QueueItem again = await queue.TryTakeAsync() ?? await queue.TakeAsync();
+        await using (DistributedQueue other = new(cluster.Clerk, "return", Long)) Assert.Null(await other.TryTakeAsync());
         Assert.Equal("work", again.Text);
         Assert.False(await dead.CompleteAsync());
         Assert.True(await again.CompleteAsync());
@@ -145,8 +146,14 @@ public sealed class QueueTests(OneNode cluster)
     public async Task Limiter_GivesItsPermitsInEachPeriod()
     {
         DistributedRateLimiter limiter = new(cluster.Clerk, "limit", 3, Short);
-        for (int i = 0; i < 3; i++) Assert.True(await limiter.TryAcquireAsync());
-        Assert.False(await limiter.TryAcquireAsync());
+        DistributedRateLimiter daily = new(cluster.Clerk, "daily limit", 3, TimeSpan.FromDays(1));
+        for (int i = 0; i < 3; i++) Assert.True(await daily.TryAcquireAsync());
+        Assert.False(await daily.TryAcquireAsync());
+
+        // A busy machine may begin further periods before one is used up.
+        int permits = 0;
+        while (await limiter.TryAcquireAsync()) Assert.InRange(++permits, 1, 100);
+        Assert.InRange(permits, 3, 100);
         await limiter.AcquireAsync();
         Assert.True(await limiter.TryAcquireAsync());
     }
