@@ -10,10 +10,11 @@ internal sealed partial class Replica
     {
         if (reply.Kind == MessageKind.AppendEntriesReply)
         {
+            long since = ShortageOf(reply.From) is { Disk: not DiskRoom.Enough } known ? known.DiskSince : _node.Ticks;
             for (int i = _shortages.Count - 1; i >= 0; i--)
                 if (_shortages[i].Member == reply.From || IsOutdated(_shortages[i].Tick)) _shortages.RemoveAt(i);
             if (reply.IsMemoryFull || reply.DiskRoom != DiskRoom.Enough)
-                _shortages.Add(new Shortage(reply.From, _node.Ticks, reply.IsMemoryFull, reply.DiskRoom));
+                _shortages.Add(new Shortage(reply.From, _node.Ticks, reply.IsMemoryFull, reply.DiskRoom, since));
         }
 
         Core.Step(reply);
@@ -44,7 +45,15 @@ internal sealed partial class Replica
             ? member.Node
             : null;
 
+    /// <summary>A member's current shortage; the default value if it has none.</summary>
+    private Shortage ShortageOf(MemberId id)
+    {
+        foreach (Shortage shortage in _shortages)
+            if (shortage.Member == id && !IsOutdated(shortage.Tick)) return shortage;
+        return default;
+    }
+
     private bool IsOutdated(long tick) => _node.Ticks - tick > 2 * _node.Options.Raft.ElectionTicks;
 
-    private readonly record struct Shortage(MemberId Member, long Tick, bool IsMemoryFull, DiskRoom Disk);
+    private readonly record struct Shortage(MemberId Member, long Tick, bool IsMemoryFull, DiskRoom Disk, long DiskSince);
 }

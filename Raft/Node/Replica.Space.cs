@@ -7,6 +7,9 @@ internal sealed partial class Replica
     // Another program may have filled the disk for a moment only.
     private const int PatienceWithoutSpaceMs = 30_000;
 
+    // A removed replica records its removal before it deletes its files. Without this space, a rebuild would only cost its vote.
+    private const int RemovalBytes = 16 << 10;
+
     private (LogIndex Applied, long Tick, string? Report)? _transferWithoutSpace;
     private int _ticksWithoutReserve;
 
@@ -68,7 +71,9 @@ internal sealed partial class Replica
         return freeing is null ? null : (freeing, DiskRoom.Freeing);
     }
 
-    /// <param name="freeing">The node of a voter that is up to date and frees space; or null.</param>
+    /// <param name="freeing">
+    /// The node of a voter that is up to date and has begun to free space; or null. Steady deletions keep a node freeing space for ever.
+    /// </param>
     private int CountFollowersWithRoom(out string? freeing)
     {
         int count = 0;
@@ -76,9 +81,9 @@ internal sealed partial class Replica
         foreach (MemberProgress other in Core.DescribeMembers())
         {
             if (other is not { Kind: MemberKind.Voter, IsActive: true } || other.Member.Id == Core.Self) continue;
-            DiskRoom room = RoomOf(other.Member.Id);
-            if (room == DiskRoom.Enough) count++;
-            else if (room == DiskRoom.Freeing && other.IsCaughtUp) freeing = other.Member.Node;
+            Shortage shortage = ShortageOf(other.Member.Id);
+            if (shortage.Disk == DiskRoom.Enough) count++;
+            else if (shortage.Disk == DiskRoom.Freeing && other.IsCaughtUp && !IsLasting(shortage.DiskSince)) freeing = other.Member.Node;
         }
 
         return count;
@@ -86,7 +91,7 @@ internal sealed partial class Replica
 
     private bool IsMajority(int voters) => 2 * voters > Core.Membership.Voters.Length;
 
-    private DiskRoom RoomOf(MemberId id) => _shortages.Find(shortage => shortage.Member == id && !IsOutdated(shortage.Tick)).Disk;
+    private bool IsLasting(long sinceTick) => (_node.Ticks - sinceTick) * _node.Options.Raft.TickMilliseconds >= PatienceWithoutSpaceMs;
 
     /// <summary>The voter with the least room among those without a reserve.</summary>
     private (string Node, DiskRoom Room)? FindFollowerWithoutReserve()
@@ -118,9 +123,9 @@ internal sealed partial class Replica
     private void NoteTransferWithoutSpace(RaftMessage chunk, Exception failure)
     {
         long since = _transferWithoutSpace is { } known && known.Applied == Core.Applied ? known.Tick : _node.Ticks;
-        bool isLasting = (_node.Ticks - since) * _node.Options.Raft.TickMilliseconds >= PatienceWithoutSpaceMs;
-        bool wouldFit = _diskUse.FileBytes > 0 && chunk.TotalBytes <= _node.Log.MeasureSpace() + _diskUse.FileBytes;
-        string? report = isLasting && wouldFit && !IsIndispensable
+        long space = _node.Log.MeasureSpace();
+        bool wouldFit = _diskUse.FileBytes > 0 && space >= RemovalBytes && chunk.TotalBytes <= space + _diskUse.FileBytes;
+        string? report = IsLasting(since) && wouldFit && !IsIndispensable
             ? $"It cannot catch up: {failure.Message} They fit without this replica's outdated files. {DamageRemedy}"
             : null;
         _transferWithoutSpace = (Core.Applied, since, report);

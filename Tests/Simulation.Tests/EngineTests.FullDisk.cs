@@ -1,6 +1,8 @@
 using System.Text;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Raft;
+using Quorleans.Raft.Node;
 using Xunit;
 
 namespace Quorleans.Simulation.Tests;
@@ -91,20 +93,75 @@ public sealed partial class EngineTests
         Settle();
     }
 
+    [Fact]
+    public void FollowerThatFreesSpaceForEver_DoesNotStopAMajorityWithRoom()
+    {
+        StartSmall();
+        Fill(Capacity / 2, out _);
+        Settle();
+        SimulatedNode small = Follower;
+        small.Disk.Capacity = small.Disk.List().Sum(small.Disk.LengthOf) + (Capacity / 50);
+        ClerkOptions options = new() { Nodes = [Leader.Name], Shards = ShardFunction.HashTag(16) };
+        SimulatedClerk other = new(_world, _cluster.Network, "c2", options);
+        bool deletes = true;
+        DeleteAgain();
+        _world.RunFor(TimeSpan.FromSeconds(2));
+        Write(0, 10);
+        deletes = false;
+        small.Disk.Capacity = 10 * Capacity;
+        Settle();
+        ReadAll();
+
+        void DeleteAgain()
+        {
+            if (deletes) other.Submit(new ClerkOperation(OperationKind.Delete, "absent"u8.ToArray()), _ => DeleteAgain());
+        }
+    }
+
+    [Fact]
+    public void FollowerThatAsksForARebuild_IsRebuiltOnTheSameDisk()
+    {
+        SimulatedNode away = ReturnWithLittleSpace(missedBytes: Capacity / 3);
+        Assert.True(_world.RunUntil(() => away.ReplicaOf("g1")!.Describe().Failure is not null, 2 * Limit));
+        MemberId old = away.Core("g1")!.Self;
+
+        // The autopilot's steps for a damaged replica.
+        Change(new MembershipChange { Add = [], Promote = [], Remove = [old], Expected = default });
+        Change(new MembershipChange { Add = [new NewMember(away.Name, away.NodeId)], Promote = [], Remove = [], Expected = default });
+        MemberId learner = Assert.Single(Leader.Core("g1")!.Membership.Learners).Id;
+        Assert.True(_world.RunUntil(() => away.Core("g1") is { } core && core.Applied == Leader.Core("g1")!.Log.LastIndex, Limit));
+        Change(new MembershipChange { Add = [], Promote = [learner], Remove = [], Expected = default });
+        Settle();
+        Assert.Equal((learner, null), (away.Core("g1")!.Self, away.ReplicaOf("g1")!.Describe().Failure));
+        Assert.Equal(3, Leader.Core("g1")!.Membership.Voters.Length);
+
+        void Change(MembershipChange change)
+        {
+            Task<MembershipOutcome> asked =
+                Leader.Raft!.ChangeMembershipAsync("g1", change with { Expected = Leader.Core("g1")!.Membership.Index });
+            Assert.True(_world.RunUntil(() => asked.IsCompleted, Limit));
+            Assert.True(asked.Result.IsDone, asked.Result.Error);
+        }
+    }
+
+    [Fact]
+    public void FollowerWithoutAnyFreeSpace_KeepsItsVote()
+    {
+        SimulatedNode away = ReturnWithLittleSpace(missedBytes: Capacity / 3);
+        _world.RunFor(TimeSpan.FromSeconds(10));
+        away.Disk.Capacity = away.Disk.List().Sum(away.Disk.LengthOf);
+        _world.RunFor(TimeSpan.FromSeconds(70));
+        Assert.Null(away.ReplicaOf("g1")!.Describe().Failure);
+        away.Disk.Capacity = 10 * Capacity;
+        Settle();
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void FollowerWithoutSpaceForWhatItMissed_AsksForARebuild_OnlyIfThatWouldFit(bool wouldFit)
     {
-        StartSmall();
-        int count = Fill(Capacity / 2, out _);
-        Settle();
-        SimulatedNode away = Follower;
-        away.Crash(UnsyncedFate.Kept);
-        away.Disk.Capacity = away.Disk.List().Sum(away.Disk.LengthOf) + (Capacity / 8);
-        Delete(count, step: 1);
-        Fill(wouldFit ? Capacity / 3 : Capacity, out _);
-        Assert.True(_cluster.Start(away));
+        SimulatedNode away = ReturnWithLittleSpace(missedBytes: wouldFit ? Capacity / 3 : Capacity);
         _world.RunFor(TimeSpan.FromSeconds(20));
         Assert.Null(Failure());
         _world.RunFor(TimeSpan.FromSeconds(60));
@@ -116,6 +173,21 @@ public sealed partial class EngineTests
         Assert.Null(Failure());
 
         string? Failure() => away.ReplicaOf("g1")!.Describe().Failure;
+    }
+
+    /// <summary>Replaces all data while a follower is away, and starts that follower with a nearly full disk.</summary>
+    private SimulatedNode ReturnWithLittleSpace(long missedBytes)
+    {
+        StartSmall();
+        int count = Fill(Capacity / 2, out _);
+        Settle();
+        SimulatedNode away = Follower;
+        away.Crash(UnsyncedFate.Kept);
+        away.Disk.Capacity = away.Disk.List().Sum(away.Disk.LengthOf) + (Capacity / 8);
+        Delete(count, step: 1);
+        Fill(missedBytes, out _);
+        Assert.True(_cluster.Start(away));
+        return away;
     }
 
     // The log may keep one segment more on one node than on another. A real segment is a much smaller part of its disk, too.
