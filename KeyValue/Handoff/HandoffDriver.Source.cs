@@ -44,6 +44,9 @@ public sealed partial class HandoffDriver
 
         if (!shard.HasView || shard.PeerFailed)
         {
+            // The next attempt begins without a lag.
+            Slow(work, 0, effects);
+            (work.HadLongLag, work.LagAtMs) = (false, MoveWork.Never);
             Propose(nowMs, HandoffKind.ExportBegin, move, shard.Attempt + 1, effects);
             return;
         }

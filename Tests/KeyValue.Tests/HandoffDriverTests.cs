@@ -22,6 +22,19 @@ public sealed class HandoffDriverTests
     }
 
     [Fact]
+    public void SlowedWrites_AreSlowNoLonger_WhenTheCopyBeginsAgain()
+    {
+        HandoffDriver driver = new(Source, HandoffDriverOptions.Default);
+        List<HandoffEffect> effects = [];
+        ShardStatus[] lagging = Exporting(lagBytes: 10L << 20);
+        for (int sample = 0; sample < 3; sample++) driver.Step(sample * 1_000, isLeader: true, lagging, View(), effects);
+
+        effects.Clear();
+        driver.Step(3_000, isLeader: true, [lagging[0] with { PeerFailed = true }], View(), effects);
+        Assert.Contains(effects, static effect => effect is { Kind: HandoffEffectKind.SlowWrites, DelayMs: 0 });
+    }
+
+    [Fact]
     public void MovesOfOneControllerEntry_AreDrivenEach()
     {
         HandoffDriver driver = new(Source, HandoffDriverOptions.Default);
