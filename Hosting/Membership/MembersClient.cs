@@ -97,14 +97,20 @@ public sealed class MembersClient(PeerClient peers, TimeProvider time)
     /// <summary>Waits without a time limit until the group answers.</summary>
     /// <param name="waiting">Called with the reason after each unsuccessful round of <see cref="Timeout"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task WaitAsync(Action<string> waiting, CancellationToken cancellationToken)
+    public Task WaitAsync(Action<string> waiting, CancellationToken cancellationToken) =>
+        RepeatAsync(() => ReadAllAsync(cancellationToken), waiting);
+
+    /// <summary>Repeats idempotent work without a time limit, until the group has answered all its requests.</summary>
+    /// <param name="work">The work. It ends the wait by any other exception.</param>
+    /// <param name="waiting">Called with the reason after each unsuccessful attempt.</param>
+    internal static async Task RepeatAsync(Func<Task> work, Action<string> waiting)
     {
         ArgumentNullException.ThrowIfNull(waiting);
         while (true)
         {
             try
             {
-                await ReadAllAsync(cancellationToken).ConfigureAwait(false);
+                await work().ConfigureAwait(false);
                 return;
             }
             catch (ClusterException e) when (e.Error == ClusterError.MembersUnavailable)

@@ -238,7 +238,14 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         await OpenAsync(cancellationToken).ConfigureAwait(false);
         if (Plan.Connection is not null) return;
-        // The nodes of an embedded cluster have one clock and one list of nodes, and their cluster has waited for the table.
+        // An embedded cluster has waited for the table. Elsewhere the table may lose its majority again between two steps.
+        if (Plan.IsEmbedded) await IntroduceAsync(cancellationToken).ConfigureAwait(false);
+        else await MembersClient.RepeatAsync(() => IntroduceAsync(cancellationToken), OnWaiting).ConfigureAwait(false);
+    }
+
+    private async Task IntroduceAsync(CancellationToken cancellationToken)
+    {
+        // The nodes of an embedded cluster have one clock and one list of nodes.
         bool hasRemotePeers = Plan.HasPeers && !Plan.IsEmbedded;
         if (!Plan.IsEmbedded) await Members.WaitAsync(OnWaiting, cancellationToken).ConfigureAwait(false);
         if (Self is { } self && Service is { } service)
