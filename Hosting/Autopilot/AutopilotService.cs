@@ -18,12 +18,13 @@ internal sealed partial class AutopilotService(
     NodeHost host, RecordStore records, SiloLocator silos, IServiceProvider silo, [FromKeyedServices(StoreClock.Key)] TimeProvider time,
     ILogger<AutopilotService> logger)
 {
-    private const int RecentSteps = 20;
+    private const int RecentSteps = 20, MostFailedSteps = 1000;
     private static readonly TimeSpan AfterStep = TimeSpan.FromMilliseconds(100), WhileWaiting = TimeSpan.FromMilliseconds(500),
         Glance = TimeSpan.FromSeconds(1), RemoteRead = TimeSpan.FromSeconds(10), SwitchTimeout = TimeSpan.FromSeconds(8);
     private readonly AutopilotOptions _options = host.Plan.Autopilot;
     private readonly PlannerSettings _settings = new(host.Plan.Autopilot.Voters, (long)host.Plan.Autopilot.TimeUntilDead.TotalMilliseconds);
     private readonly RepeatedProblem _failures = new(leastGap: TimeSpan.FromSeconds(10), time);
+    private readonly Dictionary<string, RepeatedProblem> _failedSteps = [];
     private volatile Plan? _plan;
     private volatile string[] _recent = [];
     private volatile bool _isPoked;
@@ -184,9 +185,15 @@ internal sealed partial class AutopilotService(
         planner.OnEnded(step, isDone: error is null);
         if (error is not null)
         {
-            if (_failures.IsDue(step.Action)) LogStepFailed(logger, step.Text, error);
+            // A step that has timed out may still take effect, so the failure of another step must not hide its line.
+            if (_failedSteps.Count >= MostFailedSteps) _failedSteps.Clear();
+            if (!_failedSteps.TryGetValue(step.Action, out RepeatedProblem? failures))
+                _failedSteps[step.Action] = failures = new RepeatedProblem(leastGap: TimeSpan.Zero, time);
+            if (failures.IsDue(step.Action)) LogStepFailed(logger, step.Text, error);
             return;
         }
+
+        _failedSteps.Remove(step.Action);
 
         // The loss of a node or of its files deserves an operator's attention, although the autopilot has dealt with it.
         bool isLoss = step is ClearNode or RetireName
