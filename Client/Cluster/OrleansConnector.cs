@@ -13,12 +13,13 @@ internal sealed class OrleansConnector : IClusterConnector
 
     // Orleans waits long for a missing gateway, but a user who forgot to start the cluster needs the error at once.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+    private const int ProbesInTimeout = 5;
 
     /// <inheritdoc/>
     public async Task<ICluster> ConnectAsync(ConnectOptions options, CancellationToken cancellationToken)
     {
         ClusterConfiguration? configuration = options.Config is { } config
-            ? await EffectiveConfiguration.ReadAsync(config, options.Security, ProbeTimeout, cancellationToken)
+            ? await EffectiveConfiguration.ReadAsync(config, options.Security, ProbeTimeoutOf(options), cancellationToken)
             : null;
         ClientSecurity security = options.Security.Open(configuration);
         GatewayAddresses gateways = configuration is null
@@ -78,7 +79,7 @@ internal sealed class OrleansConnector : IClusterConnector
         (IPEndPoint[] found, string unknown) = await gateways.ResolveAsync(cancellationToken);
         if (found.Length == 0) throw new ClientException($"no host of a gateway is known ({unknown})");
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(options.Timeout < ProbeTimeout ? options.Timeout : ProbeTimeout);
+        limit.CancelAfter(options.Timeout < ProbeTimeout ? options.Timeout : ProbeTimeoutOf(options));
         await foreach (Task<bool> probe in Task.WhenEach(found.Select(gateway => LocalGateway.AcceptsAsync(gateway, limit.Token))))
             if (await probe) return found;
         cancellationToken.ThrowIfCancellationRequested();
@@ -88,6 +89,10 @@ internal sealed class OrleansConnector : IClusterConnector
         string given = string.Join(", ", gateways.Addresses.Select(GatewayAddresses.Format));
         throw new ClientException($"no Quorleans cluster at {given}; {how}");
     }
+
+    /// <summary>The wait for a silent host. It grows with a long timeout, which a user sets for a slow network or a busy machine.</summary>
+    internal static TimeSpan ProbeTimeoutOf(ConnectOptions options) =>
+        options.Timeout / ProbesInTimeout > ProbeTimeout ? options.Timeout / ProbesInTimeout : ProbeTimeout;
 
     private static GatewayAddresses Parse(string text) =>
         Endpoint.TryParseList(text, out IReadOnlyList<Endpoint> given, out string? problem)

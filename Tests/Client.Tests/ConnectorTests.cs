@@ -48,6 +48,14 @@ public sealed class ConnectorTests
         Assert.Contains("gone..invalid", error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(3, 2)]
+    [InlineData(10, 2)]
+    [InlineData(60, 12)]
+    public void WaitForAGateway_GrowsWithALongTimeout(int timeout, int seconds) => Assert.Equal(
+        TimeSpan.FromSeconds(seconds),
+        OrleansConnector.ProbeTimeoutOf(new ConnectOptions { Gateways = "", Timeout = TimeSpan.FromSeconds(timeout) }));
+
     [Fact]
     public async Task OneThatIsOnlySlow_IsTakenAllTheSame()
     {
