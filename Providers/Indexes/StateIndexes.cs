@@ -13,8 +13,6 @@ namespace Quorleans.Providers.Indexes;
 /// </summary>
 internal sealed class StateIndexes
 {
-    private static readonly TimeSpan LockTime = TimeSpan.FromSeconds(10);
-
     public StateIndexes(
         IClerk clerk, KeyValueLimits limits, StateStore store, StateScope scope, QuorleansGrainStorageOptions options,
         IEnumerable<GrainIndex> declared)
@@ -25,6 +23,9 @@ internal sealed class StateIndexes
         Rewriter = new StateRewriter(clerk, store, Functions);
         Queries = new IndexQueries(this);
     }
+
+    /// <summary>The time after which another silo takes over the background work of one that has died.</summary>
+    public TimeSpan LockTime { get; init; } = TimeSpan.FromSeconds(10);
 
     public IClerk Clerk { get; }
 

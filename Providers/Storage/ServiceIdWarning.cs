@@ -67,7 +67,7 @@ internal sealed partial class ServiceIdWarning(IServiceProvider services, ILogge
         _stopping.Dispose();
     }
 
-    // The first read is queued before the start goes on. So it precedes the application's first state, which would hide the problem.
+    // The first read is queued before the start goes on. So it usually precedes the application's first state, which hides the problem.
     private Task BeginAsync()
     {
         IOptionsMonitor<QuorleansGrainStorageOptions> all = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>();

@@ -9,6 +9,7 @@ using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 using Quorleans.Providers.Tests.Clusters;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Indexes;
 
@@ -81,7 +82,10 @@ internal sealed class Silo
         KeyValueLimits limits = new() { MaxValueBytes = ValueBytes };
         options.GrainStorageSerializer = services.GetRequiredService<StateJsonSerializer>();
         StateStore store = new(clerk, limits, options.MaxStateBytes, application.Time);
-        Indexes = new StateIndexes(clerk, limits, store, application.Scope, options, indexes) { FindObstacle = _ => Obstacle };
+        Indexes = new StateIndexes(clerk, limits, store, application.Scope, options, indexes)
+        {
+            FindObstacle = _ => Obstacle, LockTime = Eventually.Timeout,
+        };
         IActivatorProvider activators = services.GetRequiredService<IActivatorProvider>();
         Storage = new QuorleansGrainStorage(
             store, Indexes.Keys, Indexes, options.GrainStorageSerializer, activators, options.DeleteStateOnClear);
