@@ -14,4 +14,8 @@ internal static class Percentiles
 
         double At(double index) => sorted[Math.Clamp((int)index, 0, sorted.Length - 1)];
     }
+
+    /// <summary>The median of the ratios within rounds. The medians of both sides may be from rounds with different speeds.</summary>
+    public static double MedianRatio(IEnumerable<double> rates, IEnumerable<double> others) =>
+        Of(rates.Zip(others, static (rate, other) => other > 0 ? rate / other : 0), 50);
 }

@@ -57,11 +57,13 @@ internal sealed class IndexRun(IServiceProvider services, int states)
         return
         [
             .. cases.Select((one, i) => Mark.Beside($"among {states} states: {one.Name}", Mark.Text(medians[i], "/s"))),
-            Mark.AtMost("time of a lookup, against a get", medians[0] / medians[1], 3, "×"),
-            Mark.Beside($"the same with {Callers} at once", Mark.Text(medians[2] / medians[3], "×")),
-            Mark.Against("writes that change a value, against plain writes", medians[5], medians[4], 0.3),
-            Mark.Against("writes that change a unique value, against plain writes", medians[6], medians[4], 0.3),
+            Mark.AtMost("time of a lookup, against a get", Ratio(0, 1), 3, "×"),
+            Mark.Beside($"the same with {Callers} at once", Mark.Text(Ratio(2, 3), "×")),
+            Mark.AtLeast("writes that change a value, against plain writes", Ratio(5, 4), 0.3, "×"),
+            Mark.AtLeast("writes that change a unique value, against plain writes", Ratio(6, 4), 0.3, "×"),
         ];
+
+        double Ratio(int one, int other) => Percentiles.MedianRatio(rates[one], rates[other]);
     }
 
     private static void Say(FormattableString markup) => AnsiConsole.Console.MarkupLineInterpolated(CultureInfo.InvariantCulture, markup);

@@ -124,7 +124,10 @@ internal sealed class ProvidersCommand : Command
             foreach (string storage in storages)
                 marks.Add(Mark.Beside($"{Verb(writes)}, {Grains} grains at once: {storage["bench-".Length..]}", Mark.Text(Percentiles.Of(rates[(storage, writes)], 50), "/s")));
             if (storages.Length > 1)
-                marks.Add(Mark.Against($"{Verb(writes)}, against Redis", Percentiles.Of(rates[(Storages.Quorleans, writes)], 50), Percentiles.Of(rates[(Storages.Redis, writes)], 50), 1.0));
+            {
+                double ratio = Percentiles.MedianRatio(rates[(Storages.Quorleans, writes)], rates[(Storages.Redis, writes)]);
+                marks.Add(Mark.AtLeast($"{Verb(writes)}, against Redis", ratio, 1.0, "×"));
+            }
         }
 
         return marks;

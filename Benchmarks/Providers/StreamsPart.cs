@@ -93,8 +93,8 @@ internal sealed class StreamsPart(IGrainFactory grains, Arrivals arrivals)
             marks.Add(Mark.Beside($"delay of a single event, p99: {provider}", Mark.Text(Percentiles.Of(delays, 99), "ms")));
         }
 
-        (double ours, double theirs) = (Percentiles.Of(figures[Quorleans].Rates, 50), Percentiles.Of(figures[providers[1]].Rates, 50));
-        return [.. marks, Mark.Against($"events, against {providers[1]}", ours, theirs, providers[1] == Nats ? 1.0 : 0.5)];
+        double ratio = Percentiles.MedianRatio(figures[Quorleans].Rates, figures[providers[1]].Rates);
+        return [.. marks, Mark.AtLeast($"events, against {providers[1]}", ratio, providers[1] == Nats ? 1.0 : 0.5, "×")];
     }
 
     // Returns the number of events when all of them have arrived.
