@@ -73,6 +73,9 @@ internal sealed class QueueWriter(StreamStore store, QueueLog queue, KeyValueLim
                 foreach (Waiting one in Take(left))
                     one.SetException(Failure(one.Record, error, OperationOutcome.DidNotHappen, e.Message));
             }
+
+            // Producers that have just got their answer may then join the next group.
+            await Task.Yield();
         }
     }
 
