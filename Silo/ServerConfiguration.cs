@@ -40,6 +40,7 @@ internal static class ServerConfiguration
     {
         IConfigurationSection section = configuration.GetSection(ServerOptions.Section);
         if (SectionNames.FindProblem(section, typeof(ServerOptions)) is { } problem) throw Wrong($"The configuration is wrong: {problem}");
+        if (OptionsSection.FindAmbiguousDuration(section) is { } duration) throw Wrong($"The configuration is wrong: {duration}");
         try
         {
             ServerOptions options = section.Get<ServerOptions>() ?? new ServerOptions();

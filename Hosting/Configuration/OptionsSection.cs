@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Quorleans.Providers.Configuration;
 
 namespace Quorleans.Hosting;
 
@@ -33,6 +34,10 @@ internal sealed class OptionsSection(IConfiguration builder, IServiceProvider se
         else if (code.Connection.Gateways.Count > 0) options.Connection?.Gateways.Clear();
     }
 
+    /// <summary>Returns the first duration in a section that .NET would take for days, with its remedy; otherwise null.</summary>
+    public static string? FindAmbiguousDuration(IConfigurationSection section) =>
+        DurationSettings.FindProblem(section, "Backup:Interval", "Backup:MaxAge", "Autopilot:TimeUntilDead");
+
     private static void Bind(IConfigurationSection section, QuorleansOptions options)
     {
         // The binder skips a single value in the place of a list.
@@ -49,6 +54,7 @@ internal sealed class OptionsSection(IConfiguration builder, IServiceProvider se
                 $"{join.Path} is a list, but must be one text, such as \"shop-1,shop-2\".");
         }
 
+        if (FindAmbiguousDuration(section) is { } duration) throw new ClusterException(ClusterError.Configuration, duration);
         section.Bind(options, static binder => binder.ErrorOnUnknownConfiguration = true);
     }
 }

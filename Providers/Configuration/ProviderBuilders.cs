@@ -21,6 +21,8 @@ internal sealed class GrainStorageBuilder : IProviderBuilder<ISiloBuilder>, IPro
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
         builder.AddQuorleansGrainStorage(name ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME, options =>
         {
+            options.Configure(storage =>
+                DurationSettings.Check(configurationSection, nameof(storage.ExpireAfter), nameof(storage.ExpireAfterByGrainType)));
             options.Bind(configurationSection).Services.AddSingleton(new ReadSection(configurationSection.Path));
             options.Configure<IServiceProvider>((storage, services) =>
             {
@@ -71,6 +73,7 @@ internal sealed class StreamsBuilder : IProviderBuilder<ISiloBuilder>, IProvider
         services.AddSingleton(new ReadSection(section.Path));
         return options =>
         {
+            DurationSettings.Check(section, nameof(options.RetentionTime), nameof(options.MaxDeliveryTime));
             section.Bind(options);
             options.ClerkKey = ClerkKey.Of(section) ?? options.ClerkKey;
         };

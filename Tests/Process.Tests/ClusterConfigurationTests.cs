@@ -50,6 +50,7 @@ public sealed class ClusterConfigurationTests : IDisposable
     [InlineData("Quorleans__MapReduce__OutputRoots__0", "", "Quorleans__MapReduce__OutputRoots__0 is empty")]
     [InlineData("Quorleans__MapReduce__Workers__Slotz", "1", "did you mean Slots?")]
     [InlineData("QUORLEANS__REPLICA", "1", "did you mean Replicas?")]
+    [InlineData("Quorleans__Backup__Interval", "24:00:00", "Write 1.00:00:00 for 24 hours")]
     [InlineData("Quorleans__Nodes", "many", "The configuration is wrong")]
     public async Task Silo_Refuses_SettingsThatNothingReads(string name, string value, string expected) =>
         await RefusesAsync(expected, new Dictionary<string, string> { [name] = value });

@@ -62,6 +62,8 @@ public sealed class ConfigurationTests
     [InlineData("MaxStateBytes", "0")]
     [InlineData("ConnectionString", "localhost:30001")]
     [InlineData("ConnectionName", "store")]
+    [InlineData("ExpireAfter", "24:00:00")]
+    [InlineData("ExpireAfterByGrainType:session", "3600")]
     public void Validators_NameTheSettingThatIsWrong(string setting, string value)
     {
         using IHost host = BuildSilo(

@@ -33,7 +33,9 @@ public sealed class StreamHostingTests
     [Theory]
     [InlineData("Queues", "0", "Queues = 0")]
     [InlineData("RetentionTime", "-00:00:01", "RetentionTime")]
+    [InlineData("RetentionTime", "24:00:00", "1.00:00:00")]
     [InlineData("MaxDeliveryTime", "00:00:00", "MaxDeliveryTime")]
+    [InlineData("MaxDeliveryTime", "1", "MaxDeliveryTime")]
     [InlineData("ServiceKey", "other", "'other'")]
     public void Validator_NamesTheSettingThatIsWrong(string setting, string value, string expected)
     {
