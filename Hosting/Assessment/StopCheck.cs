@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Hosting;
 
@@ -31,8 +32,10 @@ internal static class StopCheck
             return new ClusterAlarm(Kind, true, $"The members of group {group.Name} are changing.", "Wait for the change.");
         // A voter that trails its leader holds up every write as soon as the majority depends on it.
         ReplicaOverview[] others = [.. group.Voters.Where(voter => voter.Node != node)];
-        string[] unfit =
-            [.. others.Where(static voter => voter.Fault != ReplicaFault.None || voter.IsTrailing).Select(static voter => voter.Node)];
+        // A group that refuses writes already loses nothing by its full voters, and a larger disk may need a restart.
+        bool takesWrites = group.WorkingVoters.Count(static voter => !IsFull(voter)) >= group.Majority;
+        ReplicaOverview[] unfit =
+            [.. others.Where(voter => voter.Fault != ReplicaFault.None || voter.IsTrailing || (takesWrites && IsFull(voter)))];
         int left = others.Length - unfit.Length;
         if (left >= group.Majority) return null;
         string text = string.Create(
@@ -40,8 +43,12 @@ internal static class StopCheck
         string grow = isPiloted
             ? "Run three nodes and wait for the autopilot"
             : $"Give it three replicas with add-replica {group.Name} NODE";
+        string nodes = string.Join(" or ", unfit.Select(static voter => voter.Node));
+        string space = Array.Exists(unfit, IsFull) ? " with free disk space" : "";
         return new ClusterAlarm(Kind, true, text, others.Length < group.Majority
             ? $"{grow}, or accept that it does not serve meanwhile."
-            : $"It needs a working, current replica on {string.Join(" or ", unfit)} first.");
+            : $"It needs a working, current replica{space} on {nodes} first.");
     }
+
+    private static bool IsFull(ReplicaOverview voter) => voter.Condition == ReplicaCondition.DiskFull;
 }
