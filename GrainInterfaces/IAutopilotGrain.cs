@@ -57,4 +57,10 @@ internal sealed record AutopilotStatus
 
     /// <summary>The names of dead nodes that host nothing, and that no alarm waits for.</summary>
     [Id(8)] public string[] Departed { get; init; } = [];
+
+    /// <summary>The groups whose majority it has yet to move off the last two nodes, which a scale-down would stop.</summary>
+    [Id(9)] public string[] Exposed { get; init; } = [];
+
+    /// <summary>The replicas that it rebuilds after damage, each as <c>GROUP/NODE</c>. Every node knows them.</summary>
+    [Id(10)] public string[] Rebuilding { get; init; } = [];
 }

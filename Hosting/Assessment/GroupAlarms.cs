@@ -18,6 +18,7 @@ internal static class GroupAlarms
             .OfType<ClusterAlarm>(),
         .. NoSpareVotes(overview),
         .. SingleCopies(overview),
+        .. ExposedGroups(overview),
     ];
 
     /// <summary>The sentence for a node whose votes belong to an earlier disk, without a full stop; null if it has lost none.</summary>
@@ -78,14 +79,27 @@ internal static class GroupAlarms
         };
     }
 
-    // Groups on the same nodes share one alarm.
+    // Groups on the same nodes share one alarm. Two voters are a problem only if a third node could have a vote.
     private static IEnumerable<ClusterAlarm> NoSpareVotes(ClusterOverview overview) =>
         from one in overview.Groups
         let working = NamesOf(one.WorkingVoters)
-        where one.Leader is not null && overview.Needs(one) && working.Length == one.Majority && working.Length < one.Voters.Count()
-        group one.Name by string.Join(" or ", working) into same
-        select new ClusterAlarm("no-spare-vote", false, $"If {same.Key} stops, {string.Join(", ", same)} will have no majority.",
-            "Stop no node until the other replicas work again.");
+        let isPair = one.Voters.Count() == 2 && overview.Nodes.Count > 2
+        where one.Leader is not null && overview.Needs(one) && working.Length == one.Majority
+            && (working.Length < one.Voters.Count() || isPair)
+        group one.Name by (Nodes: string.Join(" or ", working), IsPair: isPair) into same
+        select new ClusterAlarm("no-spare-vote", false, $"If {same.Key.Nodes} stops, {string.Join(", ", same)} will have no majority.",
+            !same.Key.IsPair ? "Stop no node until the other replicas work again."
+            : overview.IsPiloted ? "Stop neither until there is a third voter. `autopilot plan` shows the steps, or why there are none."
+            : "Stop neither until there is a third voter: add-replica GROUP NODE");
+
+    // A scale-down ends the other alarms before the autopilot begins to balance, and the operator then stops the next nodes.
+    private static IEnumerable<ClusterAlarm> ExposedGroups(ClusterOverview overview)
+    {
+        if (overview.Autopilot is not { Exposed: [_, ..] groups }) yield break;
+        string remedy = overview.IsPiloted ? Piloted : "`autopilot resume` moves a replica.";
+        yield return new ClusterAlarm("scale-down", false, $"The last two nodes hold the majority of {string.Join(", ", groups)}.",
+            $"{remedy} Do not stop both before that.");
+    }
 
     // Without a leader, the members may be unknown, and no-leader is the alarm.
     private static IEnumerable<ClusterAlarm> SingleCopies(ClusterOverview overview) =>

@@ -1,3 +1,4 @@
+using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
@@ -55,9 +56,22 @@ internal sealed record Readiness(IReadOnlyList<string> Good, IReadOnlyList<strin
             yield return overview.IsPiloted ? $"{lost}; the autopilot gives its votes back" : $"{lost}; run node replace {node}";
         foreach (GroupOverview group in overview.Groups.Where(overview.Needs))
         {
-            if (group.Find(node) is not { HasVote: true } voter) continue;
+            if (group.Find(node) is not { HasVote: true } voter)
+            {
+                if (DescribeRebuild(overview.Autopilot, group.Name, node) is { } rebuild) yield return rebuild;
+                continue;
+            }
+
             if (voter.Fault == ReplicaFault.CutOff) yield return $"{node} does not follow {group.Leader}, the leader of {group.Name}";
             else if (voter.Fault == ReplicaFault.Behind) yield return $"{node} has not caught up with {group.Name}";
         }
+    }
+
+    // The planner drops the mark when it gives the node up, so a rebuild that cannot succeed does not keep the node out for good.
+    private static string? DescribeRebuild(AutopilotStatus? autopilot, string group, string node)
+    {
+        if (autopilot is not { State: not AutopilotStatus.Off } || !autopilot.Rebuilding.Contains($"{group}/{node}")) return null;
+        string text = $"the autopilot rebuilds the replica of {group} on {node}";
+        return autopilot.State == AutopilotStatus.On ? text : $"{text}, but is paused; run autopilot resume";
     }
 }

@@ -22,5 +22,6 @@ internal sealed class AutopilotGrain(AutopilotService autopilot, NodeHost host, 
         host.HasTable ? Task.Run(() => autopilot.SwitchAsync(isOn, forgetsManual)) : Task.FromResult<string?>(NoTable);
 
     /// <inheritdoc/>
-    public Task<string?> Clear(Guid damage) => Task.Run(() => host.ClearAsync(damage));
+    public Task<string?> Clear(Guid damage) =>
+        Task.Run(() => host.HasTable ? autopilot.ClearAsync(damage) : host.ClearAsync(damage));
 }

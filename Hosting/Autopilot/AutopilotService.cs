@@ -102,15 +102,35 @@ internal sealed partial class AutopilotService(
         return null;
     }
 
+    /// <inheritdoc cref="IAutopilotGrain.Clear"/>
+    public async Task<string?> ClearAsync(Guid damage)
+    {
+        try
+        {
+            // A cleared node has no problem and no vote. Only the marks of the rebuild keep it from reporting that it is ready.
+            await records.ReadAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (ClusterException e)
+        {
+            return e.Message;
+        }
+
+        return await host.ClearAsync(damage).ConfigureAwait(false);
+    }
+
     private AutopilotStatus Describe(Plan? plan)
     {
         AutopilotRecord record = records.Known;
         AutopilotStatus status = AutopilotTexts.StateOf(_options.Enabled, IsWanted, HasVersion, record);
-        status = status with { Departed = [.. record.Departed] };
+        status = status with
+        {
+            Departed = [.. record.Departed],
+            Rebuilding = [.. from mark in record.Marks where mark.Kind == MarkKind.Rebuild select $"{mark.Group}/{mark.Node}"],
+        };
         return plan is null ? status : status with
         {
             Planner = Node.Node, Steps = [.. plan.Steps.Select(static step => step.Text)], Waits = [.. plan.Waits],
-            Warnings = [.. plan.Warnings], Recent = _recent, Manual = ManualOf(record),
+            Warnings = [.. plan.Warnings], Exposed = [.. plan.Exposed], Recent = _recent, Manual = ManualOf(record),
         };
     }
 

@@ -56,6 +56,13 @@ internal sealed class History(PlannerSettings settings)
     /// <summary>The time for which a node has served nothing; 0 while it answers or a leader hears it.</summary>
     public long DownMs(string node) => _now - (_nodes[node].DownSince ?? _now);
 
+    /// <summary>The time for which a node has not answered, even if a leader hears it.</summary>
+    public long SilentMs(string node) => _now - (_nodes[node].SilentSince ?? _now);
+
+    /// <summary>The time for which a member's node has not answered, and its own leader has not heard it either.</summary>
+    public long MissedMs(GroupView group, MemberView member) =>
+        Math.Min(SilentMs(member.Node), _now - (_members[(group.Name, member.Id)].InactiveSince ?? _now));
+
     /// <summary>Whether a node that had worked was silent a short time ago.</summary>
     public bool IsSuspect(string node) => _now < _nodes[node].SuspectUntil;
 
@@ -87,6 +94,7 @@ internal sealed class History(PlannerSettings settings)
         }
 
         if (node.Health != NodeHealth.Silent) history.LastSeen = node;
+        history.SilentSince = node.Health == NodeHealth.Silent ? history.SilentSince ?? _now : null;
         if (node.Health != NodeHealth.Working && !isHeard)
         {
             // One missed answer is no absence.
@@ -110,7 +118,8 @@ internal sealed class History(PlannerSettings settings)
         bool advances = before is null || member.IsCaughtUp || member.Progress != before.Progress;
         // Under load a member trails for moments. Only silence begins its time again.
         long? following = !member.IsActive ? null : before?.FollowingSince ?? (member.IsCaughtUp ? _now : null);
-        return new MemberHistory(member.Progress, advances ? _now : before!.ProgressAt, following);
+        long? inactive = member.IsActive ? null : before?.InactiveSince ?? _now;
+        return new MemberHistory(member.Progress, advances ? _now : before!.ProgressAt, following, inactive);
     }
 
     private sealed class NodeHistory
@@ -119,6 +128,8 @@ internal sealed class History(PlannerSettings settings)
 
         public long? DownSince { get; set; }
 
+        public long? SilentSince { get; set; }
+
         public bool WasAbsent { get; set; }
 
         public long SuspectUntil { get; set; }
@@ -126,5 +137,5 @@ internal sealed class History(PlannerSettings settings)
         public long ShunnedUntil { get; set; }
     }
 
-    private sealed record MemberHistory((long, long) Progress, long ProgressAt, long? FollowingSince);
+    private sealed record MemberHistory((long, long) Progress, long ProgressAt, long? FollowingSince, long? InactiveSince);
 }

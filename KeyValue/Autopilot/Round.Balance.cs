@@ -62,9 +62,11 @@ internal sealed partial class Round
     }
 
     /// <summary>The best move of one of a group's voters to a node; null if none is an improvement.</summary>
-    private Move? FindMove(GroupView group, string to)
+    private Move? FindMove(GroupView group, string to) => TakesLoad(_nodes[to]) ? RateMove(group, to) : null;
+
+    private Move? RateMove(GroupView group, string to)
     {
-        if (!TakesLoad(_nodes[to]) || group.Voters.Any(voter => voter.Node == to)) return null;
+        if (group.Voters.Any(voter => voter.Node == to)) return null;
         string[] nodes = [.. group.Voters.Select(static voter => voter.Node)];
         Risk before = _placement.RiskOf(nodes);
         return (from voter in @group.Voters
@@ -99,10 +101,11 @@ internal sealed partial class Round
 
     private void WarnOfRisks()
     {
-        string[] onLast = [.. _view.Groups.Where(group => _placement.RiskOf(group.Voters.Select(static voter => voter.Node)).IsOnLastNodes)
-            .Select(static group => group.Name)];
-        if (onLast.Length > 0)
-            _warnings.Add($"The last two nodes hold the majority of {string.Join(", ", onLast)}. Do not stop both at once.");
+        GroupView[] onLast =
+            [.. _view.Groups.Where(group => _placement.RiskOf(group.Voters.Select(static voter => voter.Node)).IsOnLastNodes)];
+        string names = string.Join(", ", onLast.Select(static group => group.Name));
+        if (onLast.Length > 0) _warnings.Add($"The last two nodes hold the majority of {names}. Do not stop both at once.");
+        _exposed.AddRange(onLast.Where(WillLowerRisk).Select(static group => group.Name));
         if (_view.Nodes.Select(node => _history.LastSeen(node.Name).Zone).Where(static zone => zone.Length > 0).Distinct().Count() < 2)
             return;
         _warnings.AddRange(
@@ -112,6 +115,11 @@ internal sealed partial class Round
             group one.Name by zone.Key into groups
             select $"Zone {groups.Key} holds the majority of {string.Join(", ", groups)}. A group survives any zone's loss only in three.");
     }
+
+    // A node that is suspect or shunned only delays the move, so it counts. An operator's learner prevents every move.
+    private bool WillLowerRisk(GroupView group) => !group.Learners.Any(learner => IsKept(group, learner.Node))
+        && _view.Nodes.Any(node =>
+            !IsDead(node.Name) && node.HasRoom && !IsAvoided(node.Name) && RateMove(group, node.Name) is { Gain.Risk: > 0 });
 
     /// <summary>Whether a node may get replicas for balance. One from which an operator has taken a replica may be about to go.</summary>
     private bool TakesLoad(NodeView node) => IsSteady(node) && node.HasRoom && !_history.IsShunned(node.Name) && !IsAvoided(node.Name);

@@ -81,12 +81,13 @@ internal sealed partial class Round
     /// <summary>Whether a node is owed a replica, and is expected to take it. Otherwise the group grows on another node.</summary>
     private bool IsRebuilding(GroupView group, string node) =>
         Record.Has(MarkKind.Rebuild, group.Name, node) && !_history.IsShunned(node)
-        && _history.DownMs(node) < (_nodes[node].Health == NodeHealth.Damaged ? _settings.DeadMs : _settings.SuspectMs);
+        && _history.DownMs(node) < (_nodes[node].Health == NodeHealth.Damaged ? _settings.DeadMs : _settings.SuspectMs)
+        && (group.IsOn(node) || _history.SilentMs(node) < _settings.DeadMs);
 
     /// <summary>The learners that may take any vote: they are neither lost nor meant for the vote of their own node.</summary>
     private IEnumerable<MemberView> FreeLearners(GroupView group) => group.Learners.Where(learner =>
         LossOf(learner) == Loss.None && _history.DownMs(learner.Node) < _settings.SuspectMs && !IsRebuilding(group, learner.Node)
-        && group.Voters.All(voter => voter.Node != learner.Node));
+        && _history.SilentMs(learner.Node) < _settings.DeadMs && group.Voters.All(voter => voter.Node != learner.Node));
 
     private bool KeepsMajority(MemberView[] voters) => 2 * voters.Count(IsCurrent) > voters.Length;
 

@@ -12,8 +12,10 @@ internal sealed partial class Round
     private readonly Dictionary<string, NodeView> _nodes;
     private readonly Placement _placement;
     private readonly HashSet<string> _receiving;
+    // Members of different groups can be equal.
+    private readonly HashSet<MemberView> _missed = new(ReferenceEqualityComparer.Instance);
     private readonly List<Step> _steps = [];
-    private readonly List<string> _waits = [], _warnings = [];
+    private readonly List<string> _waits = [], _warnings = [], _exposed = [];
 
     /// <summary>Prepares the round.</summary>
     /// <param name="view">The view.</param>
@@ -24,6 +26,7 @@ internal sealed partial class Round
         (_view, _history, _settings) = (view, history, settings);
         _nodes = view.Nodes.ToDictionary(static node => node.Name);
         _placement = new Placement(view.Nodes.Where(node => !IsDead(node.Name)).Select(node => history.LastSeen(node.Name)));
+        _missed.UnionWith(view.Groups.SelectMany(one => one.Members.Where(member => history.MissedMs(one, member) >= settings.DeadMs)));
         _receiving = [.. from one in view.Groups
                          from learner in one.Learners
                          where !learner.IsCaughtUp && LossOf(learner) == Loss.None
@@ -52,7 +55,7 @@ internal sealed partial class Round
     {
         if (_view.FoundersBeforeRecord is { } founders && !Record.Has(MarkKind.Adopted)) Adopt(founders);
         else PlanAll();
-        return new Plan(_steps, _waits, _warnings);
+        return new Plan(_steps, _waits, _warnings) { Exposed = _exposed };
     }
 
     private void PlanAll()
@@ -94,7 +97,8 @@ internal sealed partial class Round
         if (member.IsActive && !member.IsDamaged && node.Health != NodeHealth.Damaged) return Loss.None;
         if (node.Health != NodeHealth.Silent && node.Disk != member.Disk) return Loss.EmptyDisk;
         if (member.IsDamaged || node.Health == NodeHealth.Damaged) return Loss.Damaged;
-        return IsDead(member.Node) ? Loss.Dead : Loss.None;
+        // A node whose silo cannot join is not dead, because `members` hears it on the peer port. Its other replicas need the silo.
+        return IsDead(member.Node) || _missed.Contains(member) ? Loss.Dead : Loss.None;
     }
 
     private bool IsDead(string node) => _nodes[node].Health switch

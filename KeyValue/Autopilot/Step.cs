@@ -4,7 +4,11 @@ namespace Quorleans.KeyValue.Autopilot;
 /// <param name="Steps">The steps to take now, in any order or at the same time.</param>
 /// <param name="Waits">Steps that are due later, each in a sentence. While there are any, the next survey should come soon.</param>
 /// <param name="Warnings">Shortcomings that no step can end, each in a sentence.</param>
-internal sealed record Plan(IReadOnlyList<Step> Steps, IReadOnlyList<string> Waits, IReadOnlyList<string> Warnings);
+internal sealed record Plan(IReadOnlyList<Step> Steps, IReadOnlyList<string> Waits, IReadOnlyList<string> Warnings)
+{
+    /// <summary>The groups whose majority is on the last two nodes, and which a later step for balance moves away from there.</summary>
+    public IReadOnlyList<string> Exposed { get; init; } = [];
+}
 
 /// <summary>A change of the cluster. Each one is safe if it arrives late, twice or never.</summary>
 /// <param name="Action">The change in words, without a full stop.</param>

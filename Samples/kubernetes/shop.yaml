@@ -33,6 +33,7 @@ metadata: { name: shop }
 spec:
   serviceName: shop
   # Three or more. Lower it by at most two at a time, and wait until the status page shows no alarm before the next change.
+  # Lower it by only one while `quorleans status` has a note that the last two nodes hold a majority.
   replicas: 3
   # After a full stop, no pod is ready before a majority runs.
   podManagementPolicy: Parallel

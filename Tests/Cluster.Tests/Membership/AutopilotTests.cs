@@ -43,6 +43,8 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         await HasVotersAsync(cluster, "n1", "n2", "n3");
         Assert.True(File.Exists(Path.Combine(cluster.Data, "n2", "damaged", segment)));
         await log.HasAsync(201, LogLevel.Warning, "(Begin to rebuild .+ on n2|Set the files of n2 aside), because .+ is damaged.*");
+        await Eventually.Holds("the rebuilt node is ready", async () => (await ReadinessSurvey.CheckAsync(
+            cluster.Cluster.GetServices("n2")!, judgesNode: true, TestContext.Current.CancellationToken)).Bad.Count == 0);
 
         await cluster.Cluster.StopNodeAsync("n3");
         Directory.Delete(Path.Combine(cluster.Data, "n3"), recursive: true);

@@ -120,6 +120,64 @@ public sealed class ClusterAssessmentTests
         Assert.Empty(Readiness.Of(overview, "n4").Bad);
     }
 
+    [Theory]
+    [InlineData(AutopilotStatus.On, "the autopilot rebuilds the replica of g1 on n3")]
+    [InlineData(AutopilotStatus.Paused, "the autopilot rebuilds the replica of g1 on n3, but is paused; run autopilot resume")]
+    [InlineData(AutopilotStatus.Off, null)]
+    public void Node_IsNotReady_UntilItsRebuiltReplicaVotes(string state, string? reason)
+    {
+        ClusterReports votes = Healthy().Piloted(new AutopilotStatus { State = state, Rebuilding = ["g1/n3", "g7/n3"] });
+        ClusterReports learns = votes.ChangeMember("n3", static one => one with { Kind = "Learner" });
+        ClusterReports removed = votes.Change("n1", static leader => leader with { Members = [Member("n1"), Member("n2")] }, "g1")
+            .Change("n3", static old => new ReplicaStatus { Group = "g1", Node = "n3", NodeId = old.NodeId, State = "NotMember" }, "g1");
+        foreach (ClusterReports reports in (ClusterReports[])[removed, learns])
+        {
+            Assert.Equal(reason, Readiness.Of(reports.Assess(), "n3").Bad.SingleOrDefault());
+            Assert.Empty(Readiness.Of(reports.Assess(), "n2").Bad);
+        }
+
+        Assert.Empty(Readiness.Of(votes.Assess(), "n3").Bad);
+    }
+
+    [Fact]
+    public void Group_WithTwoVoters_HasNoSpareVote_IfAThirdNodeExists()
+    {
+        ClusterReports reports = Healthy().ChangeMember("n3", static one => one with { Kind = "Learner" });
+        ClusterAlarm alarm = Assert.Single(reports.Assess().Alarms);
+        Assert.Equal(("no-spare-vote", "If n1 or n2 stops, g1 will have no majority."), (alarm.Kind, alarm.Text));
+        Assert.Contains("add-replica", alarm.Action, StringComparison.Ordinal);
+        Assert.Empty(Healthy(2).Assess().Alarms);
+    }
+
+    [Theory]
+    [InlineData(AutopilotStatus.On, "autopilot plan")]
+    [InlineData(AutopilotStatus.Paused, "autopilot resume")]
+    public void Group_OnTheLastTwoNodes_RaisesAnAlarm_UntilItHasMoved(string state, string remedy)
+    {
+        AutopilotStatus status = new() { State = state, Planner = "n1", Warnings = ["The last two nodes hold the majority of g1."] };
+        Assert.Empty(Healthy(5).Piloted(status).Assess().Alarms);
+        ClusterAlarm alarm = Assert.Single(Healthy(5).Piloted(status with { Exposed = ["g1"] }).Assess().Alarms);
+        Assert.Equal(("scale-down", false), (alarm.Kind, alarm.IsSerious));
+        Assert.Contains(remedy, alarm.Action, StringComparison.Ordinal);
+    }
+
+    // A group that refuses writes anyway loses nothing by a restart, which may be needed to enlarge a disk.
+    [Theory]
+    [InlineData(3, "n2", "n1 n3")]
+    [InlineData(3, "n2 n3", "")]
+    [InlineData(3, "n1 n2 n3", "")]
+    [InlineData(5, "n2", "")]
+    [InlineData(5, "n2 n3", "n1 n4 n5")]
+    public void Stop_IsRefused_IfTheGroupWouldBeginToRefuseWrites(int size, string full, string needed)
+    {
+        ClusterOverview overview = full.Split(' ')
+            .Aggregate(Healthy(size), static (reports, node) => reports.Change(node, static one => one with { State = "DiskFull" }, "g1"))
+            .Assess();
+        Assert.Equal(needed, string.Join(' ', overview.Needed()));
+        Assert.All(overview.Needed(), node =>
+            Assert.Contains("disk", Assert.Single(StopCheck.FindObstacles(overview, node)).Action, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Node_IsReady_WithAlarmsAboutItsMachine()
     {

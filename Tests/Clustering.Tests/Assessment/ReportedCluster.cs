@@ -54,6 +54,12 @@ internal static class ReportedCluster
     public static ClusterReports EmptyDisk(this ClusterReports reports, string node) =>
         reports.Change(node, old => new ReplicaStatus { Group = old.Group, Node = node, NodeId = DiskOf(node, 1), State = "NotMember" });
 
+    /// <summary>Makes every node that answers report a state of the autopilot.</summary>
+    public static ClusterReports Piloted(this ClusterReports reports, AutopilotStatus status) => reports with
+    {
+        Nodes = [.. reports.Nodes.Select(one => one with { Details = one.Details is { } own ? own with { Autopilot = status } : null })],
+    };
+
     /// <summary>The leader steps down, and the controller does not answer.</summary>
     public static ClusterReports LoseMajority(this ClusterReports reports) => reports with
     {

@@ -37,6 +37,9 @@ internal sealed class ModelCluster
     /// <summary>The ids of members whose replicas have stopped.</summary>
     public HashSet<int> Damaged { get; } = [];
 
+    /// <summary>The silent nodes whose replicas of <c>ctl</c> still work, as those of <c>members</c> do without a silo.</summary>
+    public HashSet<string> WithoutSilo { get; } = [];
+
     public List<Step> Taken { get; } = [];
 
     public Plan Last { get; private set; } = new([], [], []);
@@ -126,10 +129,12 @@ internal sealed class ModelCluster
         {
             Members = [.. group.Members.Select(member => member with
             {
-                IsActive = Works(member), IsCaughtUp = Works(member) && !Behind.Contains(member.Node),
+                IsActive = IsHeard(member), IsCaughtUp = IsHeard(member) && !Behind.Contains(member.Node),
                 IsDamaged = Damaged.Contains(member.Id),
             })],
         };
+
+        bool IsHeard(MemberView member) => Works(member) || (group.Name == "ctl" && WithoutSilo.Contains(member.Node));
     }
 
     private void Take(Step step)

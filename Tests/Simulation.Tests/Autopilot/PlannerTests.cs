@@ -92,6 +92,57 @@ public sealed class PlannerTests
     }
 
     [Fact]
+    public void NodeWithoutASilo_LosesTheVotesThatNobodyHears_AfterItsTime()
+    {
+        ModelCluster cluster = new(nodes: 4);
+        cluster.Stop("n2");
+        cluster.WithoutSilo.Add("n2");
+        cluster.Run(Dead);
+        Assert.Empty(cluster.Taken);
+        cluster.Settle();
+        Assert.Equal(["Add a learner of g1 on n4", "Give n4 the vote of n2 in g1"], cluster.Actions);
+    }
+
+    [Fact]
+    public void Learner_OnANodeWithoutASilo_GivesWayToAnotherNode()
+    {
+        ModelCluster cluster = new(nodes: 5);
+        cluster.Stop("n3");
+        cluster.Run(Dead + (2 * Second));
+        Assert.Equal(("n4", "n4"), (cluster.LearnersOf("ctl"), cluster.LearnersOf("g1")));
+        cluster.Stop("n4");
+        cluster.WithoutSilo.Add("n4");
+        cluster.Settle();
+        Assert.Equal(("n1 n2 n5", "n1 n2 n5", ""), (cluster.VotersOf("ctl"), cluster.VotersOf("g1"), cluster.LearnersOf("g1")));
+    }
+
+    [Fact]
+    public void Rebuild_OnANodeWithoutASilo_MovesToAnotherNode()
+    {
+        ModelCluster cluster = new(nodes: 4);
+        cluster.Damage("g1", "n3");
+        cluster.Run(2 * Second);
+        Assert.Equal("n1 n2", cluster.VotersOf("g1"));
+        cluster.Stop("n3");
+        cluster.WithoutSilo.Add("n3");
+        cluster.Settle();
+        Assert.Equal("n1 n2 n4", cluster.VotersOf("g1"));
+        Assert.Empty(cluster.Record.Marks);
+    }
+
+    [Fact]
+    public void Voter_ThatHasLongBeenBehind_KeepsItsVoteDuringARestart()
+    {
+        ModelCluster cluster = new(nodes: 4);
+        cluster.Mark(MarkKind.Shards);
+        cluster.Behind.Add("n3");
+        cluster.Run(2 * Dead);
+        cluster.Stop("n3");
+        cluster.Run(Dead);
+        Assert.Empty(cluster.Taken.OfType<ChangeMembers>());
+    }
+
+    [Fact]
     public void FullStop_MakesNobodyDead()
     {
         ModelCluster cluster = new(nodes: 4);
@@ -272,6 +323,42 @@ public sealed class PlannerTests
         cluster.Settle();
         Assert.Contains(cluster.Groups.Values, static group => group.HoldsData && group.IsOn("n5"));
         Assert.All(cluster.Groups.Values, group => Assert.Equal(voters, group.Members.Count));
+    }
+
+    [Fact]
+    public void SevenNodes_ScaleDownTwice_IfTheOperatorWaitsWhileAGroupIsExposed()
+    {
+        ModelCluster cluster = new(nodes: 7);
+        cluster.Settle();
+        cluster.Stop("n6", "n7");
+        for (int i = 0; i < 1000 && (cluster.Record.Departed.Count() < 2 || cluster.Last.Exposed.Count > 0); i++) cluster.Run(Second);
+        Assert.Empty(cluster.Last.Exposed);
+        cluster.Stop("n4", "n5");
+        cluster.Settle();
+        Assert.All(cluster.Groups.Keys, group => Assert.Equal("n1 n2 n3", cluster.VotersOf(group)));
+    }
+
+    [Theory]
+    [InlineData("is free", true)]
+    [InlineData("has suspect targets", true)]
+    [InlineData("is kept", false)]
+    [InlineData("needs the zones", false)]
+    [InlineData("has full targets", false)]
+    public void Group_OnTheLastTwoNodes_IsExposed_OnlyIfItWillMove(string how, bool isExposed)
+    {
+        ModelCluster cluster = new(nodes: 5);
+        cluster.Create("g1", 1, ["n1", "n4", "n5"]);
+        cluster.Create("ctl", 0, ["n1"]);
+        if (how == "is kept") cluster.Mark(MarkKind.Keep);
+        foreach (string node in (string[])["n1", "n2", "n3"])
+            cluster.Change(node, view => view with { Zone = how == "needs the zones" ? "a" : "", HasRoom = how != "has full targets" });
+        if (how == "has suspect targets") cluster.Stop("n2", "n3");
+        cluster.Run(3 * Second);
+        cluster.Start("n2");
+        cluster.Start("n3");
+        cluster.Run(Second);
+        Assert.Contains("The last two nodes hold the majority of g1. Do not stop both at once.", cluster.Last.Warnings);
+        Assert.Equal(isExposed, cluster.Last.Exposed.Contains("g1"));
     }
 
     [Fact]

@@ -45,7 +45,9 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
             Fail("one change for each group", string.Join(' ', changes.Select(static change => change.Text)));
         foreach (ChangeMembers change in changes)
         {
-            if (change.Remove is not { IsVoter: true } voter || !witness.AbsentMs.TryGetValue(voter.Node, out long absentMs)) continue;
+            if (change.Remove is not { IsVoter: true } voter) continue;
+            long absentMs = Math.Max(
+                witness.AbsentMs.GetValueOrDefault(voter.Node), witness.MissedMs.GetValueOrDefault((change.Group.Name, voter.Id)));
             bool answers = view.Nodes.Any(node => node.Name == voter.Node && node.Health != NodeHealth.Silent);
             if (!answers && absentMs < settings.DeadMs)
                 Fail("a node is dead only after its time", $"{voter.Node} was absent for {absentMs} ms: {change.Text}");
@@ -135,6 +137,9 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
 
         internal Dictionary<string, long> AbsentMs { get; } = [];
 
+        /// <summary>The same for each member whose node was silent, and whose own leader did not hear it.</summary>
+        internal Dictionary<(string Group, int Id), long> MissedMs { get; } = [];
+
         internal void Interrupt() => _seenAtMs = null;
 
         internal void See(ClusterView view, long nowMs)
@@ -144,6 +149,17 @@ internal sealed class AutopilotChecker(ShardedCluster cluster, ShardedChecker gr
                 bool isHeard = view.Groups.Any(group => group.Members.Any(member => member.Node == node.Name && member.IsActive));
                 if (isHeard || node.Health is NodeHealth.Working) AbsentMs.Remove(node.Name);
                 else if (!AbsentMs.TryAdd(node.Name, 0)) AbsentMs[node.Name] += nowMs - (_seenAtMs ?? nowMs);
+            }
+
+            foreach (GroupView group in view.Groups)
+            {
+                foreach (MemberView member in group.Members)
+                {
+                    (string, int) key = (group.Name, member.Id);
+                    bool answers = view.Nodes.Any(node => node.Name == member.Node && node.Health != NodeHealth.Silent);
+                    if (member.IsActive || answers) MissedMs.Remove(key);
+                    else if (!MissedMs.TryAdd(key, 0)) MissedMs[key] += nowMs - (_seenAtMs ?? nowMs);
+                }
             }
 
             _seenAtMs = nowMs;
