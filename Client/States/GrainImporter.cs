@@ -12,7 +12,6 @@ namespace Quorleans.Client.States;
 internal sealed class GrainImporter(ClientContext context, GrainStore store, bool overwrites)
 {
     private const int MaxOpenItems = 512, MaxOpenBytes = 8 << 20;
-    private readonly ItemWriter _writer = new(store, overwrites);
 
     /// <summary>Imports all items.</summary>
     /// <param name="source">The source.</param>
@@ -22,10 +21,11 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
     public async Task<ImportSummary> ImportAsync(IImportSource source, bool onlyChecks, CancellationToken cancellationToken)
     {
         ImportSummary summary = new();
+        ItemWriter writer = new(store, overwrites, source.IsFile);
         using ImportSpool spool = OnDisk(static () => new ImportSpool());
         try
         {
-            await ReadAsync(source, spool, summary, cancellationToken);
+            await ReadAsync(source, writer, spool, summary, cancellationToken);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or IOException)
         {
@@ -37,16 +37,17 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
             };
         }
 
-        if (!onlyChecks) await WriteAsync(spool, summary, cancellationToken);
+        if (!onlyChecks) await WriteAsync(writer, spool, summary, cancellationToken);
         return summary;
     }
 
-    private async Task ReadAsync(IImportSource source, ImportSpool spool, ImportSummary summary, CancellationToken cancellationToken)
+    private async Task ReadAsync(
+        IImportSource source, ItemWriter writer, ImportSpool spool, ImportSummary summary, CancellationToken cancellationToken)
     {
         using ProgressLine progress = new(context.Output, context.Time, "read", "states and reminders");
         await foreach (GrainItem item in source.ReadAsync(cancellationToken))
         {
-            if (_writer.ProblemOf(item) is { } problem) throw ClientException.Usage($"{source.Name} has {item}, but {problem}");
+            if (writer.ProblemOf(item) is { } problem) throw ClientException.Usage($"{source.Name} has {item}, but {problem}");
             OnDisk(() => spool.Add(item));
             if (item is StateItem) summary.States++;
             else summary.Reminders++;
@@ -56,7 +57,7 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
         OnDisk(spool.Complete);
     }
 
-    private async Task WriteAsync(ImportSpool spool, ImportSummary summary, CancellationToken cancellationToken)
+    private async Task WriteAsync(ItemWriter writer, ImportSpool spool, ImportSummary summary, CancellationToken cancellationToken)
     {
         using ProgressLine progress = new(context.Output, context.Time, "imported", "states and reminders");
         Queue<(GrainItem Item, string Key, int Bytes, Task<ImportOutcome> Write)> open = [];
@@ -70,7 +71,7 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
             while (open.Count >= MaxOpenItems || openBytes >= MaxOpenBytes || openKeys.Contains(key)) await EndOldestAsync();
             if (failure is not null || cancellationToken.IsCancellationRequested) break;
             int bytes = ImportSpool.ContentOf(item)?.Length ?? 0;
-            open.Enqueue((item, key, bytes, _writer.WriteAsync(item)));
+            open.Enqueue((item, key, bytes, writer.WriteAsync(item)));
             openKeys.Add(key);
             openBytes += bytes;
         }

@@ -59,8 +59,9 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
             if (item is StateItem state)
             {
                 StateKey key = item.Scope.StateOf(item.Grain, item.Name);
-                (StateETag etag, byte[]? stored) = await store.ReadAsync(key, cancellationToken);
-                if (Differs(item, stored, state.Content)) writes.Add(() => store.WriteAsync(key, etag, state.Content, cancellationToken));
+                (StateETag etag, byte[]? stored, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
+                if (lacksParts ? Replaces(item) : Differs(item, stored, state.Content))
+                    writes.Add(() => store.WriteAsync(key, etag, state.Content, cancellationToken));
             }
             else
             {
@@ -85,9 +86,12 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
 
         return writes.Count;
 
-        bool Differs(GrainItem item, byte[]? stored, byte[]? saved) => !GrainStore.AreEqual(stored, saved) && (stored is null || overwrites
+        bool Differs(GrainItem item, byte[]? stored, byte[]? saved) =>
+            !GrainStore.AreEqual(stored, saved) && (stored is null || Replaces(item));
+
+        bool Replaces(GrainItem item) => overwrites
             ? true
-            : throw ClientException.Usage($"the store has another {item} than the backup; --overwrite replaces it. Nothing was restored"));
+            : throw ClientException.Usage($"the store has another {item} than the backup; --overwrite replaces it. Nothing was restored");
     }
 
     /// <summary>Splits <c>TYPE/KEY</c> at its first slash, as Orleans does.</summary>

@@ -45,6 +45,15 @@ internal sealed class GrainStore
         return (etag, content?.ToArray());
     }
 
+    /// <summary>Reads a state as <see cref="ReadAsync"/> does. One that lacks parts has no bytes, so that it can be replaced.</summary>
+    public async Task<(StateETag ETag, byte[]? Content, bool LacksParts)> ReadToReplaceAsync(
+        StateKey key, CancellationToken cancellationToken)
+    {
+        (StateETag etag, ReadOnlyMemory<byte>? content, bool lacksParts) =
+            await States.ReadAsync(key, acceptsMissingParts: true, cancellationToken);
+        return (etag, content?.ToArray(), lacksParts);
+    }
+
     /// <summary>Writes a state, or marks it as cleared, if it still has an ETag.</summary>
     /// <exception cref="Orleans.Storage.InconsistentStateException">It has another one.</exception>
     public Task<StateETag> WriteAsync(StateKey key, StateETag expected, byte[]? content, CancellationToken cancellationToken) =>

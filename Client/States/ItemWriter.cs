@@ -26,7 +26,8 @@ internal enum ImportOutcome
 /// <remarks>The calls cannot be cancelled, so that an interrupted import leaves no state without its <see cref="ImportMark"/>.</remarks>
 /// <param name="store">The store.</param>
 /// <param name="overwrites">Whether the source's items replace all others.</param>
-internal sealed class ItemWriter(GrainStore store, bool overwrites)
+/// <param name="isOfFile">Whether the source is a file, and not a database.</param>
+internal sealed class ItemWriter(GrainStore store, bool overwrites, bool isOfFile)
 {
     private const int MaxAttempts = 10;
 
@@ -71,9 +72,11 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
         byte[] markKey = ImportMark.KeyOf(key.Record);
         // The mark comes first: with it in hand, a missing record was deleted and is not merely about to be written.
         ImportMark? mark = ImportMark.Read(await store.Clerk.GetAsync(markKey));
-        (StateETag etag, byte[]? stored) = await store.ReadAsync(key, CancellationToken.None);
-        bool isOutdated = mark is { } known && known.IsOutdated(item.SourceVersion, await MarkedVersionAsync(key, etag, known), stored);
-        ImportOutcome outcome = Decide(etag.Version != 0, GrainStore.AreEqual(stored, item.Content), mark is not null, isOutdated);
+        (StateETag etag, byte[]? stored, bool lacksParts) = await store.ReadToReplaceAsync(key, CancellationToken.None);
+        bool isOutdated = mark is { } known
+            && known.IsOutdated(item.SourceVersion, isOfFile, await MarkedVersionAsync(key, etag, known), stored);
+        bool isEqual = !lacksParts && GrainStore.AreEqual(stored, item.Content);
+        ImportOutcome outcome = Decide(etag.Version != 0, isEqual, mark is not null, isOutdated);
         try
         {
             if (outcome == ImportOutcome.Written) etag = await store.WriteAsync(key, etag, item.Content, CancellationToken.None);
@@ -83,7 +86,7 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
             return null;
         }
 
-        if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, VersionOf(etag), item.Content)) is { } next)
+        if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, isOfFile, VersionOf(etag), item.Content)) is { } next)
             await store.Clerk.PutAsync(markKey, next.Encode());
         return outcome;
     }
@@ -93,7 +96,7 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
 
     // The mark may be older than the state's first index.
     private async Task<long> MarkedVersionAsync(StateKey key, StateETag etag, ImportMark mark) =>
-        etag.Write is not null && (await store.States.Planner.ReadSectionsAsync(key, default)).FormerVersion == mark.Version
+        etag.Write is { } write && (await store.States.Planner.ReadSectionsAsync(key, default)).FormerVersionOf(write) == mark.Version
             ? mark.Version
             : VersionOf(etag);
 
@@ -102,9 +105,9 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites)
         byte[] key = KeyOf(item), markKey = ImportMark.KeyOf(key), row = ReminderRow.Encode(item.Entry);
         GetResult marked = await store.Clerk.GetAsync(markKey), stored = await store.Clerk.GetAsync(key);
         ImportMark? mark = ImportMark.Read(marked);
-        bool isOutdated = stored.Found && mark?.IsOutdated(item.SourceVersion, 0, stored.Value.ToArray()) == true;
+        bool isOutdated = stored.Found && mark?.IsOutdated(item.SourceVersion, isOfFile, 0, stored.Value.ToArray()) == true;
         ImportOutcome outcome = Decide(stored.Found, stored.Value.Span.SequenceEqual(row), mark is not null, isOutdated);
-        if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, 0, row)) is not { } next) return outcome;
+        if (NextMark(outcome, mark, isOutdated, ImportMark.Of(item.SourceVersion, isOfFile, 0, row)) is not { } next) return outcome;
         TransactionStep putMark = Do.Put(markKey, next.Encode());
         Txn write = Txn
             .If(When.Version(key, CompareOperator.Equal, stored.Version), When.Version(markKey, CompareOperator.Equal, marked.Version))

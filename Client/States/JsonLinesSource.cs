@@ -35,6 +35,9 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
     public string Name => name;
 
     /// <inheritdoc/>
+    public bool IsFile => true;
+
+    /// <inheritdoc/>
     public async IAsyncEnumerable<GrainItem> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await using Stream file = open();

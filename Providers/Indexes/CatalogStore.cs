@@ -13,17 +13,21 @@ namespace Quorleans.Providers.Indexes;
 /// </remarks>
 internal sealed class CatalogStore(IClerk clerk)
 {
-    private const int MaxAttempts = 50, MaxFailures = 3;
+    private const int MaxAttempts = 50, MaxFailures = 3, ManyWrites = 200;
     private static readonly ConcurrentDictionary<ShardFunction, string[]> GuardsByFunction = [];
     private readonly Lock _gate = new();
     private volatile Catalog _current = Catalog.Empty;
     private long _reads, _currentRead;
+    private int _unguardedWrites;
 
     /// <summary>The catalog as it was last read. It may be outdated.</summary>
     public Catalog Current => _current;
 
     /// <summary>Whether this process has ever read a catalog.</summary>
     public bool HasExisted { get; private set; }
+
+    /// <summary>Whether this process has made many writes that compare no guard since it last read the catalog.</summary>
+    public bool IsWritingBlindly => Volatile.Read(ref _unguardedWrites) >= ManyWrites;
 
     /// <summary>
     /// Removes all indexes, and prevents new ones until <see cref="EndRestoreAsync"/>. A restore writes records without their entries.
@@ -41,11 +45,18 @@ internal sealed class CatalogStore(IClerk clerk)
     public static Task EndRestoreAsync(IClerk clerk, CancellationToken cancellationToken) =>
         clerk.DeleteAsync(IndexKeys.Catalog, cancellationToken);
 
+    /// <summary>Counts a write for <see cref="IsWritingBlindly"/>.</summary>
+    public void CountUnguardedWrite()
+    {
+        if (!IsWritingBlindly) Interlocked.Increment(ref _unguardedWrites);
+    }
+
     /// <summary>Reads the catalog.</summary>
     public async Task<Catalog> LoadAsync(CancellationToken cancellationToken)
     {
         long read = Interlocked.Increment(ref _reads);
         GetResult found = await clerk.GetAsync(IndexKeys.Catalog, cancellationToken).ConfigureAwait(false);
+        Volatile.Write(ref _unguardedWrites, 0);
         Catalog known = _current, catalog = known.Version == found.Version ? known : Catalog.Parse(found);
         lock (_gate)
         {

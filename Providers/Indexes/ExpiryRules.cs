@@ -48,6 +48,22 @@ internal sealed class ExpiryRules
             .FirstOrDefault();
     }
 
+    /// <summary>Whether one provider's rules would treat a state otherwise than another provider's rules demand.</summary>
+    /// <remarks>A provider that does not name a grain type has no objection to another's rule for that type alone.</remarks>
+    public static bool Contradict(QuorleansGrainStorageOptions own, QuorleansGrainStorageOptions other)
+    {
+        bool leaveTheSame = own.KeepsExpiredRecords == other.KeepsExpiredRecords;
+        ICollection<string> ours = own.ExpireAfterByGrainType.Keys, theirs = other.ExpireAfterByGrainType.Keys;
+        return own.ExpireAfter is { } all && !IsNever(all)
+            ? all != other.ExpireAfter || !leaveTheSame || ours.Union(theirs).Any(Differs)
+            : ours.Intersect(theirs).Any(type => Differs(type) || (!leaveTheSame && RuleOf(own, type) != TimeSpan.Zero));
+
+        bool Differs(string type) => RuleOf(own, type) != RuleOf(other, type);
+
+        static TimeSpan? RuleOf(QuorleansGrainStorageOptions options, string type) =>
+            !options.ExpireAfterByGrainType.TryGetValue(type, out TimeSpan time) ? null : IsNever(time) ? TimeSpan.Zero : time;
+    }
+
     /// <summary>The lifetime of a type's states; null if they do not expire.</summary>
     /// <param name="encodedType">The type as in an entry's key.</param>
     public TimeSpan? LifetimeOf(string encodedType) => _byEncodedType.TryGetValue(encodedType, out TimeSpan time) ? time : _default;

@@ -7,9 +7,11 @@ internal sealed class IndexCleaner(StateIndexes indexes)
 {
     private const int PageItems = 1000;
 
-    /// <summary>Does the work that is due. A provider that has never met an index reads nothing.</summary>
+    /// <summary>Does the work that is due. An idle provider that has never met an index reads nothing.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
     {
+        // A grain that writes without a pause beats each attempt of a build, until its silo knows the index and marks the state itself.
+        if (indexes.Catalogs.IsWritingBlindly) await indexes.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false);
         if (!indexes.Catalogs.HasExisted) return;
         foreach (CatalogIndex index in (await indexes.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false)).Indexes)
         {

@@ -81,6 +81,10 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
         return index;
     }
 
+    // Long work delays the next step. Meanwhile an earlier version may come and go, and the declaration may expire.
+    private async Task<bool> KeepAsync(string id, CancellationToken cancellationToken) =>
+        (await RegisterAsync(cancellationToken).ConfigureAwait(false))?.Id == id;
+
     private async Task DeclareAsync(string id, CancellationToken cancellationToken)
     {
         try
@@ -110,7 +114,7 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
                     new ValueTask(indexes.Rewriter.ReindexAsync(state.Key.ToString(), state, token))).ConfigureAwait(false);
                 progress = new BuildProgress(batch[^1].Key.ToString(), progress.States + batch.Count);
                 await indexes.Clerk.PutAsync(IndexKeys.Progress(id), progress.Encode(), cancellationToken).ConfigureAwait(false);
-                if (indexes.Catalogs.Current.Find(id) is null) return;
+                if (!await KeepAsync(id, cancellationToken).ConfigureAwait(false)) return;
                 if (!IsOver(reportedAt, ReportEvery)) continue;
                 indexes.Logger.LogProgress(definition, progress.States);
                 reportedAt = Time.GetTimestamp();
@@ -123,6 +127,7 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
             throw;
         }
 
+        if (!await KeepAsync(id, cancellationToken).ConfigureAwait(false)) return;
         await indexes.Catalogs.ChangeAsync(id, static index => index.IsBuilt ? null : index with { IsBuilt = true }, cancellationToken)
             .ConfigureAwait(false);
         indexes.Logger.LogBuilt(definition, progress.States);
@@ -195,12 +200,17 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
         ParallelOptions options = new() { MaxDegreeOfParallelism = 16, CancellationToken = cancellationToken };
         (string? unchanged, bool isAnyDone) = (null, false);
         IAsyncEnumerable<ScanItem> marks = indexes.ScanAsync(IndexKeys.AllPending(id), BatchStates, cancellationToken);
-        await Parallel.ForEachAsync(marks, options, async (mark, token) =>
+        await foreach (ScanItem[] batch in marks.Chunk(BatchStates).ConfigureAwait(false))
         {
-            string record = IndexKeys.RecordOf(definition, IndexKeys.Text(mark.Key));
-            if (await indexes.Rewriter.ReindexAsync(record, null, token).ConfigureAwait(false)) isAnyDone = true;
-            else unchanged = record;
-        }).ConfigureAwait(false);
+            await Parallel.ForEachAsync(batch, options, async (mark, token) =>
+            {
+                string record = IndexKeys.RecordOf(definition, IndexKeys.Text(mark.Key));
+                if (await indexes.Rewriter.ReindexAsync(record, null, token).ConfigureAwait(false)) isAnyDone = true;
+                else unchanged = record;
+            }).ConfigureAwait(false);
+            if (!await KeepAsync(id, cancellationToken).ConfigureAwait(false)) return;
+        }
+
         if (isAnyDone) await ReportDuplicatesAsync(id, cancellationToken).ConfigureAwait(false);
         if (unchanged is null || !IsOver(_stuckAt, DeclareEvery)) return;
         GrainIndex function = indexes.Functions.Declared[definition];

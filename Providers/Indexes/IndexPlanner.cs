@@ -58,10 +58,10 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
     public ValueTask<WritePlan> PlanAsync(
         StateKey key, RecordBasis basis, StateChange change, bool readsClaims, CancellationToken cancellationToken)
     {
-        bool deletes = change.Write is null;
-        bool isPlain = basis.Version == 0 ? deletes : basis.Sections is null && Catalogs.Current.Covering(key).Length == 0;
-        if (isPlain) return new(new WritePlan(basis.Version, null, [], []));
-        return new(PlanAsync(key, basis, catalog => SectionsAfter(key, basis, change, catalog), true, readsClaims, cancellationToken));
+        if (basis is not { Version: > 0, Sections: null } || Catalogs.Current.Covering(key).Length > 0)
+            return new(PlanAsync(key, basis, catalog => SectionsAfter(key, basis, change, catalog), true, readsClaims, cancellationToken));
+        Catalogs.CountUnguardedWrite();
+        return new(new WritePlan(basis.Version, null, [], []));
     }
 
     /// <summary>Plans any change of a record's entries.</summary>
@@ -147,7 +147,7 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
     {
         // A missing record of a state that expires accepts every ETag. So a deletion leaves a record until that expires, too.
         if (change.Write is null && !covering.Any(static index => index.Definition.IsExpiry)) return IndexSections.None;
-        return new(covering.ToDictionary(static index => index.Id, SectionOf), 0);
+        return new(covering.ToDictionary(static index => index.Id, SectionOf), default);
 
         IndexSection SectionOf(CatalogIndex index)
         {

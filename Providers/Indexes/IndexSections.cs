@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Quorleans.Clerk;
+using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Indexes;
 
@@ -18,21 +19,24 @@ internal sealed record IndexSection(string[] Values, bool IsPending = false)
 /// already have the largest size. That key changes only in transactions that also change the record.
 /// </summary>
 /// <param name="ByIndex">The sections by the ids of their indexes. An index whose build has not reached the state has none.</param>
-/// <param name="FormerVersion">The version that the record had in format 1, if only builds have written it since; otherwise 0.</param>
-internal sealed record IndexSections(IReadOnlyDictionary<string, IndexSection> ByIndex, long FormerVersion)
+/// <param name="Former">The record in format 1, if only builds have written it since; otherwise the default.</param>
+internal sealed record IndexSections(IReadOnlyDictionary<string, IndexSection> ByIndex, (long Version, WriteId Write) Former)
 {
     private const string Format = "1";
     private const char PendingSign = '*';
 
     /// <summary>No sections.</summary>
-    public static IndexSections None { get; } = new(new Dictionary<string, IndexSection>(), 0);
+    public static IndexSections None { get; } = new(new Dictionary<string, IndexSection>(), default);
 
     /// <summary>Reads sections.</summary>
     /// <exception cref="QuorleansStorageException">The text has another format.</exception>
     public static IndexSections Parse(string key, string text)
     {
         string[] lines = text.Split('\n');
-        if (lines[0].Split('\t') is not [Format, { } former] || !long.TryParse(former, CultureInfo.InvariantCulture, out long version))
+        WriteId write = default;
+        if (lines[0].Split('\t') is not [Format, { } former, .. var rest]
+            || !long.TryParse(former, CultureInfo.InvariantCulture, out long version)
+            || (rest is [{ } id, ..] && !WriteId.TryParse(id, out write)))
         {
             throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen,
                 $"Cannot read the value of key {key}: it is damaged, or a newer version of Quorleans wrote it.");
@@ -41,15 +45,20 @@ internal sealed record IndexSections(IReadOnlyDictionary<string, IndexSection> B
         Dictionary<string, IndexSection> sections = [];
         foreach (string[] fields in lines.Skip(1).Select(static line => line.Split('\t')))
             sections[fields[0].TrimEnd(PendingSign)] = new IndexSection(fields[1..], fields[0].EndsWith(PendingSign));
-        return new IndexSections(sections, version);
+        return new IndexSections(sections, (version, write));
     }
 
+    /// <summary>The version that a write's record had in format 1; 0 if there is none.</summary>
+    /// <remarks>A restore replaces the record and leaves its sections, so they may be those of another write.</remarks>
+    public long FormerVersionOf(WriteId write) => write == Former.Write ? Former.Version : 0;
+
     /// <summary>
-    /// The stored text: a line with the format and the former version, then a line for each index with its id and values.
+    /// The stored text: a line with the format and the former record, then a line for each index with its id and values.
     /// </summary>
     public string Encode()
     {
-        StringBuilder text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"{Format}\t{FormerVersion}");
+        StringBuilder text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"{Format}\t{Former.Version}");
+        if (Former.Version != 0) text.Append('\t').Append(Former.Write.ToString());
         foreach ((string id, IndexSection section) in ByIndex)
         {
             text.Append('\n').Append(id);

@@ -33,9 +33,12 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             CatalogIndex[] due = [.. covering.Where(index => sections.GetValueOrDefault(index.Id) is null or { IsPending: true }
                 && (index.Definition.IsExpiry || functions.Declared.ContainsKey(index.Definition)))];
             if (due.Length == 0 && (covering.Length > 0 || !state.Record.IsIndexed)) return false;
+
+            // Queries evaluate a pending state themselves, so a grain that writes without a pause may keep its state pending.
+            if (attempts == MaxAttempts - 1 && due.Length > 0 && due.All(index => sections.ContainsKey(index.Id))) return false;
             bool needsContent = state.Record.Exists && due.Any(static index => !index.Definition.IsExpiry);
             ReadOnlyMemory<byte>? content = needsContent ? await ContentAsync(state, cancellationToken).ConfigureAwait(false) : null;
-            if (needsContent && content is null) continue;
+            if (needsContent && content is null && await IsReplacedAsync(state, cancellationToken).ConfigureAwait(false)) continue;
 
             // The changes of all indexes together may exceed one transaction, so each index has its own.
             bool isChanged = due.Length == 0;
@@ -47,7 +50,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             }
 
             if (!isChanged) return false;
-            long former = state.Record.IsIndexed ? old.FormerVersion : state.Basis.Version;
+            (long, WriteId) former = state.Record.IsIndexed ? old.Former : (state.Basis.Version, state.Record.Write);
             WritePlan plan = await Planner.PlanAsync(
                 state.Key, state.Basis, indexes => Keep(sections, indexes, former), isStrict: false, attempts > 0, cancellationToken)
                 .ConfigureAwait(false);
@@ -107,7 +110,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
                 return isLast && !keepsRecord
                     ? IndexSections.None
                     : new(covering.ToDictionary(static each => each.Id, each => each.Id == index.Id && !isLast ? time : IndexSection.Empty),
-                        old.FormerVersion);
+                        old.Former);
             }
         }
 
@@ -133,26 +136,28 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
         for (int attempts = 0; attempts < MaxAttempts; attempts++)
         {
             if (await LoadAsync(recordKey, null, cancellationToken).ConfigureAwait(false) is not { Record.Exists: true } state) return null;
-            if (await ContentAsync(state, cancellationToken).ConfigureAwait(false) is not { } content) continue;
-            return new Evaluation(state.Key, state.Basis, functions.TryEvaluate(state.Key, index, content, out string? failure), failure);
+            if (await ContentAsync(state, cancellationToken).ConfigureAwait(false) is { } content)
+                return new(state.Key, state.Basis, functions.TryEvaluate(state.Key, index, content, out string? failure), failure);
+            if (!await IsReplacedAsync(state, cancellationToken).ConfigureAwait(false))
+                return new(state.Key, state.Basis, null, "Parts of it are missing, as after an interrupted restore.");
         }
 
         throw Busy(recordKey);
     }
 
-    private static IndexSections Keep(Dictionary<string, IndexSection> sections, CatalogIndex[] covering, long formerVersion) => new(
+    private static IndexSections Keep(Dictionary<string, IndexSection> sections, CatalogIndex[] covering, (long, WriteId) former) => new(
         covering.Where(index => sections.ContainsKey(index.Id)).ToDictionary(static index => index.Id, index => sections[index.Id]),
-        formerVersion);
+        former);
 
     private static ClerkException Busy(string key) => new(
         ClerkError.Busy, OperationOutcome.DidNotHappen,
-        $"The state {key} changed {MaxAttempts} times in a row, or parts of it are missing.");
+        $"The state {key} changed {MaxAttempts} times in a row.");
 
     private IndexSection SectionOf(Loaded state, CatalogIndex index, ReadOnlyMemory<byte>? content)
     {
         if (index.Definition.IsExpiry) return Planner.WrittenNow(state.Key);
-        if (content is not { } bytes) return IndexSection.Empty;
-        return functions.TryEvaluate(state.Key, functions.Declared[index.Definition], bytes, out _) is { } values
+        if (!state.Record.Exists) return IndexSection.Empty;
+        return content is { } bytes && functions.TryEvaluate(state.Key, functions.Declared[index.Definition], bytes, out _) is { } values
             ? new(values)
             : new(state.Basis.Sections?.ByIndex.GetValueOrDefault(index.Id)?.Values ?? [], IsPending: true);
     }
@@ -185,13 +190,16 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
         return new Loaded(key, record, new RecordBasis(version, sections));
     }
 
-    /// <returns>Null if another writer has replaced the parts.</returns>
+    /// <returns>Null if parts are missing. They are lost, unless another writer has replaced the state.</returns>
     private async Task<ReadOnlyMemory<byte>?> ContentAsync(Loaded state, CancellationToken cancellationToken)
     {
         if (!state.Record.IsInParts) return state.Record.Content;
         byte[]? content = await store.Parts.ReadAsync(state.Key, state.Record, cancellationToken).ConfigureAwait(false);
         return content is null ? default(ReadOnlyMemory<byte>?) : content;
     }
+
+    private async Task<bool> IsReplacedAsync(Loaded state, CancellationToken cancellationToken) =>
+        (await clerk.GetAsync(state.Key.Record, cancellationToken).ConfigureAwait(false)).Version != state.Basis.Version;
 
     private sealed record Loaded(StateKey Key, StateRecord Record, RecordBasis Basis);
 }

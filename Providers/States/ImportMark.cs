@@ -15,28 +15,30 @@ namespace Quorleans.Providers.States;
 /// 8     the source's version of the copy
 /// 8     the copy's version in the store; the second half of the write's id for an indexed state; 0 for a reminder
 /// 16    the first half of the copy's SHA-256; zero for a cleared state
+/// byte  the source: 0 for a database, 1 for a file
 /// </code>
 /// </remarks>
 /// <param name="SourceVersion">The time at which the source had the item, in UTC ticks; 0 if unknown.</param>
 /// <param name="Version">The copy's version in the store. A restored backup has other versions, which the hash guards against.</param>
 /// <param name="Hash">The hash of the copy.</param>
-internal readonly record struct ImportMark(long SourceVersion, long Version, UInt128 Hash)
+/// <param name="IsOfFile">Whether the source was a file.</param>
+internal readonly record struct ImportMark(long SourceVersion, long Version, UInt128 Hash, bool IsOfFile)
 {
     private const byte Format = 1;
-    private const int Bytes = 1 + 8 + 8 + 16;
+    private const int Bytes = 1 + 8 + 8 + 16 + 1;
 
     /// <summary>The beginning of the keys of all marks.</summary>
     public static ReadOnlySpan<byte> Root => "$imported/"u8;
 
     /// <summary>The mark of an item that the application wrote: no import replaces it.</summary>
-    public static ImportMark Foreign { get; } = new(long.MaxValue, -1, 0);
+    public static ImportMark Foreign { get; } = new(long.MaxValue, -1, 0, false);
 
     /// <summary>The key of an item's mark.</summary>
     public static byte[] KeyOf(byte[] item) => [.. Root, .. item.AsSpan(1)];
 
     /// <summary>The mark of a copy.</summary>
-    public static ImportMark Of(long sourceVersion, long version, byte[]? content) =>
-        new(sourceVersion, version, content is null ? 0 : BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content)));
+    public static ImportMark Of(long sourceVersion, bool isOfFile, long version, byte[]? content) =>
+        new(sourceVersion, version, content is null ? 0 : BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content)), isOfFile);
 
     /// <summary>Reads a mark. One of a newer format counts as <see cref="Foreign"/>.</summary>
     /// <returns>Null if there is none.</returns>
@@ -46,12 +48,15 @@ internal readonly record struct ImportMark(long SourceVersion, long Version, UIn
         if (!found.Found) return null;
         return value is not ([Format, ..] and { Length: Bytes }) ? Foreign : new ImportMark(
             BinaryPrimitives.ReadInt64LittleEndian(value[1..]), BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
-            BinaryPrimitives.ReadUInt128LittleEndian(value[17..]));
+            BinaryPrimitives.ReadUInt128LittleEndian(value[17..]), value[^1] != 0);
     }
 
     /// <summary>Whether the stored item is still the marked copy, and the source's item is newer.</summary>
-    public bool IsOutdated(long sourceVersion, long version, byte[]? content) =>
-        sourceVersion > SourceVersion && this == Of(SourceVersion, version, content);
+    /// <remarks>
+    /// A database's version is the time of the import, although the application may have left it long before it wrote a file's item.
+    /// </remarks>
+    public bool IsOutdated(long sourceVersion, bool isOfFile, long version, byte[]? content) =>
+        (isOfFile || !IsOfFile) && sourceVersion > SourceVersion && this == Of(SourceVersion, IsOfFile, version, content);
 
     /// <summary>The value in the store.</summary>
     public byte[] Encode()
@@ -61,6 +66,7 @@ internal readonly record struct ImportMark(long SourceVersion, long Version, UIn
         BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(1), SourceVersion);
         BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(9), Version);
         BinaryPrimitives.WriteUInt128LittleEndian(value.AsSpan(17), Hash);
+        value[^1] = IsOfFile ? (byte)1 : (byte)0;
         return value;
     }
 }

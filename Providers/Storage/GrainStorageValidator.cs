@@ -21,10 +21,11 @@ internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsM
             throw new OrleansConfigurationException($"{provider} has {nameof(found.KeyPrefix)} = null. Use an empty text for no prefix.");
         if ((ExpiryRules.Problem(found) ?? OldProvider.Problem(services, name)) is { } problem)
             throw new OrleansConfigurationException($"{provider} has {problem}");
-        if (found.ExpireAfter is { Ticks: > 0 } && FindNeighbour(found) is { } other)
+        if (FindNeighbour(found) is { } other)
         {
-            throw new OrleansConfigurationException($"{provider} has ExpireAfter and the same KeyPrefix as '{other}', whose states would "
-                + "expire, too. Give one of them its own KeyPrefix, or use ExpireAfterByGrainType.");
+            throw new OrleansConfigurationException($"{provider} has the same KeyPrefix as '{other}', so the expiry of each covers the "
+                + "states of both. But they differ in ExpireAfter, ExpireAfterByGrainType or MigrateFrom. Give one of them its own "
+                + "KeyPrefix, give both the same rules, or use only ExpireAfterByGrainType and name each type in one provider.");
         }
     }
 
@@ -32,5 +33,5 @@ internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsM
     private string? FindNeighbour(QuorleansGrainStorageOptions own) =>
         services.GetServices<IndexedProvider>().Select(static provider => provider.Name).FirstOrDefault(other =>
             other != ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME && options.Get(other) is var theirs
-            && theirs.ExpireAfter != own.ExpireAfter && theirs.KeyPrefix == own.KeyPrefix && Equals(theirs.ClerkKey, own.ClerkKey));
+            && theirs.KeyPrefix == own.KeyPrefix && Equals(theirs.ClerkKey, own.ClerkKey) && ExpiryRules.Contradict(own, theirs));
 }

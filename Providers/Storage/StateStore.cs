@@ -70,20 +70,37 @@ internal sealed class StateStore
     /// <exception cref="QuorleansStorageException">The store could not be read.</exception>
     public async Task<(StateETag ETag, ReadOnlyMemory<byte>? Content)> ReadAsync(StateKey key, CancellationToken cancellationToken)
     {
+        (StateETag etag, ReadOnlyMemory<byte>? content, _) =
+            await ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
+        return (etag, content);
+    }
+
+    /// <summary>Reads a state that may lack parts, as after an interrupted restore.</summary>
+    /// <param name="key">Its key.</param>
+    /// <param name="acceptsMissingParts">Whether such a state is returned without content. Otherwise it is an error.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <exception cref="QuorleansStorageException">The store could not be read.</exception>
+    public async ValueTask<(StateETag ETag, ReadOnlyMemory<byte>? Content, bool LacksParts)> ReadAsync(
+        StateKey key, bool acceptsMissingParts, CancellationToken cancellationToken)
+    {
         try
         {
-            for (int reads = 1; ; reads++)
+            for (long reads = 1, incomplete = 0; ; reads++)
             {
                 GetResult found = await _clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
                 StateRecord record = found.Found ? StateRecord.Decode(key, found.Value) : default;
                 ReadOnlyMemory<byte>? content = record.Exists ? record.Content : default(ReadOnlyMemory<byte>?);
                 if (record.IsInParts)
                 {
+                    // Writers delete only the parts of replaced records, so those of an unchanged one are lost.
+                    if (acceptsMissingParts && found.Version == incomplete) return (record.ETag(found.Version), null, true);
+
                     // Not assigned at once: a null array converts to an empty memory, not to null.
                     byte[]? whole = await _parts.ReadAsync(key, record, cancellationToken).ConfigureAwait(false);
                     content = whole;
                     if (whole is null)
                     {
+                        incomplete = found.Version;
                         if (reads < MaxReads) continue;
                         throw new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen, $"Cannot read {key}: "
                             + $"parts of it are missing, or other writers replaced it {MaxReads} times in a row. Try again.");
@@ -91,7 +108,7 @@ internal sealed class StateStore
                 }
 
                 _removals.Retry();
-                return (record.ETag(found.Version), content);
+                return (record.ETag(found.Version), content, false);
             }
         }
         catch (ClerkException e)
@@ -176,7 +193,7 @@ internal sealed class StateStore
     private Func<Task<bool>> RemovalOf(StateKey key, WriteId write, int bytes) =>
         async () => await _parts.RemoveAsync(key, write, bytes, CancellationToken.None).ConfigureAwait(false) != false;
 
-    /// <summary>Deletes a state's record. One that is missing already counts as deleted.</summary>
+    /// <summary>Deletes a state's record. One that is missing already counts as deleted, unless the state expires.</summary>
     /// <param name="key">Its key.</param>
     /// <param name="holder">The object that holds the state and its ETag in the grain.</param>
     /// <param name="etag">Its ETag.</param>
@@ -254,7 +271,14 @@ internal sealed class StateStore
 
                 GetResult now = await _clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
                 StateRecord record = now.Found ? StateRecord.Decode(key, now.Value) : default;
-                if (record.Write == (write ?? Deletion)) return Settled(holder, now.Version, record.IsIndexed ? write : null);
+
+                // The deletion of a state that expires must leave a record. A missing one would accept the ETag of a stale activation.
+                if (record.Write == (write ?? Deletion)
+                    && (now.Found || !await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
+                {
+                    return Settled(holder, now.Version, record.IsIndexed ? write : null);
+                }
+
                 if (now.Version != basis.Version)
                 {
                     basis = await ContinueAsync(key, holder, etag, now.Version, record, cancellationToken).ConfigureAwait(false);
@@ -300,7 +324,8 @@ internal sealed class StateStore
     {
         IndexSections? sections = record.IsIndexed ? await Planner.ReadSectionsAsync(key, cancellationToken).ConfigureAwait(false) : null;
         bool isOwn = _failures.TryGetValue(holder, out Failures? own) && own.Unsettled.Contains(record.Write);
-        bool isRewritten = (version != 0 && record.Write == etag.Write) || (etag.Version != 0 && sections?.FormerVersion == etag.Version);
+        bool isRewritten = (version != 0 && record.Write == etag.Write)
+            || (etag.Version != 0 && sections?.FormerVersionOf(record.Write) == etag.Version);
         bool isSame = version == etag.Version || isOwn || isRewritten || (record.IsDeleted && etag.Version == 0);
 
         // After expiry the write creates the record, so it cannot replace a state that another activation has written since.

@@ -25,12 +25,13 @@ internal sealed class GrainsDeleteCommand : GrainChangeCommand
         FoundGrain grain = await FindAsync(parsed, store, writes: true, cancellationToken);
         string name = grain.NameOf(parsed.GetValue(State));
         StateKey key = grain.KeyOf(name);
-        (StateETag etag, byte[]? current) = await store.ReadAsync(key, cancellationToken);
+        (StateETag etag, byte[]? current, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
+        bool exists = current is not null || lacksParts;
         bool purges = parsed.GetValue(_purge);
         if (etag.Text is null) throw grain.Missing(name);
-        if (current is null && !purges)
+        if (!exists && !purges)
             throw GrainOptions.NotFound($"{grain.Describe(name)} is cleared already; --purge removes its record");
-        CheckETag(parsed, grain.Describe(name), etag, exists: current is not null);
+        CheckETag(parsed, grain.Describe(name), etag, exists);
         if (!purges)
             return Report(parsed, grain.Describe(name), "cleared", await store.WriteAsync(key, etag, content: null, cancellationToken));
         await store.States.DeleteAsync(key, new object(), etag.Text, cancellationToken);

@@ -59,15 +59,16 @@ internal sealed class GrainsPutCommand : GrainChangeCommand
             .ToListAsync(cancellationToken);
         string name = given is null && grain.States.Count == 0 ? UsualName(grain, others) : grain.NameOf(given);
         StateKey key = grain.KeyOf(name);
-        (StateETag etag, byte[]? current) = await store.ReadAsync(key, cancellationToken);
-        CheckETag(parsed, grain.Describe(name), etag, exists: current is not null);
+        (StateETag etag, byte[]? current, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
+        bool exists = current is not null || lacksParts;
+        CheckETag(parsed, grain.Describe(name), etag, exists);
 
         // Another grain's state of the same name shows the serializer of a new one.
         byte[]? model = current
             ?? others.Find(other => other.Name == name && other.Record is { Exists: true, IsInParts: false })?.Record.Content.ToArray();
         if (!isBinary && model is not null) StateInput.RequireSameKind(content, model);
         etag = await store.WriteAsync(key, etag, content, cancellationToken);
-        return Report(parsed, grain.Describe(name), current is null ? "created" : "replaced", etag);
+        return Report(parsed, grain.Describe(name), exists ? "replaced" : "created", etag);
     }
 
     private static string UsualName(FoundGrain grain, List<StateEntry> others)

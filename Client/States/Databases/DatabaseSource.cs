@@ -28,6 +28,9 @@ internal abstract class DatabaseSource(DatabaseSelection selection) : IImportSou
     /// <inheritdoc/>
     public abstract string Name { get; }
 
+    /// <inheritdoc/>
+    public bool IsFile => false;
+
     /// <summary>The part to copy.</summary>
     protected DatabaseSelection Selection => selection;
 

@@ -25,14 +25,16 @@ internal sealed record Ran(int Status, byte[] Bytes, string Error)
         using MemoryStream output = new();
         await using StringWriter error = new();
         using ClientOutput both = new(output, error, isTerminal);
-        ClientContext context = new()
-        {
-            Output = both, Connector = connector, Input = () => new MemoryStream(input ?? []), Time = time ?? TimeProvider.System,
-            NodeAdmin = static _ => throw new NotSupportedException(), DemoCluster = static () => throw new NotSupportedException(),
-        };
-        int status = await new ClientApplication(context).RunCommandAsync(args, Interrupts.None());
+        int status = await new ClientApplication(ContextOf(connector, both, input, time)).RunCommandAsync(args, Interrupts.None());
         return new Ran(status, output.ToArray(), error.ToString());
     }
+
+    public static ClientContext ContextOf(
+        IClusterConnector connector, ClientOutput output, byte[]? input = null, TimeProvider? time = null) => new()
+    {
+        Output = output, Connector = connector, Input = () => new MemoryStream(input ?? []), Time = time ?? TimeProvider.System,
+        NodeAdmin = static _ => throw new NotSupportedException(), DemoCluster = static () => throw new NotSupportedException(),
+    };
 
     public Ran Succeeds()
     {

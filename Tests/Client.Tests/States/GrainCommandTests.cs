@@ -289,6 +289,32 @@ public sealed class GrainCommandTests : IDisposable
     }
 
     [Theory]
+    [InlineData("grains put cart ann 1", "--force", "1")]
+    [InlineData("grains delete cart ann", "--force", null)]
+    [InlineData("grains delete cart ann --purge", "--force", null)]
+    [InlineData("restore BACKUP --grain cart/ann", "--overwrite", "1")]
+    [InlineData("grains import EXPORT", "--overwrite", null)]
+    public async Task State_WithAMissingPart_IsReplaced_OnlyByForce(string command, string force, string? expected)
+    {
+        await _bench.WriteAsync(Cart("ann"), "1");
+        (await _bench.RunAsync("backup", _bench.PathOf("BACKUP"))).Succeeds();
+        await _bench.WriteAsync(Cart("ann"), null);
+        (await _bench.RunAsync("grains", "export", _bench.PathOf("EXPORT"))).Succeeds();
+        await _bench.WriteBytesAsync(Cart("ann"), new byte[2_500_000]);
+        StateKey key = Shop.StateOf(Cart("ann"), "cart");
+        StateRecord record = StateRecord.Decode(key, (await _bench.Store.Clerk.GetAsync(key.Record)).Value);
+        await _bench.Store.Clerk.DeleteAsync(key.Part(record.Write, 1));
+        string[] args = [.. command.Split(' ').Select(word => word is "BACKUP" or "EXPORT" ? _bench.PathOf(word) : word)];
+
+        Assert.Contains(force, (await _bench.RunAsync(args)).Error, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<QuorleansStorageException>(() => _bench.ReadAsync(Cart("ann")));
+        (await _bench.RunAsync([.. args, force])).Succeeds();
+
+        Assert.Equal(expected, await _bench.ReadAsync(Cart("ann")));
+        Assert.False(await _bench.Store.States.Parts.ExistAsync(key, default));
+    }
+
+    [Theory]
     [InlineData(
         """{"$id":"0","$type":"Shop.Cart, Shop","L":{"$id":"1","$type":"System.List`1[[A, B]], C","$values":[1]},"M":{"$ref":"1"}}""",
         """{"$type":"Shop.Cart","L":[1],"M":[1]}""")]

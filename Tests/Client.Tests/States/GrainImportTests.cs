@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Quorleans.Clerk;
+using Quorleans.Client.States;
+using Quorleans.Client.States.Databases;
 using Quorleans.Client.Tests.Fakes;
 using Quorleans.Providers.States;
 using static Quorleans.Client.Tests.States.GrainBench;
@@ -72,6 +74,32 @@ public sealed class GrainImportTests : IDisposable
         Assert.Equal("3,9,1,,,0,", string.Join(',', await Task.WhenAll(keys.Select(key => _to.ReadAsync(Cart(key))))));
         (await _to.PipeAsync(Export(2000, keys, "5"), "grains", "import", "-", "--overwrite")).Succeeds();
         Assert.All(await Task.WhenAll(keys.Select(key => _to.ReadAsync(Cart(key)))), static state => Assert.Equal("5", state));
+    }
+
+    [Fact]
+    public async Task DatabaseImport_UpdatesItsOwnCopies_AndKeepsThoseOfAFile()
+    {
+        string[] keys = ["written", "cleared", "equal", "copied"];
+        foreach (GrainBench bench in (GrainBench[])[_from, _to]) await bench.WriteAsync(Cart("equal"), "9");
+        await _from.WriteAsync(Cart("written"), "9");
+        await _from.WriteAsync(Cart("cleared"), null);
+        await _from.RemindAsync(Reminder(Cart("written"), minutes: 9));
+        (await _to.PipeAsync((await _from.RunAsync("grains", "export")).Out, "grains", "import", "-")).Succeeds();
+
+        using ClientOutput output = new(Stream.Null, TextWriter.Null, false);
+        foreach (int round in (int[])[1, 2])
+        {
+            GrainItem[] items =
+            [
+                .. keys.Select(key => new StateItem(Shop, Cart(key), "cart", [(byte)('0' + round)])),
+                new ReminderItem(Shop, Reminder(Cart("written"), minutes: round)),
+            ];
+            await new GrainImporter(Ran.ContextOf(_to.Cluster, output, time: _to.Time), _to.Store, overwrites: false)
+                .ImportAsync(new ListedDatabase(new DateTime(9000, 1, round).Ticks, items), onlyChecks: false, default);
+        }
+
+        Assert.Equal("9,,9,2", string.Join(',', await Task.WhenAll(keys.Select(key => _to.ReadAsync(Cart(key))))));
+        Assert.Equal(9, Assert.Single(await _to.RemindersAsync()).Period.Minutes);
     }
 
     [Fact]
@@ -198,4 +226,27 @@ public sealed class GrainImportTests : IDisposable
             .. keys.Select(key => Line(key, state)),
             """{"export":"end"}""",
         ]);
+
+    private sealed class ListedDatabase(long time, GrainItem[] items) : DatabaseSource(new("shop", Shop, time)), IDatabaseReader
+    {
+        public override string Name => "the database";
+
+        protected override string? Password => null;
+
+        public IAsyncEnumerable<GrainItem> ReadStatesAsync(string service, CancellationToken cancellationToken) =>
+            items.Where(static item => item is StateItem).ToAsyncEnumerable();
+
+        public IAsyncEnumerable<GrainItem> ReadRemindersAsync(string service, CancellationToken cancellationToken) =>
+            items.Where(static item => item is ReminderItem).ToAsyncEnumerable();
+
+        public IAsyncEnumerable<string> ListServicesAsync(CancellationToken cancellationToken) => AsyncEnumerable.Repeat("shop", 1);
+
+        public void RequireComplete()
+        {
+        }
+
+        public ValueTask DisposeAsync() => default;
+
+        protected override Task<IDatabaseReader> OpenAsync(CancellationToken cancellationToken) => Task.FromResult<IDatabaseReader>(this);
+    }
 }

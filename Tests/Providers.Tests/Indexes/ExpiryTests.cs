@@ -65,6 +65,22 @@ public sealed class ExpiryTests(OneNode node)
         Assert.Empty(await _application.KeysAsync());
     }
 
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    public async Task StaleActivation_CannotUndoAClear_AfterExpiry(bool readsAgain, bool hasRule)
+    {
+        Silo silo = await StartAsync(new() { ExpireAfter = TimeSpan.FromHours(1), DeleteStateOnClear = true });
+        Silo clearing = hasRule ? silo : _application.Start(new QuorleansGrainStorageOptions { DeleteStateOnClear = true });
+        GrainState<User> stale = await silo.PutAsync("ann", new()), active = await clearing.ReadAsync("ann");
+        await PassAsync(silo, 60);
+        await clearing.ClearAsync("ann", readsAgain ? await clearing.ReadAsync("ann") : active);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => silo.WriteAsync("ann", stale));
+        await PassAsync(silo, 60);
+        Assert.Empty(await _application.KeysAsync());
+    }
+
     [Fact]
     public async Task Lifetimes_OfGrainTypes_ReplaceThatOfTheProvider()
     {
@@ -104,6 +120,30 @@ public sealed class ExpiryTests(OneNode node)
         Exception? refusal = Record.Exception(validator.ValidateConfiguration);
         if (isRefused) Assert.Contains("same KeyPrefix as 'Default'", refusal?.Message, StringComparison.Ordinal);
         else Assert.Null(refusal);
+    }
+
+    [Theory]
+    [InlineData("ExpireAfter=30 ExpireAfterByGrainType:account=0", "ExpireAfter=30", true)]
+    [InlineData("ExpireAfter=30 MigrateFrom=old", "ExpireAfter=30", true)]
+    [InlineData("ExpireAfterByGrainType:account=0", "ExpireAfterByGrainType:account=30", true)]
+    [InlineData("ExpireAfterByGrainType:account=60", "ExpireAfterByGrainType:account=30", true)]
+    [InlineData("ExpireAfterByGrainType:account=30 MigrateFrom=old", "ExpireAfterByGrainType:account=30", true)]
+    [InlineData("ExpireAfterByGrainType:account=0 MigrateFrom=old", "ExpireAfterByGrainType:session=30", false)]
+    [InlineData("ExpireAfter=30 ExpireAfterByGrainType:a=0", "ExpireAfter=30 ExpireAfterByGrainType:a=-00:00:00.001", false)]
+    public void Rules_ThatContradictThoseOfAnotherProvider_PreventTheStart(string first, string second, bool isRefused)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<IClerk>(node.Clerk);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering()
+            .AddQuorleansGrainStorageAsDefault(Binding(first)).AddQuorleansGrainStorage("second", Binding(second)));
+        using IHost host = builder.Build();
+        GrainStorageValidator validator = ActivatorUtilities.CreateInstance<GrainStorageValidator>(host.Services, "second");
+        Exception? refusal = Record.Exception(validator.ValidateConfiguration);
+        if (isRefused) Assert.Contains("same KeyPrefix as 'Default'", refusal?.Message, StringComparison.Ordinal);
+        else Assert.Null(refusal);
+
+        static Action<QuorleansGrainStorageOptions> Binding(string settings) =>
+            options => new ConfigurationBuilder().AddCommandLine(settings.Split(' ')).Build().Bind(options);
     }
 
     [Fact]

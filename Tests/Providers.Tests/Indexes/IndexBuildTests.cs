@@ -217,6 +217,94 @@ public sealed class IndexBuildTests(OneNode node)
         Assert.Equal("ann bob", await silo.FindAsync(ByAge, 1));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task EarlierVersion_ThatComesAndGoesDuringLongWork_IsNoticed(bool isBuilt)
+    {
+        ObservedClerk clerk = new(node.Clerk);
+        Silo old = _application.Start(), silo = new(_application, clerk, new(), ByAge);
+        if (isBuilt) await silo.WorkAsync();
+        await old.PutAsync("u000", new());
+        await Task.WhenAll(Enumerable.Range(1, 256).Select(i => old.PutAsync($"u{i:D3}", new())));
+        StateKey ann = silo.Indexes.Keys.Of(Id("ann"), State);
+        clerk.Calling = async (method, key) =>
+        {
+            // The last state is in the second batch.
+            if (method == "txn" && key.Contains("/u256}")) silo.Obstacle = null;
+            if (method != "txn" || !key.Contains("/u000}")) return Loss.None;
+            silo.Obstacle = new IndexObstacle("n3 is old.", IsWriter: true);
+            await node.Clerk.PutAsync(ann.Record, StateRecord.Encode(ann, StateFlags.Exists, WriteId.Next(), """{"Age":1}"""u8));
+            return Loss.None;
+        };
+        await silo.WorkAsync();
+
+        (clerk.Calling, silo.Obstacle) = (static (_, _) => Task.FromResult(Loss.None), null);
+        await silo.WorkAsync();
+        Assert.Equal("ann", await silo.FindAsync(ByAge, 1));
+    }
+
+    [Fact]
+    public async Task State_WithAMissingPart_DoesNotStallTheBuild_AndQueriesNameIt_UntilThePartIsBack()
+    {
+        Silo old = _application.Start();
+        await old.PutAsync("ann", new() { Age = 1, Notes = new('n', 2 * Silo.ValueBytes) });
+        string part = (await _application.KeysAsync("$grains/"))[^1];
+        ReadOnlyMemory<byte> saved = (await node.Clerk.GetAsync(part)).Value;
+        await node.Clerk.DeleteAsync(part);
+
+        Silo silo = await _application.ReadyAsync(ByAge);
+        Assert.Contains(
+            $"{silo.Indexes.Keys.Of(Id("ann"), State)} cannot be indexed. Parts of it are missing",
+            (await Assert.ThrowsAsync<IndexNotReadyException>(() => silo.FindAsync(ByAge, 1))).Message);
+        await node.Clerk.PutAsync(IndexKeys.Bytes(part), saved);
+        Assert.Equal("ann", await silo.FindAsync(ByAge, 1));
+    }
+
+    [Fact]
+    public async Task Grain_ThatWritesWithoutAPause_OnASiloWithoutIndexes_DoesNotStarveTheBuild()
+    {
+        GrainState<User> ann = await _application.Start().PutAsync("ann", new() { Age = 1 });
+        ObservedClerk clerk = new(node.Clerk);
+        Silo old = _application.Start(), silo = new(_application, clerk, new(), ByAge);
+        clerk.Calling = async (method, key) =>
+        {
+            if (method == "txn" && key.Contains("/ann}")) await old.WriteAsync("ann", ann);
+            return Loss.None;
+        };
+        for (int steps = 0; steps < 12 && await Record.ExceptionAsync(silo.WorkAsync) is not null; steps++) await old.CleanAsync();
+        Assert.Equal("ann", await silo.FindAsync(ByAge, 1));
+    }
+
+    [Fact]
+    public async Task Silo_WithoutIndexesAndWithFewWrites_ReadsNothingInTheBackground()
+    {
+        GrainState<User> ann = await _application.Start().PutAsync("ann", new());
+        ObservedClerk clerk = new(node.Clerk);
+        Silo silo = new(_application, clerk, new());
+        await silo.WriteAsync("ann", ann);
+        clerk.Calling = static (_, _) => throw new InvalidOperationException("The store was called.");
+        Assert.Null(await Record.ExceptionAsync(silo.CleanAsync));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task RestoredState_ConflictsWithAnETag_FromBeforeTheBuild(bool isBuiltAgain)
+    {
+        Silo old = _application.Start();
+        GrainState<User> active = await old.PutAsync("ann", new() { Age = 2 });
+        Silo silo = await _application.ReadyAsync(ByAge);
+        StateKey key = silo.Indexes.Keys.Of(Id("ann"), State);
+
+        await CatalogStore.BeginRestoreAsync(node.Clerk, default);
+        await node.Clerk.PutAsync(
+            key.Record, StateRecord.Encode(key, StateFlags.Exists | StateFlags.Indexed, WriteId.Next(), """{"Age":1}"""u8));
+        await CatalogStore.EndRestoreAsync(node.Clerk, default);
+        if (isBuiltAgain) await silo.WorkAsync();
+        await Assert.ThrowsAsync<InconsistentStateException>(() => old.WriteAsync("ann", active));
+    }
+
     [Fact]
     public async Task Restore_SuspendsIndexes_AndTheyAreBuiltAgainAfterwards()
     {
