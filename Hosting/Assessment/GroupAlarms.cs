@@ -68,8 +68,8 @@ internal static class GroupAlarms
                 group.Replicas.Count == 1 ? "Look at the node's log, and restart the node. If its files are damaged, restore a backup."
                     : isPiloted ? $"Look at the node's log. {Piloted}"
                     : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"),
-            ReplicaFault.None when replica.Detail is { } damage => new ClusterAlarm("replica-damaged", true,
-                $"{name} serves only its undamaged keys: {damage}", "Check the node's disk, and follow the message."),
+            ReplicaFault.None or ReplicaFault.Behind when replica.Detail is { } damage => new ClusterAlarm("replica-damaged", true,
+                $"{name} serves at most its undamaged keys: {damage}", "Check the node's disk, and follow the message."),
             ReplicaFault.Behind when replica.LoadsSnapshot => new ClusterAlarm("lag", false, $"{name} loads a snapshot.", "Wait for it."),
             ReplicaFault.Behind => new ClusterAlarm("lag", false, Say($"{name} is {replica.Lag} entries behind."), look),
             ReplicaFault.CutOff => new ClusterAlarm("replica-idle", false, $"{name} does not follow its leader {group.Leader}.", look),

@@ -22,7 +22,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     public KeyValueStateMachine Store => store;
 
     /// <summary>The store's items in memory, with the counters of hits and fetches.</summary>
-    public StoreCache Cache { get; } = new(store.Shards);
+    public StoreCache Cache { get; } = new(store.Shards, store.Limits);
 
     /// <summary>The part of the files' names that tells whose they are.</summary>
     public string Owner { get; } = GroupNames.Of(store.Self.Gid);
@@ -98,6 +98,12 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
 
         return fetch;
     }
+
+    /// <inheritdoc/>
+    public IDisposable Hold(ReadOnlyMemory<byte> payload) => Cache.Hold(store.State, payload.Span);
+
+    /// <inheritdoc/>
+    public (long Least, long Most) WeighValues(ReadOnlyMemory<byte> payload) => Cache.WeighValues(store.State, payload.Span);
 
     /// <inheritdoc/>
     public IFetch? Preload(long roomBytes) => StoreCache.Preload(store.State, roomBytes);

@@ -22,6 +22,11 @@ public sealed partial class KeyValueStateMachine
     /// <summary>The cluster's shard function.</summary>
     internal ShardFunction Shards => _shardFunction;
 
+    /// <summary>The cluster's limits.</summary>
+    internal KeyValueLimits Limits => _limits;
+
+    private KeyNeeds Needs => _needs ??= new KeyNeeds(_shardFunction, _limits);
+
     /// <summary>Drops the clone that scans share, because it names replaced files or keeps evicted items in memory.</summary>
     internal void DropView() => _view = null;
 
@@ -56,7 +61,7 @@ public sealed partial class KeyValueStateMachine
     private int CountAdmitted(ReadOnlySpan<byte> payload, int count, bool isQuery) =>
         count <= 1 || (isQuery ? !_state.IsPartial : _state.Version < ClusterFormats.Runs)
             ? count
-            : (_needs ??= new KeyNeeds(_shardFunction)).CountAdmitted(_state, payload, isQuery);
+            : Needs.CountAdmitted(_state, payload, isQuery);
 
     /// <summary>Keeps the files that a clone of the state reads, until the result is disposed; null if it reads none.</summary>
     private ISnapshotFiles? RetainFiles() => _state.IsPartial ? _state.Files!.Retain() : null;

@@ -44,7 +44,7 @@ public sealed partial class KeyValueStateMachine
 
     private void RecordForExport(int shard, long timeMs, ClientId client, ReadOnlySpan<byte> encoded, in WriteOperationView operation)
     {
-        long valueBytes = UsesFiles ? (_needs ??= new KeyNeeds(_shardFunction)).CountValueBytes(_state.Shards[shard], operation) : 0;
+        long valueBytes = UsesFiles ? Needs.CountValueBytes(_state.Shards[shard], operation) : 0;
         _handoff.Record(shard, timeMs, client, encoded, _state.Version, valueBytes, UsesFiles);
     }
 

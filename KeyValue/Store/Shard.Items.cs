@@ -5,6 +5,8 @@ namespace Quorleans.KeyValue.Store;
 /// <summary>Reads and changes keys. Every change of a key by an operation goes through <see cref="Changed"/>.</summary>
 internal sealed partial class Shard
 {
+    private const int MostHeadroomBytes = 128 << 10;
+
     /// <summary>Set during an operation that reads only versions, so that heads are enough.</summary>
     private bool _readsHeads;
 
@@ -71,7 +73,7 @@ internal sealed partial class Shard
         bool mine = item.Version > _sharedRevision && !item.IsPaged;
         if (!mine || sum > item.Buffer.Length)
         {
-            var buffer = new byte[Math.Min(maxBytes, sum + sum / 2)];
+            var buffer = new byte[Math.Min(maxBytes, sum + HeadroomOf(sum))];
             item.Value.CopyTo(buffer);
             item.Buffer = buffer;
             item.Offset = 0;
@@ -82,6 +84,9 @@ internal sealed partial class Shard
         version = Changed(ChangeKind.Append, key, value, ref item);
         return true;
     }
+
+    /// <summary>The free space for appends in the new buffer of a value. One transaction may grow many long values at once.</summary>
+    public static long HeadroomOf(long length) => Math.Min(length / 2, MostHeadroomBytes);
 
     /// <inheritdoc/>
     public bool Remove(ReadOnlySpan<byte> key)

@@ -1,7 +1,11 @@
+using System.Runtime.CompilerServices;
+
 namespace Quorleans.KeyValue.Store;
 
 internal sealed partial class Shard
 {
+    private const int MostRehearsedBytes = 4 << 10;
+
     // Several threads may read the same copy of a shard, so each thread has a buffer of its own.
     [ThreadStatic]
     private static ResultBatchBuilder? _transactionResults;
@@ -13,15 +17,25 @@ internal sealed partial class Shard
     public CachedResult Read(ReadOnlySpan<byte> body, KeyValueLimits limits)
     {
         if (FindLockOf(body) is { } held) return Done(OperationStatus.Busy, 0) with { Body = held };
-        TransactionPlan plan = Plan(body, limits);
-        return plan.Problem == OperationStatus.None ? Run(body, plan, limits) with { Version = _removedAt } : Done(plan.Problem, 0);
+        TransactionPlan plan = SelectBranch(body);
+
+        // Only the heads are fetched for results that are too large.
+        long read = 0;
+        var reader = new TransactionReader(body, plan.Start);
+        for (int i = 0; i < plan.Count; i++)
+        {
+            reader.ReadStep(out OperationView step);
+            ref readonly Item item = ref Find(step.Key, needsValue: false);
+            if (Unsafe.IsNullRef(in item) || IsOver(step.Key, item)) continue;
+            if (item.Length > limits.MaxValueBytes) return Done(OperationStatus.ValueTooLarge, 0);
+            read += item.Length;
+        }
+
+        if (read > limits.MaxTransactionResultBytes) return Done(OperationStatus.ResultTooLarge, 0);
+        return Run(body, plan, limits) with { Version = _removedAt };
     }
 
-    /// <summary>
-    /// Selects a transaction's branch, and checks whether all its operations can be executed. Changes nothing. Usually a rough estimate shows that no
-    /// operation can fail; otherwise <see cref="Rehearse"/> decides.
-    /// </summary>
-    private TransactionPlan Plan(ReadOnlySpan<byte> body, KeyValueLimits limits)
+    private TransactionPlan SelectBranch(ReadOnlySpan<byte> body)
     {
         var reader = new TransactionReader(body);
         bool holds = true;
@@ -40,7 +54,18 @@ internal sealed partial class Shard
             count = reader.Count();
         }
 
-        var plan = new TransactionPlan { Holds = holds, Start = reader.Position, Count = count };
+        return new TransactionPlan { Holds = holds, Start = reader.Position, Count = count };
+    }
+
+    /// <summary>
+    /// Selects a transaction's branch, and checks whether all its operations can be executed. Changes nothing. Usually a rough estimate
+    /// shows that no operation can fail; otherwise <see cref="Rehearse"/> decides.
+    /// </summary>
+    private TransactionPlan Plan(ReadOnlySpan<byte> body, KeyValueLimits limits)
+    {
+        TransactionPlan plan = SelectBranch(body);
+        var reader = new TransactionReader(body, plan.Start);
+        int count = plan.Count;
         bool mayFail = false;
         int reads = 0;
         long added = 0, longest = 0, read = 0;
@@ -108,10 +133,11 @@ internal sealed partial class Shard
         {
             reader.ReadStep(out OperationView step);
             // Check the limit afterwards, because the size of the results must include the operations that follow.
-            OperationReply reply = copy.ExecuteOnKey(step, int.MaxValue);
+            if (!copy.TryAppendByLength(step, reader, plan.Count - i - 1, out OperationReply reply))
+                reply = copy.ExecuteOnKey(step, int.MaxValue);
             read += reply.Value.Length;
             ref readonly Item item = ref copy.Peek(step.Key);
-            int length = System.Runtime.CompilerServices.Unsafe.IsNullRef(in item) ? 0 : item.Length;
+            int length = Unsafe.IsNullRef(in item) ? 0 : item.Length;
             if (length > limits.MaxValueBytes) plan.Problem = OperationStatus.ValueTooLarge;
             else if (plan.Problem == OperationStatus.None && CachedResult.IsFailure(reply.Status)) plan.Problem = reply.Status;
         }
@@ -119,6 +145,36 @@ internal sealed partial class Shard
         plan.ResultBytes = ResultBytes(read, plan.Count);
         plan.IsExact = true;
         if (read > limits.MaxTransactionResultBytes && plan.Problem == OperationStatus.None) plan.Problem = OperationStatus.ResultTooLarge;
+    }
+
+    /// <summary>
+    /// On a <see cref="Copy"/>, changes only the length and the version of a long value that no later step reads. The reply is that of the
+    /// append, and the caller checks the maximum length.
+    /// </summary>
+    /// <param name="step">The step.</param>
+    /// <param name="later">The steps after it.</param>
+    /// <param name="laterCount">Their number.</param>
+    /// <param name="reply">The step's reply.</param>
+    /// <returns>False if the step must be executed.</returns>
+    private bool TryAppendByLength(in OperationView step, TransactionReader later, int laterCount, out OperationReply reply)
+    {
+        reply = default;
+        if (_origin is null || !IsAppend(step.Kind)) return false;
+        ref Item item = ref _data.FindForUpdate(step.Key);
+        if (Unsafe.IsNullRef(in item) || item.Length <= MostRehearsedBytes || item.Expires) return false;
+        for (int i = 0; i < laterCount; i++)
+        {
+            later.ReadStep(out OperationView other);
+            if (!IsAppend(other.Kind) && OperationTable.Of(other.Kind).UsesValue && other.Key.SequenceEqual(step.Key)) return false;
+        }
+
+        int length = item.Length + step.Value.Length;
+        bool fits = step.Kind == OperationKind.Append || length <= step.Number;
+        if (fits) item = Item.Head(++Revision, length, hash: 0);
+        reply = new OperationReply(fits ? OperationStatus.Ok : OperationStatus.CompareFailed, item.Version);
+        return true;
+
+        static bool IsAppend(OperationKind kind) => kind is OperationKind.Append or OperationKind.AppendLimited;
     }
 
     private static long ResultBytes(long read, int count) => ResultBatchBuilder.MaxHeaderBytes + read + count * KeyValueLimits.TransactionResultOverhead;
@@ -131,7 +187,8 @@ internal sealed partial class Shard
         for (int i = 0; i < plan.Count; i++)
         {
             reader.ReadStep(out OperationView step);
-            results.Add(step.Kind, ExecuteCommitted(step, limits));
+            if (!TryAppendByLength(step, reader, plan.Count - i - 1, out OperationReply reply)) reply = ExecuteCommitted(step, limits);
+            results.Add(step.Kind, reply);
         }
 
         return Done(plan.Holds ? OperationStatus.Ok : OperationStatus.CompareFailed, 0) with { Body = results.ToArray() };
@@ -141,7 +198,7 @@ internal sealed partial class Shard
     private void Borrow(Shard other, ReadOnlySpan<byte> key, bool needsValue)
     {
         ref readonly Item item = ref other.Find(key, needsValue);
-        if (System.Runtime.CompilerServices.Unsafe.IsNullRef(in item) || other.IsOver(key, item)) return;
+        if (Unsafe.IsNullRef(in item) || other.IsOver(key, item)) return;
         ref Item own = ref _data.GetOrAdd(key, out bool exists);
         if (exists && !own.IsHead) return;
         own = item;

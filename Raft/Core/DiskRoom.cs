@@ -11,4 +11,7 @@ internal enum DiskRoom
 
     /// <summary>The reserve is in use until keys or other files are deleted.</summary>
     Full = 2,
+
+    /// <summary>A damaged file keeps the replica from applying entries, and it has no room for more of them.</summary>
+    Blocked = 3,
 }

@@ -258,7 +258,7 @@ public static class MessageCodec
             }
 
             case MessageKind.AppendEntriesReply:
-                (bool matches, bool isFull, int disk) = reader.Flags(mostNumber: (int)DiskRoom.Full);
+                (bool matches, bool isFull, int disk) = reader.Flags(mostNumber: (int)DiskRoom.Blocked);
                 return new RaftMessage
                 {
                     Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = matches, IsMemoryFull = isFull,

@@ -8,6 +8,9 @@ public sealed partial class RaftCore
     /// <summary>The configuration in force: the latest in the log, committed or not (paper §6).</summary>
     public Membership Membership => _configurations[^1];
 
+    /// <summary>The latest configuration that this member knows to be committed. A new leader may return to it.</summary>
+    internal Membership CommittedMembership => ConfigurationAt(Commit);
+
     private void AdoptConfiguration(in LogEntry entry)
     {
         _configurations.Add(MembershipCodec.Decode(entry.Payload.Span) with { Index = entry.Index });

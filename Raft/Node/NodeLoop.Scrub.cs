@@ -14,6 +14,8 @@ internal sealed partial class NodeLoop
 
     internal void ReportDamage(GroupId group, string damage) => LogDamage(_logger, group, Options.Node, damage);
 
+    internal void ReportBlocked(GroupId group, LogIndex index, string damage) => LogBlocked(_logger, group, Options.Node, index, damage);
+
     private void Scrub()
     {
         if (_isScrubBusy) return;
@@ -56,6 +58,9 @@ internal sealed partial class NodeLoop
 
     [LoggerMessage(386, LogLevel.Warning, "The scrub of a shard of {Group} on {Node} failed. Its next round reads the shard again.")]
     private static partial void LogScrubFailed(ILogger logger, GroupId group, string node, Exception reason);
+
+    [LoggerMessage(387, LogLevel.Critical, "Entry {Index} of {Group} needs a damaged block on {Node}. {Damage}")]
+    private static partial void LogBlocked(ILogger logger, GroupId group, string node, LogIndex index, string damage);
 
     private sealed class ScrubStepped(NodeLoop loop, Replica owner, bool isDone, Exception? failure) : ReplicaEvent(owner)
     {

@@ -26,7 +26,7 @@ internal sealed partial class Replica
     private bool MayApply(IDiskState disk, in LogEntry entry)
     {
         if (entry.Kind != EntryKind.Command) return true;
-        if (WaitsForCheckpoint || _due is { IsDone: false }) return false;
+        if (IsBlocked || WaitsForCheckpoint || _due is { IsDone: false }) return false;
         if (_ahead.TryPeek(out PendingFetch? early) && early.Index == entry.Index && !early.IsDone) return false;
         if (disk.Prefetch(entry.Payload, FetchPurpose.Apply) is not { } fetch) return true;
         if (_node.Ticks < _nextFetchTick)
@@ -56,6 +56,8 @@ internal sealed partial class Replica
             _keysAhead -= early.Keys;
             _ahead.Dequeue().Release();
         }
+
+        while (_probed.TryPeek(out (LogIndex Index, IDisposable Keys) probed) && probed.Index <= through) _probed.Dequeue().Keys.Dispose();
     }
 
     /// <summary>
@@ -65,7 +67,7 @@ internal sealed partial class Replica
     private void FetchAhead(IDiskState disk)
     {
         ReleaseFetches(Core.Applied);
-        if (!_diskUse.IsPartial || _node.Memory.IsCacheOverrun) return;
+        if (!_diskUse.IsPartial || _node.Memory.IsCacheOverrun || IsBlocked) return;
         _fetchedTo = LogIndex.Max(LogIndex.Min(_fetchedTo, Core.Log.LastIndex), _due?.Index ?? Core.Applied);
         while (_fetchedTo < Core.Log.LastIndex && _fetchedTo - Core.Applied < MostEntriesAhead && _keysAhead < MostKeysAhead)
         {
@@ -180,6 +182,13 @@ internal sealed partial class Replica
 
         internal override void Run(Replica replica)
         {
+            if (this == replica._due && replica.IsKnownDamage(_failure) && replica.IsOneOfTwoVoters)
+            {
+                End();
+                replica.Block(Index);
+                return;
+            }
+
             // A lack of file handles passes. Any other failure means that the replica cannot know the item.
             bool isFatal = _failure is not (null or FileUnavailableException) && (this == replica._due || !replica.IsKnownDamage(_failure));
             if (_isReleased || isFatal)

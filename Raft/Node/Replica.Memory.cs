@@ -92,6 +92,28 @@ internal sealed partial class Replica
         return false;
     }
 
+    /// <summary>
+    /// Refuses a transaction whose stored values exceed the budget. Once committed, it would exhaust the heap again at each replay.
+    /// </summary>
+    /// <returns>False if the write can be proposed now. Otherwise it was answered, or waits for the lengths of its values.</returns>
+    private bool TryWeigh(Proposal proposal)
+    {
+        NodeMemory memory = _node.Memory;
+        if (!_diskUse.IsPartial || !memory.HasBudget) return false;
+        (long least, long most) = _disk!.WeighValues(proposal.Payload);
+        if (least > memory.DataLimitBytes)
+        {
+            string cause = $"a transaction needs {NodeMemory.Mebibytes(least)} of stored values at once, "
+                + $"and the memory budget of node {_node.Options.Node} allows {NodeMemory.Mebibytes(memory.DataLimitBytes)}";
+            RefuseAsFull(proposal, cause, "Split the transaction, or give the nodes more memory.");
+            return true;
+        }
+
+        if (most <= memory.DataLimitBytes || _disk.Prefetch(proposal.Payload, FetchPurpose.Ahead) is not { } fetch) return false;
+        new PendingFetch(this, fetch) { Proposal = proposal }.Start();
+        return true;
+    }
+
     /// <summary>Counts an accepted proposal until it is applied.</summary>
     private void Claim(LogIndex index, long bytes)
     {
@@ -104,10 +126,10 @@ internal sealed partial class Replica
         Measure();
     }
 
-    private void RefuseAsFull(Proposal proposal, string cause)
+    private void RefuseAsFull(Proposal proposal, string cause, string remedy = MemoryRemedy)
     {
         _node.Memory.CountRefusal();
-        proposal.SetResult(Answer(OutcomeStatus.DiskFull, error: $"{MemoryRefusal.Prefix}{cause}. {MemoryRemedy}"));
+        proposal.SetResult(Answer(OutcomeStatus.DiskFull, error: $"{MemoryRefusal.Prefix}{cause}. {remedy}"));
     }
 
     // A group below its share continues, so that a group without a majority cannot block the others with its pending entries.

@@ -16,6 +16,7 @@ internal sealed partial class Replica
             return;
         }
 
+        if (TryRefuseAsBlocked(query)) return;
         long context = ++_context;
         _queries.Add(context, query);
         if (Core.RequestRead(context, query.IsUrgent))

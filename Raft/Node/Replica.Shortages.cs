@@ -27,7 +27,7 @@ internal sealed partial class Replica
     private RaftMessage WithShortage(RaftMessage answer)
     {
         if (answer.Kind != MessageKind.AppendEntriesReply) return answer;
-        (bool isMemoryFull, DiskRoom disk) = (_node.Memory.IsFull && !_withholdsEntries, DiskRoom);
+        (bool isMemoryFull, DiskRoom disk) = (_node.Memory.IsFull && !_withholdsEntries, IsBlockedAndFull ? DiskRoom.Blocked : DiskRoom);
         return isMemoryFull || disk != DiskRoom.Enough ? answer.WithShortage(isMemoryFull, disk) : answer;
     }
 

@@ -61,6 +61,7 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
+        if (TryRefuseAsBlocked(proposal) || TryRefuseForBlockedFollower(proposal)) return;
         bool isUrgent = (proposal.IsUrgent && !IsCopy(proposal.Payload)) || Machine.FreesSpace(proposal.Payload);
         if (LogIsTooLong && !isUrgent)
         {
@@ -68,7 +69,7 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
-        if ((!isUrgent && TryRefuseForSpace(proposal)) || TryProbe(proposal)) return;
+        if ((!isUrgent && (TryRefuseForSpace(proposal) || TryWeigh(proposal))) || TryProbe(proposal)) return;
         if (!TryAdmit(proposal, isUrgent, out long claim)) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
@@ -89,6 +90,7 @@ internal sealed partial class Replica : ReplicaPort
                 (proposal.Index, proposal.Term, proposal.TakenAt) = (result.Index, result.Term, _node.Ticks);
                 _proposals.Enqueue(proposal);
                 _taken++;
+                HoldProbed(proposal);
                 Claim(result.Index, claim);
                 break;
             case ProposeStatus.Busy:
@@ -106,6 +108,7 @@ internal sealed partial class Replica : ReplicaPort
     internal void Receive(InboundRequest request)
     {
         RaftMessage message = request.Message;
+        if (message.Kind == MessageKind.TimeoutNow && TryRefuseAsBlocked(request)) return;
         // Without its entries the request is a heartbeat: this member continues to follow the leader, and acknowledges no new entries. The leader
         // sends the entries again after a pause (Progress.TookFewer).
         if (message.Entries.Length > 0 && !HasMemoryFor(message)) message = message.WithoutEntries();
@@ -177,6 +180,7 @@ internal sealed partial class Replica : ReplicaPort
         Core.OnStorageStalled(isDiskStalled);
         Core.OnStorageFull(WatchReserve(ticks) || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
         for (int i = 0; i < ticks; i++) Core.Tick();
+        HandOverIfBlocked();
         PassTime(ticks);
     }
 
@@ -242,7 +246,7 @@ internal sealed partial class Replica : ReplicaPort
         foreach (ReadState read in _output.Reads) EndRead(read);
         AnswerReads();
         if (!Core.IsRemoved) ConsiderSnapshot();
-        else if (_applyTo <= Core.Applied) _node.Retire(this); // after it has answered the clients of committed entries
+        else if (_applyTo <= Core.Applied || IsBlocked) _node.Retire(this); // after it has answered the clients of committed entries
     }
 
     /// <summary>Records that the log's batches up to <paramref name="batch"/> are durable.</summary>

@@ -134,14 +134,6 @@ public sealed partial class EngineTests
         Settle();
         Assert.Equal((learner, null), (away.Core("g1")!.Self, away.ReplicaOf("g1")!.Describe().Failure));
         Assert.Equal(3, Leader.Core("g1")!.Membership.Voters.Length);
-
-        void Change(MembershipChange change)
-        {
-            Task<MembershipOutcome> asked =
-                Leader.Raft!.ChangeMembershipAsync("g1", change with { Expected = Leader.Core("g1")!.Membership.Index });
-            Assert.True(_world.RunUntil(() => asked.IsCompleted, Limit));
-            Assert.True(asked.Result.IsDone, asked.Result.Error);
-        }
     }
 
     [Fact]
@@ -173,6 +165,14 @@ public sealed partial class EngineTests
         Assert.Null(Failure());
 
         string? Failure() => away.ReplicaOf("g1")!.Describe().Failure;
+    }
+
+    private void Change(MembershipChange change)
+    {
+        Task<MembershipOutcome> asked =
+            Leader.Raft!.ChangeMembershipAsync("g1", change with { Expected = Leader.Core("g1")!.Membership.Index });
+        Assert.True(_world.RunUntil(() => asked.IsCompleted, Limit));
+        Assert.True(asked.Result.IsDone, asked.Result.Error);
     }
 
     /// <summary>Replaces all data while a follower is away, and starts that follower with a nearly full disk.</summary>

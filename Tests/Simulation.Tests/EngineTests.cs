@@ -106,6 +106,25 @@ public sealed partial class EngineTests
     }
 
     [Fact]
+    public void Transaction_IsRefusedBeforeTheLog_IfItsColdValuesExceedTheBudget()
+    {
+        Start(budgetBytes: 2_000_000);
+        string[] keys = [.. Enumerable.Range(0, 40).Select(static i => $"{{t}}{i}")];
+        foreach (string key in keys) Run([new ClerkOperation(Do.Put(key, _values[key] = new string('x', 50_000)))]);
+        Settle();
+        LogIndex last = Leader.Core("g1")!.Log.LastIndex;
+
+        ClerkOperation refused = Try(new(Txn.Of([.. keys.Select(static key => Do.Append(key, "y"))])));
+        Assert.Equal(ClerkError.MemoryFull, refused.Error);
+        Assert.Contains("Split the transaction", refused.ErrorMessage, StringComparison.Ordinal);
+        Assert.Equal(last, Leader.Core("g1")!.Log.LastIndex);
+
+        foreach (string[] half in keys.Chunk(20)) Run([new(Txn.Of([.. half.Select(static key => Do.Append(key, "y"))]))]);
+        foreach (string key in keys) _values[key] += "y";
+        ReadAll();
+    }
+
+    [Fact]
     public void SlowMerges_SlowTheClientsDown_InsteadOfPilingUpRuns()
     {
         Start(nodes: 1);
@@ -289,7 +308,7 @@ public sealed partial class EngineTests
 
     private void Start(
         int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1, int shards = 4, int? scrubSeconds = null,
-        int timeoutSeconds = 60, int segmentBytes = 256 << 10, long retainedBytes = 0)
+        int timeoutSeconds = 60, int segmentBytes = 256 << 10, long retainedBytes = 0, long budgetBytes = long.MaxValue, int spares = 0)
     {
         _world = new World(seed);
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
@@ -299,12 +318,12 @@ public sealed partial class EngineTests
                 ClusterVersion = version,
             },
             SnapshotThresholdBytes = LogBytes, RetainedBytes = retainedBytes, SnapshotChunkBytes = 16_000,
-            LogSegmentBytes = segmentBytes,
+            LogSegmentBytes = segmentBytes, MemoryBudgetBytes = budgetBytes,
             Engine = new EngineSizes(CacheBytes, FileBytes: 30_000)
             {
                 ScrubPeriod = scrubSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
             },
-        });
+        }, spares: spares);
         _cluster.Start();
         string[] names = [.. _cluster.Nodes.Select(static node => node.Name)];
         ClerkOptions options = new()

@@ -4,9 +4,9 @@ namespace Quorleans.KeyValue.Store;
 
 /// <summary>Reads the keys that one command or read lacks, and holds all its keys in memory (<see cref="KeyNeeds"/>).</summary>
 /// <param name="cache">The cache that receives the items.</param>
-/// <param name="files">A reference to the state's files, which the fetch owns.</param>
+/// <param name="files">A reference to the state's files, which the fetch owns; null if it only holds keys.</param>
 /// <param name="isAhead">Whether to leave long values on disk.</param>
-internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles files, bool isAhead) : IFetch
+internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles? files, bool isAhead) : IFetch
 {
     private const int KeysInPart = 16;
     private const int ShortValueBytes = 4 << 10;

@@ -11,7 +11,7 @@ namespace Quorleans.KeyValue.Store;
 /// <see cref="MostValueBytes"/>, and the store answers the remaining operations as busy. This limit depends only on the batch and on the
 /// state before it, and not on the cache.
 /// </remarks>
-internal sealed class KeyNeeds(ShardFunction shards)
+internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
 {
     /// <summary>The bytes of stored values after which a batch's further operations are not executed.</summary>
     public const long MostValueBytes = 16 << 20;
@@ -23,6 +23,8 @@ internal sealed class KeyNeeds(ShardFunction shards)
     private Mode _mode;
     private KeyFetch? _fetch;
     private long _valueBytes;
+    private long _unknownValues;
+    private (long Least, long Most) _heaviest;
     private bool _isMissing;
 
     private enum Mode
@@ -31,6 +33,7 @@ internal sealed class KeyNeeds(ShardFunction shards)
         CountAll,
         Check,
         Collect,
+        Weigh,
     }
 
     /// <summary>The cluster's shard function.</summary>
@@ -66,12 +69,28 @@ internal sealed class KeyNeeds(ShardFunction shards)
         _fetch = null;
     }
 
+    /// <summary>Bounds the bytes of stored values that the largest transaction of a batch of writes needs. Reads no file.</summary>
+    public (long Least, long Most) Weigh(StoreState state, ReadOnlySpan<byte> payload)
+    {
+        _heaviest = default;
+        if (!KeyValueCodec.IsInternal(payload)) Walk(state, payload, isQuery: false, Mode.Weigh);
+        return _heaviest;
+    }
+
     /// <summary>Notes that a key is needed.</summary>
     public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue)
     {
         if (_mode is Mode.Count or Mode.CountAll)
         {
             if (needsValue || _mode == Mode.CountAll) Count(key, shard.Find(key, needsValue: false));
+            return;
+        }
+
+        if (_mode == Mode.Weigh)
+        {
+            if (!needsValue) return;
+            Count(key, shard.Peek(key));
+            if (!shard.IsKnown(key) && shard.MayBeStored(key)) _unknownValues++;
             return;
         }
 
@@ -124,12 +143,29 @@ internal sealed class KeyNeeds(ShardFunction shards)
         var batch = new WriteBatchReader(payload);
         for (; _valueBytes <= MostValueBytes && batch.TryRead(out WriteOperationView operation); count++)
         {
-            if (_mode == Mode.Count && operation.Kind is OperationKind.Put or OperationKind.Delete or OperationKind.CompareAndSet) continue;
+            bool needsOnlyHead = operation.Kind is OperationKind.Put or OperationKind.Delete or OperationKind.CompareAndSet;
+            if (needsOnlyHead && _mode is Mode.Count or Mode.Weigh) continue;
             int shard = shards.Of(operation.Key).Value;
-            if (state.Serves(shard)) Add(state.Shards[shard], operation);
+            if (!state.Serves(shard)) continue;
+            if (_mode == Mode.Weigh) Weigh(state.Shards[shard], operation);
+            else Add(state.Shards[shard], operation);
         }
 
         return count;
+    }
+
+    private void Weigh(Shard shard, in WriteOperationView operation)
+    {
+        long before = _valueBytes;
+        _unknownValues = 0;
+        Add(shard, operation);
+
+        // A prepared transaction must be able to end.
+        bool mayBeRefused = operation.Kind == OperationKind.Transaction
+            || (operation.Kind == OperationKind.CommitStep && operation.Number <= (long)CommitPhase.Decide);
+        if (!mayBeRefused) return;
+        long known = _valueBytes - before;
+        _heaviest = (Math.Max(_heaviest.Least, known), Math.Max(_heaviest.Most, known + (_unknownValues * limits.MaxValueBytes)));
     }
 
     private int WalkReads(StoreState state, ReadOnlySpan<byte> payload)
@@ -142,13 +178,13 @@ internal sealed class KeyNeeds(ShardFunction shards)
             int shard = shards.Of(operation.Key).Value;
             if (!state.Serves(shard)) continue;
             if (operation.Kind == OperationKind.Get) Add(state.Shards[shard], operation.Key, needsValue: true);
-            else AddTransaction(state.Shards[shard], operation.Body);
+            else AddTransaction(state.Shards[shard], operation.Body, isRead: true);
         }
 
         return count;
     }
 
-    private void AddTransaction(Shard shard, ReadOnlySpan<byte> body)
+    private void AddTransaction(Shard shard, ReadOnlySpan<byte> body, bool isRead = false)
     {
         if (body.IsEmpty) return;
         var reader = new TransactionReader(body);
@@ -156,9 +192,24 @@ internal sealed class KeyNeeds(ShardFunction shards)
             Add(shard, compare.Key, compare.Target == CompareTarget.Value);
         for (int part = 1; part < TransactionReader.Parts; part++)
         {
+            // The heads suffice to answer ResultTooLarge.
+            bool needsValues = !isRead || KnownResultBytes(shard, reader) <= limits.MaxTransactionResultBytes;
             for (int i = reader.Count(); i > 0 && reader.ReadStep(out OperationView step) is null; i--)
-                Add(shard, step.Key, OperationTable.Of(step.Kind).UsesValue);
+                Add(shard, step.Key, needsValues && OperationTable.Of(step.Kind).UsesValue);
         }
+    }
+
+    /// <summary>Adds up the lengths of the values of a branch of gets, as far as their heads are in memory.</summary>
+    private static long KnownResultBytes(Shard shard, TransactionReader branch)
+    {
+        long bytes = 0;
+        for (int i = branch.Count(); i > 0 && branch.ReadStep(out OperationView step) is null; i--)
+        {
+            ref readonly Item item = ref shard.Peek(step.Key);
+            if (!Unsafe.IsNullRef(in item) && !shard.IsOver(step.Key, item)) bytes += item.Length;
+        }
+
+        return bytes;
     }
 
     private void Count(ReadOnlySpan<byte> key, in Item item)

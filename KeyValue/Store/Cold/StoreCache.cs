@@ -6,11 +6,11 @@ namespace Quorleans.KeyValue.Store;
 /// Decides which items of a store are in memory: fetches those that requests need, and evicts others by the CLOCK algorithm. None of this
 /// is replicated, and no result depends on it. Only the node's loop uses it, except for the counters.
 /// </summary>
-internal sealed class StoreCache(ShardFunction shards)
+internal sealed class StoreCache(ShardFunction shards, KeyValueLimits limits)
 {
     private const int StepsInCall = 1024;
 
-    private readonly KeyNeeds _needs = new(shards);
+    private readonly KeyNeeds _needs = new(shards, limits);
     private int _hand;
     private long _fruitlessSteps;
 
@@ -45,6 +45,17 @@ internal sealed class StoreCache(ShardFunction shards)
         Misses++;
         return fetch;
     }
+
+    /// <inheritdoc cref="IDiskState.Hold"/>
+    public IDisposable Hold(StoreState state, ReadOnlySpan<byte> payload)
+    {
+        var unread = new KeyFetch(this, files: null, isAhead: true);
+        _needs.Collect(state, payload, isQuery: false, unread);
+        return unread;
+    }
+
+    /// <inheritdoc cref="IDiskState.WeighValues"/>
+    public (long Least, long Most) WeighValues(StoreState state, ReadOnlySpan<byte> payload) => _needs.Weigh(state, payload);
 
     /// <inheritdoc cref="IDiskState.Preload"/>
     public static IFetch? Preload(StoreState state, long roomBytes)

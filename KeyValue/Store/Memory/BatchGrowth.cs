@@ -61,9 +61,9 @@ internal static class BatchGrowth
             : ExpiryTable.BytesOf(operation.Key.Length) + Shard.ItemBytes + operation.Key.Length + Item.HashBytes;
     }
 
-    // A value that outgrows its buffer gets one that is larger by half.
+    // A value that outgrows its buffer gets one with headroom.
     private static long OfAppend(in Item item, int length) =>
-        item.IsPaged || item.Length + length > item.Buffer.Length ? length + ((item.Length + length) / 2) : length;
+        item.IsPaged || item.Length + length > item.Buffer.Length ? length + Shard.HeadroomOf(item.Length + length) : length;
 
     /// <summary>
     /// Leases and their small keys are locks, elections and the claims of a queue's items: without them nobody could drain a queue that

@@ -23,6 +23,13 @@ internal interface IDiskState
     /// <returns>Null if everything is in memory. Otherwise ask again after the fetch, and dispose it only afterwards.</returns>
     IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose);
 
+    /// <summary>Keeps the keys of a command from being evicted, until the result is disposed.</summary>
+    IDisposable Hold(ReadOnlyMemory<byte> payload);
+
+    /// <summary>Estimates the stored values that must be in memory at once for the largest transaction of a command.</summary>
+    /// <returns>Bounds in bytes. They are equal after a fetch for <see cref="FetchPurpose.Ahead"/>, until it is disposed.</returns>
+    (long Least, long Most) WeighValues(ReadOnlyMemory<byte> payload);
+
     /// <summary>Returns the next part of the state to load, if all of the state fits into memory.</summary>
     /// <param name="roomBytes">The free memory.</param>
     IFetch? Preload(long roomBytes);

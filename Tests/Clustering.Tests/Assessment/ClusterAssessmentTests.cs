@@ -197,6 +197,16 @@ public sealed class ClusterAssessmentTests
     }
 
     [Fact]
+    public void DamagedReplica_KeepsItsAlarm_WhenItFallsBehind()
+    {
+        ClusterOverview overview = Healthy()
+            .Change("n2", static one => one with { Detail = "a block is damaged", AppliedIndex = one.AppliedIndex - 20_000 }, "g1")
+            .Assess();
+        Assert.Equal(ReplicaFault.Behind, overview.Groups.Single(static group => group.Name == "g1").Find("n2")!.Fault);
+        Assert.Contains("replica-damaged", overview.Kinds());
+    }
+
+    [Fact]
     public void Replica_HasNoVote_AfterItsRemoval_ThoughItStillRuns()
     {
         ClusterOverview overview = Healthy().Change("n1", static leader => leader with { Members = [Member("n1")] }, "g1").Assess();

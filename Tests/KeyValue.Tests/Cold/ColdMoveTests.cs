@@ -99,7 +99,7 @@ public sealed class ColdMoveTests : IDisposable
         Assert.True(builder.TryAdd(Delete(++_sequence, "key")));
         var batch = new WriteBatchReader(builder.ToArray());
         Assert.True(batch.TryRead(out WriteOperationView deletion));
-        Assert.Equal(100, new KeyNeeds(One).CountValueBytes(_source.Machine.State.Shards[0], deletion));
+        Assert.Equal(100, new KeyNeeds(One, KeyValueLimits.Default).CountValueBytes(_source.Machine.State.Shards[0], deletion));
     }
 
     [Fact]

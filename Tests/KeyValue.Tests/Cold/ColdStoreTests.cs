@@ -12,6 +12,7 @@ namespace Quorleans.KeyValue.Tests;
 /// <summary>A store with files, beside one that keeps everything in memory.</summary>
 public sealed class ColdStoreTests : IDisposable
 {
+    private const int LongBytes = 600_000;
     private static readonly ShardFunction Shards = ShardFunction.HashTag(4);
     private static readonly string Kilobyte = new('k', 1024);
     private readonly TestStore _memory = new(shardFunction: Shards);
@@ -148,6 +149,102 @@ public sealed class ColdStoreTests : IDisposable
         // One value counts once.
         results = _memory.Apply(1, [.. Enumerable.Range(0, 40).Select(_ => Append(++_sequence, "long-39", "y"))]);
         Assert.All(results, static result => Assert.Equal(OperationStatus.Ok, result.Status));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void TransactionOfAppends_CopiesEachLongValueOnce_WithLittleHeadroom(bool isPrepared)
+    {
+        string[] keys = FillLongValues();
+        TransactionStep[] steps =
+        [
+            .. keys.Concat(keys).Select(static key => Transactions.Append(key, "y")),
+            Transactions.Step(OperationKind.Increment, "{t}count", number: 1),
+        ];
+        WriteOperation write = Transactions.Write(++_sequence, [], steps);
+        if (isPrepared)
+        {
+            byte[] prepare = CommitStep.Encode(new TransactionId(5000, Client(1), 1), new ShardId(1), write.Value.Span);
+            write = write with { Kind = OperationKind.CommitStep, Number = (long)CommitPhase.Prepare, Value = prepare };
+        }
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Equal(OperationStatus.Ok, _memory.Apply1(1, write).Status);
+
+        // One store fetches the values, and both execute the transaction unless it is only prepared.
+        double copies = (GC.GetAllocatedBytesForCurrentThread() - before) / (double)(keys.Length * LongBytes);
+        Assert.InRange(copies, 1, isPrepared ? 1.5 : 3.75);
+    }
+
+    [Fact]
+    public void RehearsalOfLongValues_HasTheResultsOfTheExecution()
+    {
+        const int most = 20_000;
+        Random random = new(1);
+        HashSet<OperationStatus> seen = [];
+        for (int round = 0; round < 300; round++)
+        {
+            KeyValueLimits limits = KeyValueLimits.Default with { MaxValueBytes = most };
+            TestStore prepared = new(limits, Shards), single = new(limits, Shards);
+            foreach (TestStore store in (TestStore[])[prepared, single])
+                store.Apply(1, Put(1, "{t}0", new string('0', 9000)), Put(2, "{t}1", new string('x', 15_000)));
+            TransactionStep[] steps = [.. Enumerable.Range(0, 6).Select(_ => NextStep())];
+            OperationResult[] expected = [.. steps.Select((step, i) => single.Apply1(1, Alone(step, 3 + i)))];
+
+            WriteOperation write = Transactions.Write(3, [], steps);
+            byte[] prepare = CommitStep.Encode(new TransactionId(5000, Client(1), 1), new ShardId(1), write.Value.Span);
+            OperationResult result =
+                prepared.Apply1(1, write with { Kind = OperationKind.CommitStep, Number = (long)CommitPhase.Prepare, Value = prepare });
+            seen.Add(result.Status);
+            OperationStatus[] failures = [.. expected.Select(static step => step.Status).Where(CachedResult.IsFailure)];
+            if (failures.Length == 0) Assert.Equal(expected.Select(Describe), TestStore.Read(result.Value).Select(Describe));
+            else if (failures.Contains(OperationStatus.ValueTooLarge)) Assert.Equal(OperationStatus.ValueTooLarge, result.Status);
+            else Assert.Equal(failures[0], result.Status);
+        }
+
+        Assert.Equal([OperationStatus.Ok, OperationStatus.ValueTooLarge, OperationStatus.NotANumber], seen.Order());
+
+        TransactionStep NextStep()
+        {
+            string key = $"{{t}}{random.Next(2)}", zeros = new('0', random.Next(4000));
+            return random.Next(12) switch
+            {
+                0 => Transactions.Step(OperationKind.GetAndDelete, key),
+                1 => Transactions.Step(OperationKind.Increment, key, number: 1),
+                2 => Transactions.Put(key, zeros + zeros),
+                3 => Transactions.Step(OperationKind.PutIfAbsent, key, zeros),
+                4 => Transactions.Delete(key),
+                < 8 => Transactions.Step(OperationKind.AppendLimited, key, zeros, random.Next(9000, most)),
+                _ => Transactions.Append(key, zeros),
+            };
+        }
+
+        static WriteOperation Alone(TransactionStep step, long sequence) =>
+            new() { Kind = step.Kind, Sequence = sequence, Key = step.Key, Value = step.Value, Number = step.Number };
+
+        static string Describe(OperationResult step) => Transactions.RenderStep(step.Status, step.Version, UTF8.GetString(step.Value.Span));
+    }
+
+    [Fact]
+    public void ReadTransaction_ReadsNoLongValues_IfItsResultIsTooLarge()
+    {
+        _memory.Apply1(1, Put(++_sequence, "{t}short", Kilobyte));
+        TransactionStep[] gets = [.. FillLongValues(count: 40).Select(Transactions.Get)], other = [Transactions.Get("{t}short")];
+        long read = _cold.Disk.BytesRead;
+        Assert.Equal(OperationStatus.ResultTooLarge, Ask(Transactions.Read([], gets)).Status);
+        Assert.Equal(OperationStatus.CompareFailed, Ask(Transactions.Read([Transactions.Missing("{t}0")], gets, other)).Status);
+        Assert.InRange(_cold.Disk.BytesRead - read, 1, LongBytes);
+
+        OperationResult Ask(ReadOperation operation)
+        {
+            ReadBatchBuilder builder = new(KeyValueLimits.Default);
+            builder.Begin();
+            builder.TryAdd(operation);
+            OperationResult result = Read(_cold.Query(builder.ToArray()))[0];
+            Assert.Equal(_memory.Query(operation)[0].Value.ToArray(), result.Value.ToArray());
+            return result;
+        }
     }
 
     [Fact]
@@ -307,6 +404,16 @@ public sealed class ColdStoreTests : IDisposable
     {
         foreach (int[] keys in Enumerable.Range(first, count).Chunk(100))
             _memory.Apply(1, [.. keys.Select(i => Put(++_sequence, $"key-{i}", Kilobyte, floor: _sequence - 1))]);
+    }
+
+    /// <summary>Puts long values of one shard on the disk.</summary>
+    /// <returns>Their keys.</returns>
+    private string[] FillLongValues(int count = 20)
+    {
+        string[] keys = [.. Enumerable.Range(0, count).Select(static i => $"{{t}}{i}")];
+        foreach (string key in keys) _memory.Apply1(1, Put(++_sequence, key, new string('x', LongBytes)));
+        Freeze();
+        return keys;
     }
 
     /// <summary>Moves all items to the disk.</summary>

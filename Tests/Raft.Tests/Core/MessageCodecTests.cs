@@ -107,6 +107,7 @@ public sealed class MessageCodecTests
     [InlineData(true, (int)DiskRoom.Enough)]
     [InlineData(false, (int)DiskRoom.Freeing)]
     [InlineData(true, (int)DiskRoom.Full)]
+    [InlineData(false, (int)DiskRoom.Blocked)]
     public void Shortages_ReachTheLeader(bool isMemoryFull, int disk)
     {
         RaftMessage reply = Build((int)MessageKind.AppendEntriesReply, (9, 5, 1, 7), (true, true, true), [], null!, [])

@@ -88,7 +88,7 @@ public sealed class SimulatedNode : SimulatedProcess
             ClusterId = Options.ClusterId, Node = Name, NodeId = NodeId, Raft = Options.Raft, SnapshotThresholdBytes = Options.SnapshotThresholdBytes,
             SnapshotGrowth = Options.SnapshotGrowth, LogSegmentBytes = Options.LogSegmentBytes, RetainedBytes = Options.RetainedBytes, SnapshotChunkBytes = Options.SnapshotChunkBytes,
             NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
-            ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod,
+            ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod, MemoryBudgetBytes = Options.MemoryBudgetBytes,
         };
         Engine = Options.Engine is { } sizes ? NewEngine(sizes) : null;
         try

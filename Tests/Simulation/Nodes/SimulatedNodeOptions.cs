@@ -35,6 +35,9 @@ public sealed record SimulatedNodeOptions
     /// <summary>The sizes of the storage engine; null for a node whose stores keep everything in memory.</summary>
     public EngineSizes? Engine { get; init; }
 
+    /// <summary>The node's memory budget in bytes. By default it has none.</summary>
+    public long MemoryBudgetBytes { get; init; } = long.MaxValue;
+
     /// <summary>The largest chunk of a snapshot in one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;
 }
