@@ -5,7 +5,6 @@ using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
-using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Client.Commands;
 
@@ -51,11 +50,12 @@ internal sealed class RestoreCommand : ClusterCommand
         BackupReader reader = new(file, name);
         StoreFiller store = new(clerk, "Repeat the command with --overwrite to continue") { Replaces = overwrite };
         bool hasStates = false;
-        List<(byte[] Key, byte[] Value)> tails = [];
+        RestoredQueues queues = new(clerk, store);
+        string? conflict = null;
         await store.FillAsync(
             async () =>
             {
-                long all = path != "-" && file.CanSeek ? await CheckAsync(file, name, cancellationToken) : 0;
+                long all = path != "-" && file.CanSeek ? await CheckAsync(file, name, FindConflictAsync, cancellationToken) : 0;
                 using ProgressLine progress = new(Output, Context.Time, "restored");
                 (long keys, long bytes) = (0, 0);
                 TimesToLive times = new();
@@ -70,40 +70,42 @@ internal sealed class RestoreCommand : ClusterCommand
                         hasStates = true;
                     }
 
-                    if (prefix.Length == 0 && QueueKeys.IsTail(key.Span))
-                    {
-                        tails.Add((key.ToArray(), value.ToArray()));
-                        continue;
-                    }
-
+                    if ((conflict = await FindConflictAsync(key, value)) is not null) break;
+                    if (prefix.Length == 0 && await queues.TryTakeAsync(key, value, cancellationToken)) continue;
                     await store.AddAsync(prefix.Length == 0 ? key : (byte[])[.. prefix, .. key.Span], value, times.Take(key.Span), cancellationToken);
                     progress.Report(++keys, bytes += key.Length + value.Length, all);
                 }
             });
         if (hasStates) await CatalogStore.EndRestoreAsync(clerk, cancellationToken);
-        // Running silos deliver a stream's queue when it has its tail. Its events and their subscriptions must be complete by then.
-        await store.FillAsync(
-            async () =>
-            {
-                foreach ((byte[] key, byte[] value) in tails)
-                {
-                    // A running receiver reads its position again only when the tail goes back.
-                    if (overwrite) await store.AddAsync(key, QueuePosition.ToHex(0), timeToLiveMs: null, cancellationToken);
-                    await store.AddAsync(key, value, timeToLiveMs: null, cancellationToken);
-                }
-            });
+        if (conflict is not null)
+        {
+            // No repetition can complete this restore, so the queues must not wait for one.
+            await queues.OpenAsync(cancellationToken);
+            throw ClientException.Usage($"{conflict}. A part of {name} may be written, because it could not be checked first");
+        }
+
+        await queues.CompleteAsync(cancellationToken);
         BackupCommand.WriteSummary(Output, reader.Summary!, Json(parsed), toError: false, "restored");
         return ExitCode.Ok;
+
+        ValueTask<string?> FindConflictAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
+            prefix.Length == 0 ? RestoredQueues.FindConflictAsync(clerk, key, value, cancellationToken) : default;
     }
 
-    /// <summary>Reads the whole file, so that nothing is written if it is damaged.</summary>
+    /// <summary>Reads the whole file, so that nothing is written if it is damaged or has a conflict with the store.</summary>
     /// <returns>The number of bytes in its keys and values.</returns>
-    private async Task<long> CheckAsync(Stream file, string name, CancellationToken cancellationToken)
+    private async Task<long> CheckAsync(
+        Stream file, string name, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>, ValueTask<string?>> findConflict,
+        CancellationToken cancellationToken)
     {
         BackupReader check = new(file, name);
         using ProgressLine progress = new(Output, Context.Time, "checked");
         (long keys, long length) = (0, file.Length);
-        await foreach (var _ in check.ReadAsync(cancellationToken)) progress.Report(++keys, check.Position, length);
+        await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in check.ReadAsync(cancellationToken))
+        {
+            if (await findConflict(key, value) is { } conflict) throw ClientException.Usage(conflict);
+            progress.Report(++keys, check.Position, length);
+        }
 
         file.Position = 0;
         return check.Summary!.Bytes;

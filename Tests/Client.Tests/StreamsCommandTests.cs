@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
+using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Providers;
+using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.Client.Tests.Fakes;
@@ -124,6 +127,91 @@ public sealed class StreamsCommandTests : IDisposable
         await Eventually.Holds("the events arrive again", () => received.Distinct().Count() == 3);
     }
 
+    [Fact]
+    public async Task RestoreOverARunningQueue_ThatDeliversMeanwhile_KeepsTheBackupsBacklog()
+    {
+        string backup = Path.Combine(_folder.Path, "monday.qbackup");
+        await using EmbeddedCluster cluster = await StartAsync("data");
+        IServiceProvider silo = cluster.GetServices("n1")!;
+        int begun = 0, ended = 0;
+        TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Orders(cluster).SubscribeAsync(async (_, _) =>
+        {
+            Interlocked.Increment(ref begun);
+            await gate.Task;
+            Interlocked.Increment(ref ended);
+        });
+        foreach (int number in (int[])[1, 2, 3]) await Orders(cluster).OnNextAsync(number);
+        await Eventually.Holds("a delivery has begun", () => Volatile.Read(ref begun) > 0);
+        Assert.Equal(0, (await RunAsync(cluster, "backup", backup)).Status);
+
+        // The restore writes the items, and then waits for the backup's last byte.
+        byte[] bytes = await File.ReadAllBytesAsync(backup, Cancel);
+        long before = await VersionOfTrimmedAsync();
+        Pipe input = new();
+        var restore = RunAsync(cluster, input.Reader.AsStream(), "restore", "-", "--overwrite");
+        await input.Writer.WriteAsync(bytes.AsMemory(..^1), Cancel);
+        await Eventually.Holds("the positions are restored", async () => await VersionOfTrimmedAsync() > before);
+        gate.SetResult();
+        await Eventually.Holds("a delivery has ended", () => Volatile.Read(ref ended) > 0);
+
+        // A reader saves its position when it stops.
+        await silo.GetRequiredKeyedService<IControllable>("orders").ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null);
+        await input.Writer.WriteAsync(bytes.AsMemory(^1..), Cancel);
+        await input.Writer.CompleteAsync();
+        Assert.Equal(0, (await restore).Status);
+        Assert.Equal(3, await FigureAsync(cluster, "backlog"));
+
+        async Task<long> VersionOfTrimmedAsync() =>
+            (await silo.GetRequiredService<IClerk>().ScanAllAsync(new() { Prefix = "$streams/{"u8.ToArray() }, Cancel).ToListAsync(Cancel))
+            .Single(static item => item.Key.Span.EndsWith("/trimmed"u8)).Version;
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Restore_WithAnotherNumberOfQueues_IsRefused(bool isPiped)
+    {
+        const string Count = "$streams/providers/shop/orders", State = "$streams/{shop/orders/0}/head/state";
+        string backup = Path.Combine(_folder.Path, "monday.qbackup");
+        await using (FileStream file = File.Create(backup))
+        {
+            // The number may be in a later shard than a queue.
+            using BackupWriter writer = new(file);
+            foreach ((string key, string value) in ((string, string)[])[("a", "monday"), (State, "open"), (Count, "4")])
+                await writer.AddAsync(Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(value), Cancel);
+            await writer.FinishAsync(Cancel);
+        }
+
+        using ClientHarness client = new();
+        (client.Store["a"], client.Store[State], client.Store[Count]) = ("friday", "open", "8");
+        client.Context.Input = () => File.OpenRead(backup);
+        Assert.Equal(ExitCode.Usage, await client.RunAsync("restore", isPiped ? "-" : backup, "--overwrite"));
+        Assert.Contains("shop/orders has 8 queues in the store, but 4 in the backup", client.Error, StringComparison.Ordinal);
+        Assert.Equal((isPiped ? "monday" : "friday", "open", "8"), (client.Store["a"], client.Store[State], client.Store[Count]));
+        Assert.Equal(0, await client.RunAsync("restore", backup, "--prefix", "monday/"));
+    }
+
+    [Fact]
+    public async Task Restore_ThatIsInterrupted_StopsTheQueueUntilItIsRepeated_AndKeepsNoNewerPosition()
+    {
+        const string Queue = "$streams/{shop/orders/0}/";
+        string backup = Path.Combine(_folder.Path, "monday.qbackup");
+        using ClientHarness client = new();
+        // The disk was full, so the queue has no trimmed position.
+        (client.Store[Queue + "head/state"], client.Store[Queue + "head/tail"]) = ("open", "monday");
+        Assert.Equal(0, await client.RunAsync("backup", backup));
+        (client.Store[Queue + "head/tail"], client.Store[Queue + "trimmed"]) = ("friday", "friday");
+        client.Context.Input = () => new MemoryStream(File.ReadAllBytes(backup)[..^1]);
+        Assert.Equal(1, await client.RunAsync("restore", "-", "--overwrite"));
+        Assert.Equal(("restoring", "friday", "friday"), Read());
+        Assert.Equal(0, await client.RunAsync("restore", backup, "--overwrite"));
+        Assert.Equal(("open", "monday", null), Read());
+
+        (string?, string?, string?) Read() =>
+            (client.Store[Queue + "head/state"], client.Store[Queue + "head/tail"], client.Store[Queue + "trimmed"]);
+    }
+
     private static IAsyncStream<int> Orders(EmbeddedCluster cluster) =>
         cluster.GetServices("n1")!.GetRequiredKeyedService<IStreamProvider>("orders").GetStream<int>(StreamId.Create("orders", "ann"));
 
@@ -146,7 +234,11 @@ public sealed class StreamsCommandTests : IDisposable
             .Select(static line => JsonSerializer.Deserialize<JsonElement>(line)),
     ];
 
-    private static async Task<(int Status, string Out, string Error)> RunAsync(EmbeddedCluster cluster, params string[] arguments)
+    private static Task<(int Status, string Out, string Error)> RunAsync(EmbeddedCluster cluster, params string[] arguments) =>
+        RunAsync(cluster, Stream.Null, arguments);
+
+    private static async Task<(int Status, string Out, string Error)> RunAsync(
+        EmbeddedCluster cluster, Stream input, params string[] arguments)
     {
         using MemoryStream lines = new();
         using StringWriter error = new();
@@ -154,7 +246,7 @@ public sealed class StreamsCommandTests : IDisposable
         ClientApplication console = new(new ClientContext
         {
             Output = output, Connector = new PatientConnector(), NodeAdmin = static _ => throw new NotSupportedException(),
-            DemoCluster = static () => throw new NotSupportedException(), Time = PacedTime.Still,
+            DemoCluster = static () => throw new NotSupportedException(), Time = PacedTime.Still, Input = () => input,
         });
         string[] all = [.. arguments, "--gateway", cluster.Gateways[0].ToString(), "--timeout", "120"];
         return (await console.RunCommandAsync(all, Interrupts.None()), Encoding.UTF8.GetString(lines.ToArray()), error.ToString());

@@ -1,3 +1,4 @@
+using Quorleans.Clerk;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Streams.Delivery;
@@ -12,15 +13,20 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
     private readonly Signal _changed = new(time);
     private readonly Lock _lock = new();
     private QueuePosition _delivered;
-    private long _needed, _saved;
+    private long _needed, _saved, _epoch;
     private int _starts;
 
     /// <summary>Begins at the position that is in the store.</summary>
-    public void Start(QueuePosition stored)
+    /// <param name="stored">The position.</param>
+    /// <param name="epoch">The queue's epoch before the position was read.</param>
+    public void Start(QueuePosition stored, long epoch)
     {
-        lock (_lock) (_delivered, _needed, _saved, _starts) = (stored, stored.Sequence + 1, stored.Sequence, _starts + 1);
+        lock (_lock) (_delivered, _needed, _saved, _epoch, _starts) = (stored, stored.Sequence + 1, stored.Sequence, epoch, _starts + 1);
         _changed.Set();
     }
+
+    /// <summary>Leaves the queue to a restore. The store would refuse each write.</summary>
+    public void Pause() => Start(default, Volatile.Read(ref _epoch));
 
     /// <summary>Reports the result of <see cref="QueueCache.Advance"/>.</summary>
     public void Report((QueuePosition Delivered, long Needed) progress)
@@ -35,24 +41,22 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
     }
 
     /// <summary>Stores the reported position if it is new.</summary>
-    /// <returns>That position.</returns>
-    public async Task<QueuePosition> SaveAsync(CancellationToken cancellationToken)
+    public async Task SaveAsync(CancellationToken cancellationToken)
     {
         QueuePosition delivered;
+        long epoch;
         int starts;
         lock (_lock)
         {
-            (delivered, starts) = (_delivered, _starts);
-            if (delivered.Sequence <= _saved) return delivered;
+            (delivered, epoch, starts) = (_delivered, _epoch, _starts);
+            if (delivered.Sequence <= _saved) return;
         }
 
-        await queue.SaveDeliveredAsync(delivered, cancellationToken).ConfigureAwait(false);
+        await queue.SaveDeliveredAsync(delivered, epoch, cancellationToken).ConfigureAwait(false);
         lock (_lock)
         {
             if (starts == _starts) _saved = delivered.Sequence;
         }
-
-        return delivered;
     }
 
     /// <summary>Works until it is cancelled.</summary>
@@ -64,17 +68,40 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
         {
             try
             {
-                if (starts != Volatile.Read(ref _starts)) trimmer.Forget();
-                starts = Volatile.Read(ref _starts);
-                QueuePosition saved = await SaveAsync(cancellationToken).ConfigureAwait(false);
-                TimeSpan pause = await trimmer.TrimAsync(saved, Volatile.Read(ref _needed), cancellationToken).ConfigureAwait(false);
-                await _changed.WaitAsync(pause, cancellationToken).ConfigureAwait(false);
+                QueuePosition delivered;
+                long epoch;
+                lock (_lock)
+                {
+                    if (starts != _starts) trimmer.Forget();
+                    (delivered, epoch, starts) = (_delivered, _epoch, _starts);
+                }
+
+                bool isSaved = await TrySaveAsync(failed, cancellationToken).ConfigureAwait(false);
+                long needed = Volatile.Read(ref _needed);
+                TimeSpan pause = await trimmer.TrimAsync(delivered, needed, epoch, cancellationToken).ConfigureAwait(false);
+                if (isSaved) await _changed.WaitAsync(pause, cancellationToken).ConfigureAwait(false);
+                else if (pause != TimeSpan.Zero) await Task.Delay(RetryPause, time, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e)
             {
                 if (!cancellationToken.IsCancellationRequested) failed(e);
                 await Task.Delay(RetryPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
+        }
+    }
+
+    // A store that is full of delivered records gets room only from the trimmer.
+    private async Task<bool> TrySaveAsync(Action<Exception> failed, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await SaveAsync(cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (ClerkException e) when (QueueLog.IsFull(e))
+        {
+            failed(e);
+            return false;
         }
     }
 }

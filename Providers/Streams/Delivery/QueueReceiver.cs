@@ -30,8 +30,10 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private Task _background = Task.CompletedTask;
-    private QueuePosition? _end;
-    private bool _mustLoad = true;
+    private QueueHead? _head;
+
+    // The stored position is read again while these differ.
+    private int _resets = 1, _loaded;
     private long _reportedAt, _wokenAt;
     private long? _fullSince, _loggedAt;
 
@@ -67,7 +69,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
             (long events, long bytes) = default((long, long));
             lock (_lock)
             {
-                if (!_mustLoad && _end is { } end) (events, bytes) = end.Since(delivered);
+                if (_loaded == _resets && _head is { } head) (events, bytes) = head.End.Since(delivered);
             }
 
             DateTimeOffset now = _time.GetUtcNow();
@@ -195,22 +197,31 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         found.AddRange(records.Select(static record => new Announcement(record.Stream, record.Sequence, record)));
     }
 
-    // Returns the queue's end; null while the queue does not exist.
+    // Returns the queue's end; null while the queue does not exist, or is being restored.
     private async ValueTask<QueuePosition?> LoadAsync(CancellationToken cancellationToken)
     {
-        lock (_lock)
+        while (true)
         {
-            if (_end is null || !_mustLoad) return _end;
-        }
+            QueueHead head;
+            int resets;
+            lock (_lock)
+            {
+                if (_head is null || _loaded == _resets) return _head?.End;
+                (head, resets) = (_head.Value, _resets);
+            }
 
-        await _store.CheckAsync(cancellationToken);
-        QueuePosition delivered = (await _queue.ReadPositionsAsync(cancellationToken)).Delivered;
-        Cache.Start(delivered);
-        _keeper.Start(delivered);
-        lock (_lock)
-        {
-            _mustLoad = false;
-            return _end;
+            if (head.IsRestoring)
+            {
+                _keeper.Pause();
+                if (IsLogDue()) LogRestoring(_logger, Queue, Provider);
+                return null;
+            }
+
+            await _store.CheckAsync(cancellationToken);
+            QueuePosition delivered = (await _queue.ReadPositionsAsync(cancellationToken)).Delivered;
+            Cache.Start(delivered);
+            _keeper.Start(delivered, head.Epoch);
+            lock (_lock) _loaded = resets;
         }
     }
 
@@ -233,10 +244,15 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         {
             try
             {
-                await foreach (QueuePosition end in _queue.WatchAsync(cancellationToken).ConfigureAwait(false))
+                await foreach (QueueHead head in _queue.WatchAsync(cancellationToken).ConfigureAwait(false))
                 {
-                    // The end goes back when a backup overwrites the queue, or when a recovery loses its last records.
-                    lock (_lock) (_mustLoad, _end) = (_mustLoad || end.Sequence < _end?.Sequence, end);
+                    lock (_lock)
+                    {
+                        // The end also goes back when a recovery loses the queue's last records.
+                        if (head.Epoch != _head?.Epoch || head.End.Sequence < _head?.End.Sequence) _resets++;
+                        _head = head;
+                    }
+
                     _work.Set();
                 }
             }
@@ -256,14 +272,19 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         return true;
     }
 
-    private void Report(Exception exception)
+    private bool IsLogDue()
     {
         lock (_lock)
         {
-            if (_loggedAt is { } last && _time.GetElapsedTime(last) < LogInterval) return;
+            if (_loggedAt is { } last && _time.GetElapsedTime(last) < LogInterval) return false;
             _loggedAt = _time.GetTimestamp();
+            return true;
         }
+    }
 
+    private void Report(Exception exception)
+    {
+        if (!IsLogDue()) return;
         if (exception is ClerkException) LogUnavailable(_logger, Queue, Provider, exception.Message);
         else LogStopped(_logger, exception, Queue, Provider, exception.Message);
     }
@@ -277,4 +298,8 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     [LoggerMessage(353, LogLevel.Error, "{Count} events of the stream {Stream} of '{Provider}' are set aside, because {Subscriber} kept "
         + "failing with {Error}. 'quorleans streams resend' sends them again.")]
     private static partial void LogSetAside(ILogger logger, int count, StreamId stream, string provider, string subscriber, string error);
+
+    [LoggerMessage(354, LogLevel.Warning, "Queue {Queue} of the stream provider '{Provider}' waits for the end of a restore. If that was "
+        + "interrupted, repeat 'quorleans restore' with --overwrite.")]
+    private static partial void LogRestoring(ILogger logger, int queue, string provider);
 }

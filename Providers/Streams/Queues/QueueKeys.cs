@@ -13,14 +13,24 @@ internal sealed class QueueKeys
     /// <param name="provider">The escaped <c>SERVICE/PROVIDER</c>.</param>
     /// <param name="queue">The queue's number.</param>
     public QueueKeys(string provider, int queue)
+        : this(FormattableString.Invariant($"$streams/{{{provider}/{queue}}}/"))
     {
-        _beginning = Encoding.ASCII.GetBytes(FormattableString.Invariant($"$streams/{{{provider}/{queue}}}/"));
+    }
+
+    /// <summary>Prepares the keys of a queue from the result of <see cref="BeginningOf"/>.</summary>
+    public QueueKeys(string beginning)
+    {
+        _beginning = Encoding.ASCII.GetBytes(beginning);
         (Head, Tail, Events, Bytes) = (Of("head/"u8), Of("head/tail"u8), Of("head/events"u8), Of("head/bytes"u8));
+        State = Of("head/state"u8);
         (Delivered, Trimmed, Records, Failures) = (Of("delivered"u8), Of("trimmed"u8), Of("r/"u8), Of("failure/"u8));
     }
 
-    /// <summary>The prefix of <see cref="Bytes"/>, <see cref="Events"/> and <see cref="Tail"/>, which sort in this order.</summary>
+    /// <summary>The prefix of the keys that a reader watches. <see cref="Tail"/> sorts last.</summary>
     public byte[] Head { get; }
+
+    /// <summary>Whether a restore overwrites the queue: see <see cref="QueueHead"/>.</summary>
+    public byte[] State { get; }
 
     /// <summary>The sequence number of the last record.</summary>
     public byte[] Tail { get; }
@@ -43,8 +53,9 @@ internal sealed class QueueKeys
     /// <summary>The prefix of the descriptions of records that are set aside.</summary>
     public byte[] Failures { get; }
 
-    /// <summary>Whether a key is the <see cref="Tail"/> of any queue.</summary>
-    public static bool IsTail(ReadOnlySpan<byte> key) => key.StartsWith("$streams/{"u8) && key.EndsWith("}/head/tail"u8);
+    /// <summary>The prefix that a key shares with all keys of its queue; null if it belongs to no queue.</summary>
+    public static string? BeginningOf(ReadOnlySpan<byte> key) =>
+        key.StartsWith("$streams/{"u8) && key.IndexOf("}/"u8) is > 0 and var end ? Encoding.ASCII.GetString(key[..(end + 2)]) : null;
 
     /// <summary>The sequence number at the end of the key of a record or an index entry.</summary>
     public static long SequenceOf(ReadOnlySpan<byte> key) => QueuePosition.FromHex(key[^QueuePosition.Digits..]);

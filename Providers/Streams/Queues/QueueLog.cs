@@ -13,13 +13,13 @@ namespace Quorleans.Providers.Streams.Queues;
 /// <param name="time">The clock.</param>
 internal sealed partial class QueueLog(IClerk clerk, string provider, int number, TimeProvider time)
 {
-    /// <summary>The comparisons and operations of an append, apart from the two for each record.</summary>
+    /// <summary>An upper bound of the comparisons and operations of an append, apart from the two for each record.</summary>
     public const int AppendOverhead = 12;
 
     /// <summary>The records that are read at once.</summary>
     public const int PageRecords = 1000;
 
-    private const int MostCollisions = 64, FetchRecords = 256, FetchBytes = 256 << 10, DeletesInTransaction = 32;
+    private const int MostCollisions = 64, FetchRecords = 256, FetchBytes = 256 << 10;
     private readonly QueueKeys _keys = new(provider, number);
     private readonly SequenceClock _clock = new(time);
 
@@ -30,37 +30,55 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
     public int KeyBytesOf(StreamRecord record) => (2 * _keys.Records.Length) + Math.Min(3 * record.Stream.FullKey.Length, 1024) + 96;
 
     /// <summary>Creates the queue unless it exists.</summary>
-    public Task CreateAsync(CancellationToken cancellationToken) => clerk.TransactAsync(Txn.Of(CreationSteps()), cancellationToken);
+    public Task CreateAsync(CancellationToken cancellationToken)
+    {
+        // The positions exist from the beginning, because a full memory accepts only writes that add nothing.
+        byte[] beginning = default(QueuePosition).Encode();
+        Txn create = Txn.If(When.Version(_keys.Tail, CompareOperator.Equal, 0)).Then(
+            Do.PutIfAbsent(_keys.Delivered, beginning), Do.PutIfAbsent(_keys.Trimmed, beginning),
+            Do.PutIfAbsent(_keys.State, QueueHead.Open), Do.Put(_keys.Tail, QueuePosition.ToHex(0)));
+        return clerk.TransactAsync(create, cancellationToken);
+    }
 
     /// <summary>Appends records in one transaction. One call at a time.</summary>
     /// <exception cref="ClerkException">They were not appended, or the outcome is unknown.</exception>
     public Task AppendAsync(IReadOnlyList<StreamRecord> records, CancellationToken cancellationToken) =>
         AppendAsync(records, null, cancellationToken);
 
-    /// <summary>Returns the queue's end whenever it changes, from the moment at which the queue exists.</summary>
-    public async IAsyncEnumerable<QueuePosition> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>Returns the queue's head whenever it changes, from the moment at which the queue exists.</summary>
+    public async IAsyncEnumerable<QueueHead> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         IWatch watch = clerk.Watch(new WatchRequest { Prefix = _keys.Head, Start = WatchStart.State, RestartsWhenBehind = true });
-        (long events, long bytes) = (0, 0);
+        (long events, long bytes, long epoch, bool isRestoring) = (0, 0, 0, false);
+        QueuePosition? end = null;
         await foreach (WatchEvent change in watch.WithCancellation(cancellationToken).ConfigureAwait(false))
         {
+            if (change.Kind == WatchEventKind.Restart) end = null;
             if (change.Kind is not (WatchEventKind.Put or WatchEventKind.State)) continue;
-            // The tail is the last of the three keys, in their order as in each append.
-            if (change.Key.Span.SequenceEqual(_keys.Events)) events = ParseCount(change.Value.Span);
+            // The tail is the last of the keys, in their order as in each append.
+            bool isTail = change.Key.Span.SequenceEqual(_keys.Tail), isState = change.Key.Span.SequenceEqual(_keys.State);
+            if (isTail) end = new(QueuePosition.FromHex(change.Value.Span), events, bytes);
+            else if (isState) (epoch, isRestoring) = (change.Version, change.Value.Span.SequenceEqual(QueueHead.Restoring.Span));
+            else if (change.Key.Span.SequenceEqual(_keys.Events)) events = ParseCount(change.Value.Span);
             else if (change.Key.Span.SequenceEqual(_keys.Bytes)) bytes = ParseCount(change.Value.Span);
-            else if (change.Key.Span.SequenceEqual(_keys.Tail)) yield return new(QueuePosition.FromHex(change.Value.Span), events, bytes);
+            if ((isTail || isState) && end is { } known) yield return new(known, epoch, isRestoring);
         }
     }
 
-    /// <summary>Reads the queue's three positions at one moment.</summary>
+    /// <summary>Reads the queue's three positions. The counts of the first two can be too low after the store was full.</summary>
     public async Task<(QueuePosition Trimmed, QueuePosition Delivered, QueuePosition End)> ReadPositionsAsync(
         CancellationToken cancellationToken)
     {
         Txn read = Txn.Of(Do.Get(_keys.Trimmed), Do.Get(_keys.Delivered), Do.Get(_keys.Tail), Do.Get(_keys.Events), Do.Get(_keys.Bytes));
         IReadOnlyList<TxnStepResult> steps = (await clerk.TransactAsync(read, cancellationToken).ConfigureAwait(false)).Steps;
         long tail = steps[2].Found ? QueuePosition.FromHex(steps[2].Value.Span) : 0;
-        return (QueuePosition.Decode(steps[0].Value.Span), QueuePosition.Decode(steps[1].Value.Span),
-            new QueuePosition(tail, ParseCount(steps[3].Value.Span), ParseCount(steps[4].Value.Span)));
+        QueuePosition trimmed = QueuePosition.Decode(steps[0].Value.Span), delivered = QueuePosition.Decode(steps[1].Value.Span);
+        QueuePosition end = new(tail, ParseCount(steps[3].Value.Span), ParseCount(steps[4].Value.Span));
+        if (!steps[0].Found)
+            trimmed = delivered with { Sequence = (await ReadTrimmedAsync(cancellationToken).ConfigureAwait(false)).Position.Sequence };
+        // Only delivered records are trimmed, also while a full store refuses the delivered position.
+        if (trimmed.Sequence > delivered.Sequence) delivered = trimmed.Sequence == end.Sequence ? end : trimmed;
+        return (trimmed, delivered, end);
     }
 
     /// <summary>Reads the next records, at most a page of a scan. The list is empty only if there are none.</summary>
@@ -94,7 +112,7 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
 
         GetResult[] values = await Task.WhenAll(reads.Select(static read => read.Read)).ConfigureAwait(false);
         // The position moves before records are deleted. Read last, it covers every record that the reads have missed.
-        long trimmed = (await ReadTrimmedAsync(cancellationToken).ConfigureAwait(false)).Sequence;
+        long trimmed = (await ReadTrimmedAsync(cancellationToken).ConfigureAwait(false)).Position.Sequence;
         List<StreamRecord> records = [];
         for (int i = 0; i < values.Length; i++)
         {
@@ -105,42 +123,7 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
         return new StreamPage(records, reads.Count > 0 ? reads[^1].Sequence : through, trimmed);
     }
 
-    /// <summary>Stores the position up to which all records are delivered, unless another reader is further.</summary>
-    public Task SaveDeliveredAsync(QueuePosition delivered, CancellationToken cancellationToken)
-    {
-        Txn save = Txn.If(When.Value(_keys.Delivered, CompareOperator.Less, QueuePosition.ToHex(delivered.Sequence)))
-            .Then(Do.Put(_keys.Delivered, delivered.Encode()));
-        return clerk.TransactAsync(save, cancellationToken);
-    }
-
-    /// <summary>Reads the position up to which records may have been deleted.</summary>
-    public async Task<QueuePosition> ReadTrimmedAsync(CancellationToken cancellationToken) =>
-        QueuePosition.Decode((await clerk.GetAsync(_keys.Trimmed, cancellationToken).ConfigureAwait(false)).Value.Span);
-
-    /// <summary>Moves the position up to which records may be deleted.</summary>
-    /// <returns>False if another process has moved it.</returns>
-    public async Task<bool> MoveTrimmedAsync(QueuePosition from, QueuePosition to, CancellationToken cancellationToken)
-    {
-        Txn move = Txn.If(When.Value(_keys.Trimmed, CompareOperator.Equal, from.Encode())).Then(Do.Put(_keys.Trimmed, to.Encode()));
-        return (await clerk.TransactAsync(move, cancellationToken).ConfigureAwait(false)).Succeeded;
-    }
-
-    /// <summary>Deletes records, each in one step with its index entry.</summary>
-    public Task DeleteAsync(IEnumerable<StreamRecord> records, CancellationToken cancellationToken) => Task.WhenAll(records
-        .SelectMany(record => (TransactionStep[])
-        [
-            Do.Delete(QueueKeys.At(_keys.Index(record.Stream), record.Sequence)), Do.Delete(QueueKeys.At(_keys.Records, record.Sequence)),
-        ])
-        .Chunk(DeletesInTransaction).Select(steps => clerk.TransactAsync(Txn.Of(steps), cancellationToken)));
-
     private static long ParseCount(ReadOnlySpan<byte> value) => value.IsEmpty ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
-
-    // The positions exist from the beginning, because a full node accepts only writes that add nothing.
-    private TransactionStep[] CreationSteps() =>
-    [
-        Do.PutIfAbsent(_keys.Delivered, default(QueuePosition).Encode()), Do.PutIfAbsent(_keys.Trimmed, default(QueuePosition).Encode()),
-        Do.PutIfAbsent(_keys.Tail, QueuePosition.ToHex(0)),
-    ];
 
     // Returns false if the record that is sent again is not set aside.
     private async Task<bool> AppendAsync(IReadOnlyList<StreamRecord> records, SetAsideRecord? resent, CancellationToken cancellationToken)
@@ -151,7 +134,8 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
             TxnResult result = await clerk.TransactAsync(append, cancellationToken).ConfigureAwait(false);
             if (result.Succeeded) return true;
             if (resent is not null && !result.Steps[0].Found) return false;
-            _clock.Observe(QueuePosition.FromHex(result.Steps[^1].Value.Span));
+            if (result.Steps[^1].Found) _clock.Observe(QueuePosition.FromHex(result.Steps[^1].Value.Span));
+            else await CreateAsync(cancellationToken).ConfigureAwait(false);
         }
 
         throw new ClerkException(
@@ -185,7 +169,7 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
         steps.AddRange(
             Do.Increment(_keys.Bytes, added.Bytes), Do.Increment(_keys.Events, added.Events),
             Do.Put(_keys.Tail, QueuePosition.ToHex(first + records.Count - 1)));
-        return Txn.If([.. compares]).Then([.. steps]).Else([.. otherwise, .. CreationSteps(), Do.Get(_keys.Tail)]);
+        return Txn.If([.. compares]).Then([.. steps]).Else([.. otherwise, Do.Get(_keys.Tail)]);
     }
 
     private async Task<IReadOnlyList<ScanItem>> ScanAsync(

@@ -1,3 +1,5 @@
+using Quorleans.Clerk;
+
 namespace Quorleans.Providers.Streams.Queues;
 
 /// <summary>Deletes delivered records of a queue when they exceed the retention by age or by size.</summary>
@@ -10,27 +12,39 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
     // A limit is exceeded by this fraction before records are deleted, so that each scan deletes many.
     private const int Slack = 16;
     private static readonly TimeSpan LongestSlack = TimeSpan.FromMinutes(1), LongestPause = TimeSpan.FromDays(1);
-    private QueuePosition? _trimmed;
+
+    // These differ only while the store is full. The record at the trimmed position then remains.
+    private QueuePosition? _trimmed, _stored;
+    private StreamRecord? _remaining;
 
     // The position moves before the deletions, so a crash can leave records before it. The first scans find them.
     private long _deletedThrough;
     private DateTimeOffset? _oldest;
 
     /// <summary>Forgets everything that was read from the store.</summary>
-    public void Forget() => (_trimmed, _deletedThrough, _oldest) = (null, 0, null);
+    public void Forget() => (_trimmed, _stored, _remaining, _deletedThrough, _oldest) = (null, null, null, 0, null);
 
     /// <summary>Deletes up to a page of records. It does not use the store if none is due.</summary>
-    /// <param name="delivered">The stored position up to which all records are delivered.</param>
+    /// <param name="delivered">The position up to which all records are delivered.</param>
     /// <param name="needed">The first sequence number that a cursor needs, for example to rewind.</param>
+    /// <param name="epoch">The reader's epoch.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The time after which to call again with the same arguments; infinite if nothing will be due.</returns>
-    public async Task<TimeSpan> TrimAsync(QueuePosition delivered, long needed, CancellationToken cancellationToken)
+    /// <exception cref="ClerkException">The store is unavailable, or it is full and no more records are due.</exception>
+    public async Task<TimeSpan> TrimAsync(QueuePosition delivered, long needed, long epoch, CancellationToken cancellationToken)
     {
         long limit = Math.Min(delivered.Sequence, needed - 1);
-        if (_deletedThrough >= limit) return Timeout.InfiniteTimeSpan;
-        QueuePosition from = _trimmed ??= await queue.ReadTrimmedAsync(cancellationToken).ConfigureAwait(false);
+        if (_deletedThrough >= limit && _remaining is null) return Timeout.InfiniteTimeSpan;
+        if (_trimmed is not { } from)
+        {
+            (from, bool isStored) = await queue.ReadTrimmedAsync(cancellationToken).ConfigureAwait(false);
+            // A position without counts gets them when it reaches the delivered one. Until then, records are due too early.
+            if (!isStored && from.Sequence == delivered.Sequence) from = delivered;
+            (_trimmed, _stored) = (from, isStored ? from : null);
+        }
+
         DateTimeOffset now = time.GetUtcNow();
-        if (_oldest is { } oldest && delivered.Since(from).Bytes - retentionBytes <= retentionBytes / Slack)
+        if (from == _stored && _oldest is { } oldest && delivered.Since(from).Bytes - retentionBytes <= retentionBytes / Slack)
         {
             double overdue = (now - oldest).TotalSeconds - retention.TotalSeconds;
             double wait = Math.Min(retention.TotalSeconds / Slack, LongestSlack.TotalSeconds) - overdue;
@@ -51,17 +65,38 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
             due++;
         }
 
-        if (to != from && !await queue.MoveTrimmedAsync(from, to, cancellationToken).ConfigureAwait(false))
+        List<StreamRecord> deleted = records[..due];
+        if (_remaining is not null) deleted.Insert(0, _remaining);
+        if (!await DeleteAsync(deleted, to, hasNew: due > 0, epoch, cancellationToken).ConfigureAwait(false))
         {
             Forget();
             return TimeSpan.FromSeconds(1);
         }
 
-        _trimmed = to;
-        await queue.DeleteAsync(records.Take(due), cancellationToken).ConfigureAwait(false);
         _oldest = due < records.Count ? records[due].SentAt : null;
-        if (records.Count == 0) _deletedThrough = limit;
+        if (records.Count == 0) _deletedThrough = Math.Max(_deletedThrough, limit);
         else if (due > 0) _deletedThrough = records[due - 1].Sequence;
         return TimeSpan.Zero;
+    }
+
+    // Returns false if another process has moved the position.
+    private async Task<bool> DeleteAsync(
+        List<StreamRecord> records, QueuePosition to, bool hasNew, long epoch, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (to != _stored && !await queue.MoveTrimmedAsync(_stored, to, epoch, cancellationToken).ConfigureAwait(false)) return false;
+        }
+        catch (ClerkException e) when (QueueLog.IsFull(e) && hasNew)
+        {
+            if (!await queue.DeleteAllButLastAsync(records, _stored, epoch, cancellationToken).ConfigureAwait(false)) return false;
+            (_trimmed, _stored, _remaining) = (to, records.Count > 1 ? null : _stored, records[^1]);
+            return true;
+        }
+
+        _trimmed = _stored = to;
+        await queue.DeleteAsync(records, epoch, cancellationToken).ConfigureAwait(false);
+        _remaining = null;
+        return true;
     }
 }

@@ -10,6 +10,7 @@ namespace Quorleans.Providers.Streams.Queues;
 internal sealed class StreamStore
 {
     private const string Providers = "$streams/providers/";
+    private static readonly byte[] ProvidersPrefix = Encoding.ASCII.GetBytes(Providers);
     private readonly IClerk _clerk;
     private volatile bool _isCreated;
 
@@ -37,13 +38,20 @@ internal sealed class StreamStore
     public static string NameOf(string serviceId, string provider) =>
         $"{Encoding.ASCII.GetString(KeyText.Escape(serviceId))}/{Encoding.ASCII.GetString(KeyText.Escape(provider))}";
 
+    /// <summary>The provider whose number of queues a key holds; null for any other key.</summary>
+    public static string? NameIn(ReadOnlySpan<byte> key) =>
+        key.StartsWith(ProvidersPrefix) ? Encoding.ASCII.GetString(key[ProvidersPrefix.Length..]) : null;
+
+    /// <summary>Reads a stored number of queues.</summary>
+    public static int Parse(ReadOnlySpan<byte> value) => int.Parse(value, CultureInfo.InvariantCulture);
+
     /// <summary>Lists the providers that have been written to.</summary>
     public static async IAsyncEnumerable<StreamStore> ListAsync(
         IClerk clerk, TimeProvider time, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        ScanRequest request = new() { Prefix = Encoding.ASCII.GetBytes(Providers) };
+        ScanRequest request = new() { Prefix = ProvidersPrefix };
         await foreach (ScanItem item in clerk.ScanAllAsync(request, cancellationToken).ConfigureAwait(false))
-            yield return new StreamStore(clerk, Encoding.ASCII.GetString(item.Key.Span[Providers.Length..]), Parse(item.Value.Span), time);
+            yield return new StreamStore(clerk, NameIn(item.Key.Span)!, Parse(item.Value.Span), time);
     }
 
     /// <summary>Records the number of queues before the first append. An idle provider writes nothing, so a restore finds no key.</summary>
@@ -66,8 +74,6 @@ internal sealed class StreamStore
         GetResult stored = await _clerk.GetAsync(Providers + Name, cancellationToken).ConfigureAwait(false);
         if (stored.Found) Compare(Parse(stored.Value.Span));
     }
-
-    private static int Parse(ReadOnlySpan<byte> value) => int.Parse(value, CultureInfo.InvariantCulture);
 
     private void Compare(int stored)
     {

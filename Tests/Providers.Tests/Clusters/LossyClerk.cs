@@ -25,6 +25,9 @@ public sealed class LossyClerk(IClerk inner) : IClerk
     /// <summary>Whether nothing can be read.</summary>
     public bool IsBlind { get; set; }
 
+    /// <summary>Whether transactions are refused unless they only read or only delete, as on a full disk.</summary>
+    public bool IsFull { get; set; }
+
     /// <summary>Called before each read.</summary>
     public Func<Task>? Reading { get; set; }
 
@@ -61,7 +64,13 @@ public sealed class LossyClerk(IClerk inner) : IClerk
         ReadOnlyMemory<byte> key, long expectedVersion, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         WriteAsync(() => inner.CompareAndSetAsync(key, expectedVersion, value, cancellationToken));
 
-    public Task<TxnResult> TransactAsync(Txn transaction, CancellationToken cancellationToken = default) => WriteAsync(() => inner.TransactAsync(transaction, cancellationToken));
+    public Task<TxnResult> TransactAsync(Txn transaction, CancellationToken cancellationToken = default)
+    {
+        TransactionStep[] steps = [.. transaction.ThenSteps, .. transaction.ElseSteps];
+        return IsFull && !transaction.IsReadOnly && Array.Exists(steps, static step => step.Kind != OperationKind.Delete)
+            ? Task.FromException<TxnResult>(new ClerkException(ClerkError.DiskFull, OperationOutcome.DidNotHappen, "The disk is full."))
+            : WriteAsync(() => inner.TransactAsync(transaction, cancellationToken));
+    }
 
     public async Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default)
     {

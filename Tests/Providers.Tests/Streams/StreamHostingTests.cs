@@ -87,6 +87,36 @@ public sealed class StreamHostingTests
     }
 
     [Fact]
+    public async Task FullDisk_RefusesEventsWithATypedError_AndAcceptsThemWhenTheBacklogIsDelivered()
+    {
+        using TestDirectory directory = TestDirectory.OnSmallFileSystem(mebibytes: 40);
+        await using EmbeddedCluster cluster = await StartAsync(directory, nodes: 1, budget: 16 << 20);
+        (StreamId stream, Inbox inbox) = StreamCluster.NewListened();
+        TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        inbox.Handler = _ => gate.Task;
+        IAsyncStream<Note> notes = Get(cluster, stream);
+        int sent = 0;
+        // The node may find some room after its first refusal.
+        for (int refusals = 0; refusals < 4; refusals++)
+        {
+            QuorleansStorageException failure = await Assert.ThrowsAsync<QuorleansStorageException>(async () =>
+            {
+                for (; sent < 400; sent++) await notes.OnNextAsync(Note.Of(sent, 200_000));
+            });
+            Assert.Equal(ClerkError.DiskFull, failure.Error);
+        }
+
+        gate.SetResult();
+        await Eventually.Holds("the disk has room", async () =>
+        {
+            await notes.OnNextAsync(Note.Of(sent, 200_000));
+            return true;
+        });
+        await Eventually.Holds("the last event arrives", () => inbox.Numbers.Contains(sent));
+        Assert.Equal(Enumerable.Range(0, sent + 1), inbox.Numbers.Distinct());
+    }
+
+    [Fact]
     public async Task Producer_WithoutAMajority_GetsATypedError()
     {
         using TestDirectory directory = TestDirectory.OnDisk();

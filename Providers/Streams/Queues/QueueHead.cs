@@ -1,0 +1,14 @@
+namespace Quorleans.Providers.Streams.Queues;
+
+/// <summary>The keys of a queue that its reader watches.</summary>
+/// <param name="End">The position after the last record.</param>
+/// <param name="Epoch">The version of <see cref="QueueKeys.State"/>, which only a restore changes.</param>
+/// <param name="IsRestoring">Whether a restore has begun to overwrite the queue, and has not ended.</param>
+internal readonly record struct QueueHead(QueuePosition End, long Epoch, bool IsRestoring)
+{
+    /// <summary>The state of a queue that may be read.</summary>
+    public static ReadOnlyMemory<byte> Open { get; } = "open"u8.ToArray();
+
+    /// <summary>The state of a queue that a restore overwrites.</summary>
+    public static ReadOnlyMemory<byte> Restoring { get; } = "restoring"u8.ToArray();
+}
