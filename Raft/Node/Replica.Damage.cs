@@ -27,7 +27,7 @@ internal sealed partial class Replica
     void IDiskHost.OnDamaged(Exception reason) => _node.Post(new DiskDamaged(this, reason));
 
     /// <summary>Stops a damaged replica as soon as its group can do without it.</summary>
-    internal void StopIfDamaged()
+    private void StopIfDamaged()
     {
         if (_damage is not null && !(IsBlocked ? IsOneOfTwoVoters : IsIndispensable)) ExceptionDispatchInfo.Throw(_damage);
     }

@@ -14,7 +14,6 @@ internal sealed partial class Replica
     /// <summary>Begins to check the next part of the files, if a new slot has begun.</summary>
     internal IScrub? BeginScrub()
     {
-        StopIfDamaged();
         if (_disk is null || _diskUse.MostRuns == 0) return null;
         int parts = _disk.ScrubParts;
         long slotMs = Math.Max(1, (long)_node.Options.ScrubPeriod.TotalMilliseconds / parts);

@@ -69,7 +69,7 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
-        if ((!isUrgent && (TryRefuseForSpace(proposal) || TryWeigh(proposal))) || TryProbe(proposal)) return;
+        if ((!isUrgent && TryRefuseForSpace(proposal)) || TryWeigh(proposal) || TryProbe(proposal)) return;
         if (!TryAdmit(proposal, isUrgent, out long claim)) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
@@ -168,6 +168,7 @@ internal sealed partial class Replica : ReplicaPort
     /// <param name="isDiskFull">Whether the log has no space for another segment.</param>
     internal void Tick(bool isDiskStalled, bool isDiskFull)
     {
+        StopIfDamaged();
         Elapse();
         int ticks = (int)(_node.Ticks - _tickedTo);
         _tickedTo = _node.Ticks;

@@ -117,6 +117,8 @@ public sealed partial class EngineTests
         ClerkOperation refused = Try(new(Txn.Of([.. keys.Select(static key => Do.Append(key, "y"))])));
         Assert.Equal(ClerkError.MemoryFull, refused.Error);
         Assert.Contains("Split the transaction", refused.ErrorMessage, StringComparison.Ordinal);
+        Txn deletion = Txn.If([.. keys.Select(static key => When.Value(key, CompareOperator.NotEqual, "y"))]).Then(Do.Delete(keys[0]));
+        Assert.Equal(ClerkError.MemoryFull, Try(new(deletion)).Error);
         Assert.Equal(last, Leader.Core("g1")!.Log.LastIndex);
 
         foreach (string[] half in keys.Chunk(20)) Run([new(Txn.Of([.. half.Select(static key => Do.Append(key, "y"))]))]);

@@ -156,14 +156,13 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
 
     private void Weigh(Shard shard, in WriteOperationView operation)
     {
-        long before = _valueBytes;
-        _unknownValues = 0;
-        Add(shard, operation);
-
         // A prepared transaction must be able to end.
         bool mayBeRefused = operation.Kind == OperationKind.Transaction
             || (operation.Kind == OperationKind.CommitStep && operation.Number <= (long)CommitPhase.Decide);
         if (!mayBeRefused) return;
+        long before = _valueBytes;
+        _unknownValues = 0;
+        Add(shard, operation);
         long known = _valueBytes - before;
         _heaviest = (Math.Max(_heaviest.Least, known), Math.Max(_heaviest.Most, known + (_unknownValues * limits.MaxValueBytes)));
     }
