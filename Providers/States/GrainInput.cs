@@ -16,7 +16,7 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Reads an input. Its parts may have the <c>%</c> escapes of a URL.</summary>
-    /// <exception cref="FormatException">The type is missing, or a setting is unknown.</exception>
+    /// <exception cref="FormatException">The type is missing, or a setting is unknown or repeated.</exception>
     public static GrainInput Parse(string input)
     {
         string[] parts = input[(input.IndexOf(':', StringComparison.Ordinal) + 1)..].Split('?', 2);
@@ -26,11 +26,14 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
         {
             result = setting.Split('=', 2).Select(Uri.UnescapeDataString).ToArray() switch
             {
-                ["state", var name] => result with { Name = name },
-                ["service", var service] => result with { Scopes = result.Scopes with { ServiceId = service } },
-                ["prefix", var prefix] => result with { Scopes = result.Scopes with { KeyPrefix = prefix } },
+                ["state", var name] when result.Name is null => result with { Name = name },
+                ["service", var service] when result.Scopes.ServiceId is null =>
+                    result with { Scopes = result.Scopes with { ServiceId = service } },
+                ["prefix", var prefix] when result.Scopes.KeyPrefix is null =>
+                    result with { Scopes = result.Scopes with { KeyPrefix = prefix } },
                 _ => throw new FormatException(
-                    $"the input {input} has the setting '{setting}'; there are state=NAME, service=ID and prefix=P"),
+                    $"the input {input} has the setting '{setting}'; there are state=NAME, service=ID and prefix=P, each once. "
+                    + "Give several inputs for several states"),
             };
         }
 

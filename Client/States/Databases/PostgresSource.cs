@@ -147,7 +147,7 @@ internal sealed class PostgresSource : DatabaseSource
                 if (layout.Skips(name) || hashes.Select(key.FormOf).OfType<KeyForm>().Distinct().Count() == hashes.Length) continue;
                 throw ClientException.Usage($"{States} has {hashes.Length} rows for the state {GrainText.Quote(name)} of the key "
                     + $"{GrainText.Quote(key.Spell(key.Forms()[0]))} (GrainIdN0 = {key.N0}, GrainIdN1 = {key.N1}); "
-                    + "delete the outdated ones");
+                    + "delete the outdated ones. If they belong to grains with different kinds of keys, use MigrateFrom");
             }
         }
 

@@ -84,6 +84,6 @@ internal sealed class RedisLayout(IEnumerable<string> stateNames)
         throw ClientException.Usage($"a key such as {_unclearKey} does not show where the grain's key ends and the state's name begins. "
             + $"If the names have no slash, add "
                 + $"{string.Join(' ', _unclearNames.Select(static name => GrainText.Option("--state", name)))}; "
-            + "otherwise give --state the whole name");
+            + "otherwise give --state the whole name. A grain type with a slash needs MigrateFrom");
     }
 }

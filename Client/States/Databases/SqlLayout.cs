@@ -51,6 +51,15 @@ internal sealed class SqlLayout
                 + $"application's name. Add {GrainText.Option("--map", name + "=skip")}, and use MigrateFrom for these states");
         }
 
+        // Singletons use this key. For all others the first form that fits is far more likely than the next.
+        bool isZero = content is not null && forms.Length > 1 && key == new SqlKey(0, 0, null);
+        if (isZero && maps.Any(static map => map.Keys == StateMap.Guid)
+            && maps.Any(map => map.KeysOf(key, KeyForm.Integer, _listed[(KeyForm.Integer, key)]).Any()))
+        {
+            throw ClientException.Usage($"a state {GrainText.Quote(name)} has the key 0, and its hash does not show whether that is a "
+                + "number or an empty Guid. Tell the maps apart by STATE@CLASS, or use MigrateFrom for these states");
+        }
+
         foreach (KeyForm form in forms)
         {
             (StateMap Map, string Key)[] found =

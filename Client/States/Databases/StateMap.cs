@@ -35,12 +35,12 @@ internal sealed partial record StateMap(string Rows, string? Type, string Keys, 
     /// <summary>The keys of this type's grains that have a row's columns; none if the type has other keys.</summary>
     /// <param name="key">The columns.</param>
     /// <param name="form">Their form.</param>
-    /// <param name="listed">The string keys that the user has listed for them.</param>
+    /// <param name="listed">The string keys that the user has listed for them. They may be meant for another type.</param>
     public IEnumerable<string> KeysOf(SqlKey key, KeyForm form, IEnumerable<string> listed) => (Keys, form) switch
     {
         (Guid, KeyForm.Guid) or (Integer, KeyForm.Integer) or (String or Lower or Upper, KeyForm.Text) => [key.Spell(form)],
         (String, _) => listed,
-        (Lower or Upper, _) => listed.DefaultIfEmpty(key.Spell(form, Keys == Upper, Digits)),
+        (Lower or Upper, _) => listed.Append(key.Spell(form, Keys == Upper, Digits)),
         _ => [],
     };
 

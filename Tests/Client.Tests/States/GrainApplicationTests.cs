@@ -52,6 +52,8 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
         Assert.False(Directory.Exists(output + "2"));
         (await app.RunAsync([.. run, "--input", $"grains:{type}", output, "--output", output + "2"]))
             .Fails(ExitCode.Usage, "no other inputs");
+        Ran repeated = await app.RunAsync([.. run, "--input", $"grains:{type}?state=wishes&state=items", "--output", output + "2"]);
+        Assert.Contains("each once", repeated.Error, StringComparison.Ordinal);
     }
 
     [Fact]

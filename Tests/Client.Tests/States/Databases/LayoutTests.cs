@@ -15,13 +15,31 @@ public sealed class LayoutTests
     [InlineData(0, -2, null, "integer", "FFFFFFFFFFFFFFFE")]
     [InlineData(0, 0xADA, "X", "lower", "ada+X")]
     [InlineData(0, 0xADA, null, "upper6", "000ADA")]
-    [InlineData(0, 0xBEE, null, "lower", "Bee")]
+    [InlineData(0, 0xBEE, null, "string", "Bee")]
     [InlineData(0xA, 0xB, null, "upper", "0000000A000000000B00000000000000")]
     public void Row_GetsTheKeyOfItsMap(long n0, long n1, string? extension, string keys, string expected)
     {
         SqlLayout layout = new([StateMap.Parse($"a=b=cart:{keys}")], ["Bee", "bob"]);
 
         Assert.Equal(GrainBench.Cart(expected), Assert.Single(layout.GrainsOf("a=b", new(n0, n1, extension), ForeignHash, [1])));
+    }
+
+    [Fact]
+    public void ListedKey_OfAnotherType_DoesNotTakeTheRowFromItsOwnSpelling()
+    {
+        SqlLayout layout = new([StateMap.Parse("agent=agent:string"), StateMap.Parse("order=order:lower")], ["007"]);
+
+        Assert.Equal("order/007 order/7", string.Join(' ', layout.GrainsOf("order", new(0, 7, null), ForeignHash, [1])));
+    }
+
+    [Fact]
+    public void RowOfASingleton_ThatFitsTwoKindsOfKeys_IsRefused()
+    {
+        SqlLayout layout = new([StateMap.Parse("state=account:integer"), StateMap.Parse("state=config:guid")], []);
+
+        Assert.Equal("account/5", string.Join(' ', layout.GrainsOf("state", new(0, 5, null), ForeignHash, [1])));
+        ClientException refusal = Assert.Throws<ClientException>(() => layout.GrainsOf("state", new(0, 0, null), ForeignHash, [1]));
+        Assert.Contains("an empty Guid", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
