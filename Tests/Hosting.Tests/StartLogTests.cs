@@ -11,8 +11,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>The log of a healthy start: no error, no stack trace, and one line about each node's data.</summary>
 public sealed class StartLogTests
 {
-    private const int PortsOfOne = 3, Attempts = 4;
-    private static readonly string[] Timeouts = ["response for probe", "TimeoutException", "did not end within"];
+    private const int PortsOfOne = 3;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -25,7 +24,6 @@ public sealed class StartLogTests
     [Fact]
     public Task EmbeddedCluster_LogsNoError_AndSaysWhereItsDataIs() => RepeatIfStalledAsync(CheckEmbeddedAsync);
 
-    // Timeouts on a stalled machine make no healthy start. Timeouts that the program causes come back in each attempt.
     private static async Task RepeatIfStalledAsync(Func<string, RecordedLog, Task> check)
     {
         for (int attempt = 1; ; attempt++)
@@ -37,14 +35,12 @@ public sealed class StartLogTests
                 await check(folder.Path, log);
                 return;
             }
-            catch (Xunit.Sdk.XunitException) when (attempt < Attempts && log.Failures.Any(IsTimeout))
+            catch (Xunit.Sdk.XunitException) when (attempt < StalledStart.Attempts && log.Failures.Any(StalledStart.HasTimeouts))
             {
                 // The next attempt has a folder and a log of its own.
             }
         }
     }
-
-    private static bool IsTimeout(string failure) => Timeouts.Any(text => failure.Contains(text, StringComparison.Ordinal));
 
     private static async Task CheckApplicationAsync(string folder, RecordedLog log, int count)
     {

@@ -6,10 +6,6 @@ namespace Quorleans.Processes.Tests;
 /// <summary>The output and the log of a healthy start of the silo program.</summary>
 public sealed class StartLogTests : IDisposable
 {
-    // Timeouts on a stalled machine make no healthy start. Timeouts that the program causes come back in each attempt.
-    private const int Attempts = 4;
-    private static readonly string[] Timeouts = ["response for probe", "TimeoutException", "did not end within"];
-
     // Without it, the program hides Orleans' errors.
     private static readonly Dictionary<string, string> Verbose = new() { ["Quorleans__Verbose"] = "true" };
     private readonly TestDirectory _data = TestDirectory.OnDisk();
@@ -35,7 +31,7 @@ public sealed class StartLogTests : IDisposable
             await using ClusterProcesses cluster = new(CreateFolder(attempt)) { Environment = static _ => Verbose };
             await cluster.StartAsync([.. cluster.Nodes]);
             Dictionary<string, string> logs = cluster.Nodes.ToDictionary(static node => node, node => cluster[node].Error);
-            if (attempt < Attempts && logs.Values.Any(HasTimeouts)) continue;
+            if (attempt < StalledStart.Attempts && logs.Values.Any(StalledStart.HasTimeouts)) continue;
             foreach (string node in cluster.Nodes)
                 await CheckAsync(() => cluster[node].Output, () => logs[node], $"{node} (created a new store)");
             return;
@@ -50,13 +46,11 @@ public sealed class StartLogTests : IDisposable
         await using SiloProcess silo = await SiloProcess.StartAsync(setup);
         await Eventually.Holds("the greeting is printed", () => silo.Output.Contains("Stop with", StringComparison.Ordinal));
         string log = silo.Error;
-        if (attempt < Attempts && HasTimeouts(log)) return false;
+        if (attempt < StalledStart.Attempts && StalledStart.HasTimeouts(log)) return false;
         await CheckAsync(() => silo.Output, () => log, $"{setup.Data} ({action})");
         await silo.StopAsync();
         return true;
     }
-
-    private static bool HasTimeouts(string log) => Timeouts.Any(text => log.Contains(text, StringComparison.Ordinal));
 
     private static async Task CheckAsync(Func<string> output, Func<string> log, string data)
     {
