@@ -58,9 +58,9 @@ internal sealed record AutopilotStatus
     /// <summary>The names of dead nodes that host nothing, and that no alarm waits for.</summary>
     [Id(8)] public string[] Departed { get; init; } = [];
 
-    /// <summary>The groups whose majority it has yet to move off the last two nodes, which a scale-down would stop.</summary>
+    /// <summary>The groups whose majority is still on the last two nodes. A scale-down would stop those nodes.</summary>
     [Id(9)] public string[] Exposed { get; init; } = [];
 
-    /// <summary>The replicas that it rebuilds after damage, each as <c>GROUP/NODE</c>. Every node knows them.</summary>
+    /// <summary>The replicas that the autopilot rebuilds after damage, each as <c>GROUP/NODE</c>. Every node knows them.</summary>
     [Id(10)] public string[] Rebuilding { get; init; } = [];
 }

@@ -59,7 +59,7 @@ internal sealed class RestoredQueues(IClerk clerk, StoreFiller store)
         if (store.Replaces) await OpenAsync(cancellationToken);
     }
 
-    /// <summary>Lets the readers go on. By itself, it ends a restore that cannot be completed.</summary>
+    /// <summary>Lets the readers continue. A restore that cannot be completed calls only this.</summary>
     public Task OpenAsync(CancellationToken cancellationToken) => store.FillAsync(
         async () =>
         {

@@ -32,7 +32,7 @@ internal static class StopCheck
             return new ClusterAlarm(Kind, true, $"The members of group {group.Name} are changing.", "Wait for the change.");
         // A voter that trails its leader holds up every write as soon as the majority depends on it.
         ReplicaOverview[] others = [.. group.Voters.Where(voter => voter.Node != node)];
-        // A group that refuses writes already loses nothing by its full voters, and a larger disk may need a restart.
+        // Full voters count if the group already refuses writes, because a node may need a restart to get a larger disk.
         bool takesWrites = group.WorkingVoters.Count(static voter => !IsFull(voter)) >= group.Majority;
         ReplicaOverview[] unfit =
             [.. others.Where(voter => voter.Fault != ReplicaFault.None || voter.IsTrailing || (takesWrites && IsFull(voter)))];

@@ -53,7 +53,7 @@ internal readonly record struct ImportMark(long SourceVersion, long Version, UIn
 
     /// <summary>Whether the stored item is still the marked copy, and the source's item is newer.</summary>
     /// <remarks>
-    /// A database's version is the time of the import, although the application may have left it long before it wrote a file's item.
+    /// A database never replaces a file's item. Its version is only the time of the import, so its data may be much older.
     /// </remarks>
     public bool IsOutdated(long sourceVersion, bool isOfFile, long version, byte[]? content) =>
         (isOfFile || !IsOfFile) && sourceVersion > SourceVersion && this == Of(SourceVersion, IsOfFile, version, content);

@@ -1,7 +1,7 @@
 namespace Quorleans.Raft.Node;
 
-// One of two voters, whose next entry needs a damaged block. If it stopped, its group could not even remove it. So it keeps voting and
-// storing entries, but applies none, and leaves the clients to the other voter.
+// A replica is blocked if it is one of two voters and its next entry needs a damaged block. If it stopped, its group could not even
+// remove it. So it keeps voting and storing entries, but applies none, and leaves the clients to the other voter.
 internal sealed partial class Replica
 {
     private const string BlockedNote = "The replica cannot apply its log, and only votes. ";

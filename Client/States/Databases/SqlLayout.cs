@@ -51,7 +51,7 @@ internal sealed class SqlLayout
                 + $"application's name. Add {GrainText.Option("--map", name + "=skip")}, and use MigrateFrom for these states");
         }
 
-        // Singletons use this key. For all others the first form that fits is far more likely than the next.
+        // Singletons often have the key 0 or Guid.Empty. For any other key, the first form that fits is the most likely one.
         bool isZero = content is not null && forms.Length > 1 && key == new SqlKey(0, 0, null);
         if (isZero && maps.Any(static map => map.Keys == StateMap.Guid)
             && maps.Any(map => map.KeysOf(key, KeyForm.Integer, _listed[(KeyForm.Integer, key)]).Any()))
