@@ -8,7 +8,7 @@ using Aspire.Hosting;
 
 namespace Quorleans.Aspire.Hosting;
 
-/// <summary>The data directory that the replicas share on the developer's machine. docs/on-disk.md describes its files.</summary>
+/// <summary>The data directory that the replicas share on the developer's machine. docs/internals/on-disk.md describes its files.</summary>
 /// <param name="path">Its full path. The replicas create it.</param>
 internal sealed class LocalStore(string path)
 {

@@ -14,6 +14,12 @@ public sealed class QuorleansHostOptions
     /// <summary>The secret of silos and clients, with 43 characters or more. Default: the generated parameter <c>NAME-secret</c>.</summary>
     public IResourceBuilder<ParameterResource>? Secret { get; set; }
 
+    /// <summary>
+    /// A file with the secret of silos and clients, instead of <see cref="Secret"/>. It is relative to the AppHost's project. A deployment
+    /// gets the path as it is written, and must provide the file. Default: null.
+    /// </summary>
+    public string? SecretFile { get; set; }
+
     /// <summary>The path at which the silos serve their readiness check. Default: <c>/readyz</c>, or else <c>/health</c>.</summary>
     public string? HealthPath { get; set; }
 

@@ -14,7 +14,7 @@ public static class QuorleansOrleansExtensions
     /// Uses Quorleans for clustering, and for reminders and the storages <c>Default</c> and <c>PubSubStore</c> unless they are set. The
     /// service's name becomes its <c>ServiceId</c> and <c>ClusterId</c> unless they are set. Call it before <c>WithReference</c>.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The service has a clustering provider already, or a setting is unknown.</exception>
+    /// <exception cref="InvalidOperationException">The service has a clustering provider already, or a setting is wrong.</exception>
     /// <remarks>
     /// The AppHost's start fails with <see cref="DistributedApplicationException"/> if another AppHost uses the data, or if a container
     /// references the service. Publishing fails unless <see cref="QuorleansHostOptions.PublishedNodes"/> is set.
@@ -33,9 +33,21 @@ public static class QuorleansOrleansExtensions
         builder.Configuration.GetSection($"Quorleans:{orleans.Name}")
             .Bind(options, static binder => binder.ErrorOnUnknownConfiguration = true);
         configure?.Invoke(options);
-        options.Secret ??= builder.AddParameter(
-            $"{orleans.Name}-secret", new GenerateParameterDefault { MinLength = SecretLength, Special = false }, secret: true,
-            persist: true);
+        if (string.IsNullOrEmpty(options.SecretFile))
+        {
+            options.Secret ??= builder.AddParameter(
+                $"{orleans.Name}-secret", new GenerateParameterDefault { MinLength = SecretLength, Special = false }, secret: true,
+                persist: true);
+        }
+        else if (options.Secret is not null)
+        {
+            throw new InvalidOperationException($"The Orleans service '{orleans.Name}' has both Secret and SecretFile; set one of them.");
+        }
+        else if (builder.ExecutionContext.IsRunMode)
+        {
+            options.SecretFile = Path.GetFullPath(options.SecretFile, builder.AppHostDirectory);
+        }
+
         StoreClustering store = new(orleans, options);
         builder.Eventing.Subscribe<BeforeStartEvent>(store.ConfigureAsync);
         orleans.Clustering = store;

@@ -35,7 +35,7 @@ internal sealed class ReadinessProbe(IResource silo, string? path) : IHealthChec
             foreach (string page in path is null ? UsualPaths : [path])
             {
                 using HttpResponseMessage response =
-                    await Http.GetAsync(new Uri(new Uri(address.UriString), page), cancellationToken).ConfigureAwait(false);
+                    await GetAsync(new Uri(new Uri(address.UriString), page), cancellationToken).ConfigureAwait(false);
                 if (response.IsSuccessStatusCode) return HealthCheckResult.Healthy($"{page} reports that the silo is ready.");
                 if (path is not null || response.StatusCode is not (HttpStatusCode.NotFound or HttpStatusCode.Unauthorized))
                     return HealthCheckResult.Unhealthy($"{page} responds with status {(int)response.StatusCode}. The silo's log says why.");
@@ -48,6 +48,29 @@ internal sealed class ReadinessProbe(IResource silo, string? path) : IHealthChec
 
         // ASP.NET Core listens only after the silo has joined its cluster.
         return HealthCheckResult.Healthy("The silo has joined. To check the store, serve AddHealthChecks().AddQuorleans() at /readyz.");
+    }
+
+    // TLS negotiates the version. Without TLS the request uses HTTP/1.1, which an endpoint for HTTP/2 alone answers with status 400.
+    private static async Task<HttpResponseMessage> GetAsync(Uri page, CancellationToken cancellationToken)
+    {
+        HttpResponseMessage response = await SendAsync(HttpVersionPolicy.RequestVersionOrLower).ConfigureAwait(false);
+        if (response.StatusCode != HttpStatusCode.BadRequest || page.Scheme != Uri.UriSchemeHttp) return response;
+        try
+        {
+            HttpResponseMessage second = await SendAsync(HttpVersionPolicy.RequestVersionExact).ConfigureAwait(false);
+            response.Dispose();
+            return second;
+        }
+        catch (HttpRequestException)
+        {
+            return response;
+        }
+
+        async Task<HttpResponseMessage> SendAsync(HttpVersionPolicy policy)
+        {
+            using HttpRequestMessage request = new(HttpMethod.Get, page) { Version = HttpVersion.Version20, VersionPolicy = policy };
+            return await Http.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private static string KeyOf(OrleansService orleans, IResource resource) => $"{resource.Name}_{orleans.Name}_quorleans";

@@ -12,7 +12,7 @@ namespace Quorleans.Aspire.Hosting;
 /// replicas and endpoints known. All silos get the same data directory, in which each replica claims a node by itself.
 /// </summary>
 /// <param name="orleans">The service.</param>
-/// <param name="options">The options, with a secret.</param>
+/// <param name="options">The options, with a secret or its file.</param>
 internal sealed partial class StoreClustering(OrleansService orleans, QuorleansHostOptions options) : IProviderConfiguration
 {
     private const string Section = "Orleans__Quorleans__";
@@ -23,7 +23,8 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
         where T : IResourceWithEnvironment
     {
         new StoreProvider().ConfigureResource(resourceBuilder, configSectionPath);
-        resourceBuilder.WithEnvironment(Section + "Secret", options.Secret!);
+        if (options.Secret is { } secret) resourceBuilder.WithEnvironment(Section + "Secret", secret);
+        else resourceBuilder.WithEnvironment(Section + "SecretFile", options.SecretFile);
         if (_resources.Contains(resourceBuilder.Resource)) return;
         _resources.Add(resourceBuilder.Resource);
         if (orleans.Builder.ExecutionContext.IsRunMode) ReadinessProbe.Register(orleans, resourceBuilder.Resource, options.HealthPath);

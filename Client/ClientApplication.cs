@@ -28,6 +28,7 @@ internal sealed class ClientApplication
             options.SecretFile, options.TlsAuthority, options.TlsCertificate, options.TlsKey,
             new PutCommand(context), new AppendCommand(context), new GetCommand(context), new DelCommand(context),
             new CasCommand(context), new TxnCommand(context), new LeaseCommand(context), new ScanCommand(context), new WatchCommand(context), new StatusCommand(context), new TransferLeaderCommand(context),
+            new AcceptLossCommand(context),
             new MembersCommand(context), new AddReplicaCommand(context), new RemoveReplicaCommand(context), new ReplaceReplicaCommand(context),
             new ShardsCommand(context), new GroupsCommand(context), new JoinGroupCommand(context), new LeaveGroupCommand(context), new MoveShardCommand(context),
             new QueryCommand(context), new RebalanceShardsCommand(context),

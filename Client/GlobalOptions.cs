@@ -10,6 +10,9 @@ internal sealed class GlobalOptions
     /// <summary>The gateways of the embedded cluster.</summary>
     public const string DefaultGateways = "127.0.0.1:30001,127.0.0.1:30002,127.0.0.1:30003";
 
+    /// <summary>The gateway of an application on this machine that keeps Orleans' default port.</summary>
+    public const string ApplicationGateway = "localhost:30000";
+
     /// <summary>The address at which the embedded cluster's process accepts node commands.</summary>
     public const string DefaultHttp = "127.0.0.1:8080";
 
@@ -19,10 +22,11 @@ internal sealed class GlobalOptions
 
     // The addresses with which the console was started.
     private (bool Gateway, bool Http) _started;
+    private bool _startedWithTimeout;
 
     public Option<string> Gateway { get; } = new("--gateway")
     {
-        Description = "The cluster's gateways; one that answers is enough.",
+        Description = $"The cluster's gateways; one that answers is enough. Without a server at the default, {ApplicationGateway} is used.",
         HelpName = "HOST:PORT[,...]",
         DefaultValueFactory = _ => DefaultGateways,
         Recursive = true,
@@ -68,7 +72,8 @@ internal sealed class GlobalOptions
 
     public Option<double> Timeout { get; } = new("--timeout")
     {
-        Description = "The deadline of each operation in seconds, 0.05 to 3600.",
+        Description = "The deadline of each call in seconds, 0.05 to 3600. "
+            + "A node counts as silent after a fifth of it, but not before 2 s.",
         HelpName = "SECONDS",
         DefaultValueFactory = _ => 10,
         Recursive = true,
@@ -94,6 +99,7 @@ internal sealed class GlobalOptions
         double timeout = parsed.GetRequiredValue(Timeout);
         bool json = parsed.GetValue(Json);
         _started = (IsGiven(parsed, Gateway), IsGiven(parsed, Http));
+        _startedWithTimeout = IsGiven(parsed, Timeout);
         Gateway.DefaultValueFactory = _ => gateway;
         Http.DefaultValueFactory = _ => http;
         Timeout.DefaultValueFactory = _ => timeout;
@@ -119,13 +125,20 @@ internal sealed class GlobalOptions
 
     /// <summary>The options of the connection, from a command line.</summary>
     /// <exception cref="ClientException">The line has only an HTTP address.</exception>
-    public ConnectOptions ConnectOptions(ParseResult parsed) => new()
+    public ConnectOptions ConnectOptions(ParseResult parsed) => OptionsOf(parsed) with { Gateways = AddressOf(parsed, Gateway, Http) };
+
+    /// <summary>The same for a command that may need no gateway.</summary>
+    public ConnectOptions OptionsOf(ParseResult parsed) => new()
     {
-        Gateways = AddressOf(parsed, Gateway, Http),
+        Gateways = parsed.GetRequiredValue(Gateway),
+        FallbackGateway = _started == default && !IsGiven(parsed, Gateway) && !IsGiven(parsed, Http) && ConfigOf(parsed) is null
+            ? ApplicationGateway
+            : null,
         Config = ConfigOf(parsed),
         ClusterId = parsed.GetValue(ClusterId),
         Security = SecurityOf(parsed),
         Timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Timeout)),
+        IsTimeoutGiven = _startedWithTimeout || IsGiven(parsed, Timeout),
     };
 
     /// <summary>The secret and the certificate files that a command line and the environment name.</summary>

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace Quorleans.GrainInterfaces;
 
@@ -57,8 +58,14 @@ public sealed record NodeDetails
     /// <summary>Whether its configuration asks for passwords, but the cluster has no user, so that no client needs one.</summary>
     [Id(21)] public bool LacksUsers { get; init; }
 
+    /// <summary>Whether it accepts a secret that is plainly not random; false from earlier programs.</summary>
+    [Id(22)] public bool HasWeakSecret { get; init; }
+
     /// <summary>The state of scheduled backups; null if the node has no schedule, or has not read it yet.</summary>
     [Id(30)] public BackupStatus? Backup { get; init; }
+
+    /// <summary>A sentence for each background loop that has not succeeded for too long; null from earlier programs.</summary>
+    [Id(60)] internal string[]? StalledLoops { get; init; }
 
     /// <summary>The reason why the node does not serve; null if it does.</summary>
     [Id(14)] public string? Problem { get; init; }
@@ -82,7 +89,13 @@ public sealed record NodeDetails
     [Id(40)] public string? Zone { get; init; }
 
     /// <summary>The name of its machine; null from earlier programs.</summary>
-    [Id(41)] internal string? Machine { get; init; }
+    [Id(41), JsonInclude] internal string? Machine { get; init; }
+
+    /// <summary>The items of the production checklist that it does not meet; null from earlier programs.</summary>
+    [Id(90), JsonInclude] internal string[]? UnmetItems { get; init; }
+
+    /// <summary>The settings that all nodes should share, each as "name: value"; null from earlier programs.</summary>
+    [Id(91), JsonInclude] internal string[]? SharedSettings { get; init; }
 
     /// <summary>The id of its data directory; empty from earlier programs.</summary>
     [Id(42)] internal Guid DiskId { get; init; }
@@ -95,4 +108,7 @@ public sealed record NodeDetails
 
     /// <summary>Whether its silo lacks the option <c>MapReduce</c>, and so runs no tasks; false from earlier programs.</summary>
     [Id(45)] internal bool LacksTracker { get; init; }
+
+    /// <summary>How the node could create a second store, and the setting that ends that; otherwise null.</summary>
+    [Id(70)] internal string? SecondStoreRisk { get; init; }
 }

@@ -82,6 +82,9 @@ public sealed record ReplicaStatus
     /// <summary>The newest cluster version that the node supports; 0 from programs without cluster versions. Every node that answers reports it, member or not.</summary>
     [Id(23)] public int SpokenVersion { get; init; }
 
+    /// <summary>The ranges in which no replica can read some keys; null if there are none.</summary>
+    [Id(24)] internal LostKeys[]? Lost { get; init; }
+
     /// <summary><see cref="State"/> as a value.</summary>
     public ReplicaCondition Condition => ConditionOf(State);
 

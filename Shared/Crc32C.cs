@@ -19,7 +19,10 @@ internal static class Crc32C
     /// <param name="bytes">The bytes.</param>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes) => ~Update(~crc, bytes);
 
-    /// <summary>Continues the register, without the inversions at the beginning and at the end. Raft's files are defined in this way (docs/on-disk-log.md).</summary>
+    /// <summary>
+    /// Continues the register, without the inversions at the beginning and at the end. Raft's files are defined in this way
+    /// (docs/internals/on-disk-log.md).
+    /// </summary>
     /// <param name="crc">A salt or <see cref="uint.MaxValue"/> at the beginning; afterwards the previous result.</param>
     /// <param name="bytes">The bytes.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -8,7 +8,7 @@ namespace Quorleans.Silo;
 /// </summary>
 internal static class HostNames
 {
-    private static readonly string[] Open = ["/healthz", "/readyz", "/metrics"];
+    private static readonly string[] Open = ["/healthz", "/readyz", "/may-stop", "/metrics"];
 
     /// <summary>Adds the check.</summary>
     /// <param name="app">The pages.</param>

@@ -85,6 +85,10 @@ internal static class NodeServer
                 await Console.Error.WriteLineAsync($"quorleans: Orleans has evicted the silo of node '{node.Node.Name}': {end.Reason} The process ends with status {ExitStatus.Evicted} (evicted); start it again.");
                 Environment.Exit(ExitStatus.Evicted);
                 break;
+            case NodeState.Failed when end.EndsProcess:
+                await Console.Error.WriteLineAsync($"quorleans: {end.Reason}");
+                Environment.Exit(ExitStatus.Failed);
+                break;
             case NodeState.Failed:
                 await Console.Error.WriteLineAsync($"quorleans: {end.Reason} The process ends with status {ExitStatus.DiskFailed} (disk failed). Look at the disk; then start it again, or give the node an empty directory and replace its members: node replace {node.Node.Name}");
                 Environment.Exit(ExitStatus.DiskFailed);

@@ -7,6 +7,8 @@ namespace Quorleans.Silo;
 /// <summary>The pages of a node with its own process: dashboard, health, metrics, administration, at its HTTP address.</summary>
 internal static class NodeWeb
 {
+    private const string MayStop = "may-stop";
+
     public static WebApplication Build(WebApplicationBuilder builder, ServerOptions options, NodeProcess node)
     {
         ConfiguredNode at = node.Node;
@@ -15,7 +17,8 @@ internal static class NodeWeb
         ServerWeb.AddCommon(builder);
         builder.Services.AddHealthChecks()
             .AddCheck($"node {at.Name}", () => CheckNode(node), tags: [ServerWeb.ReadyTag])
-            .AddAsyncCheck("groups", () => CheckGroupsAsync(node), tags: [ServerWeb.ReadyTag]);
+            .AddAsyncCheck("groups", () => CheckGroupsAsync(node), tags: [ServerWeb.ReadyTag])
+            .AddAsyncCheck(MayStop, cancellationToken => CheckStopAsync(node, cancellationToken), tags: [MayStop]);
         WebApplication app = builder.Build();
         app.UseHostNames([at.HttpUri.Host, .. options.HostNames]);
         if (node.Certificates is not null) app.Use(RequireCertificate);
@@ -36,6 +39,7 @@ internal static class NodeWeb
 
         app.UseRouting();
         ServerWeb.MapCommon(app);
+        ServerWeb.MapChecks(app, "/may-stop", MayStop);
         app.MapQuorleansAdmin(node);
         if (node.Users is not null) app.MapQuorleansUsers(node.UserAdministration);
         app.MapQuorleansStatus(new ClusterObserver(
@@ -48,7 +52,8 @@ internal static class NodeWeb
     {
         // A connection without TLS gets here only if the TlsMode admits it.
         if (!PeerServer.IsTls(http)) return next(http);
-        if (http.Connection.ClientCertificate is not null || http.Request.Path.Value is "/healthz" or "/readyz") return next(http);
+        if (http.Connection.ClientCertificate is not null || http.Request.Path.Value is "/healthz" or "/readyz" or "/may-stop")
+            return next(http);
         http.Response.StatusCode = StatusCodes.Status403Forbidden;
         http.Response.ContentType = "text/plain; charset=utf-8";
         return http.Response.WriteAsync("This page needs a client certificate of the cluster. "
@@ -69,6 +74,14 @@ internal static class NodeWeb
     private static async Task<HealthCheckResult> CheckGroupsAsync(NodeProcess node) => node.Status.State == NodeState.Running
         ? await ServerWeb.CheckGroupsAsync(node.Services)
         : HealthCheckResult.Unhealthy(string.Join("; ", (await ReadinessSurvey.CheckStartingAsync(node.Service)).Bad));
+
+    private static async Task<HealthCheckResult> CheckStopAsync(NodeProcess node, CancellationToken cancellationToken)
+    {
+        Readiness verdict = await StoreHealthCheck.CheckStopAsync(node.Services, cancellationToken);
+        return verdict.Bad.Count == 0
+            ? HealthCheckResult.Healthy(string.Join("; ", verdict.Good))
+            : HealthCheckResult.Unhealthy(string.Join("; ", verdict.Bad));
+    }
 
     /// <summary>The routes of one application, with the services of another.</summary>
     private sealed class ServicesOf(IEndpointRouteBuilder routes, IServiceProvider services) : IEndpointRouteBuilder

@@ -109,8 +109,10 @@ internal static class Server
     /// <summary>Says where the data is, and whether this start created the store.</summary>
     /// <param name="path">The data directory.</param>
     /// <param name="nodes">The nodes that keep their data in it.</param>
-    public static string DescribeData(string path, IEnumerable<NodeService?> nodes) =>
-        $"{path} ({(nodes.All(static node => node is { IsNew: true }) ? "created a new store" : "opened the existing store")})";
+    public static string DescribeData(string path, IReadOnlyList<NodeService?> nodes) =>
+        !nodes.All(static node => node is { IsNew: true }) ? $"{path} (opened the existing store)"
+        : nodes.Any(static node => node!.IsFounder) ? $"{path} (created a new store)"
+        : $"{path} (joined the existing store)";
 
     private static string? Describe(Exception error, ServerOptions options) => error switch
     {
@@ -130,13 +132,15 @@ internal static class Server
     {
         string dashboard = options.Dashboard ? $"http://127.0.0.1:{options.Http}/dashboard" : "off";
         IEnumerable<NodeService?> nodes = cluster.Nodes.Select(node => cluster.GetServices(node.Node)?.GetService<NodeService>());
+        bool isInCheckout = File.Exists(Path.Combine(AppContext.BaseDirectory, "../../../../Client/Quorleans.Client.csproj"));
+        string cli = isInCheckout ? "dotnet run -c Release --project Client --" : "quorleans";
         return FormattableString.Invariant($"""
             Quorleans is up: {cluster.Nodes.Count} nodes in {took.TotalSeconds:F1} s.
               clients    {string.Join(", ", cluster.Gateways)}
               dashboard  {dashboard}
               health     http://127.0.0.1:{options.Http}/readyz
-              data       {DescribeData(cluster.Options.DataDirectory, nodes)}
-            Try in another terminal:  dotnet run -c Release --project Client -- put hello world
+              data       {DescribeData(cluster.Options.DataDirectory, [.. nodes])}
+            Try in another terminal:  {cli} put hello world
             Stop with Ctrl+C.
             """);
     }

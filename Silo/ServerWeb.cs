@@ -56,9 +56,13 @@ internal static class ServerWeb
     public static void MapCommon(WebApplication app)
     {
         app.MapHealthChecks("/healthz", new HealthCheckOptions { Predicate = static _ => false, ResponseWriter = WriteAsync });
-        app.MapHealthChecks("/readyz", new HealthCheckOptions { Predicate = static check => check.Tags.Contains(ReadyTag), ResponseWriter = WriteAsync });
+        MapChecks(app, "/readyz", ReadyTag);
         app.MapPrometheusScrapingEndpoint("/metrics");
     }
+
+    /// <summary>Serves the checks that have a tag.</summary>
+    public static void MapChecks(WebApplication app, string path, string tag) =>
+        app.MapHealthChecks(path, new HealthCheckOptions { Predicate = check => check.Tags.Contains(tag), ResponseWriter = WriteAsync });
 
     private static HealthCheckResult CheckNode(EmbeddedCluster cluster, string name)
     {

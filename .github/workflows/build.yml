@@ -1,11 +1,24 @@
 name: build
 on: [push, pull_request]
 jobs:
-  test:
+  linux:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: .ci/run
+
+  # .ci/run pauses processes, cuts networks and fills disks by Linux' means. Other systems run the parts that need none of that.
+  portable:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, windows-latest, macos-latest]
+        os: [windows-latest, macos-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     env:
@@ -15,18 +28,11 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
       - run: dotnet build
-      - name: All tests
-        if: runner.os == 'Linux'
-        run: dotnet test --no-build
-      # The other tests pause processes, cut networks and fill disks by Linux' means.
       - name: Tests of storage, consensus, store and hosting
-        if: runner.os != 'Linux'
         run: |
           dotnet test --no-build --project Tests/Raft.Tests
           dotnet test --no-build --project Tests/KeyValue.Tests

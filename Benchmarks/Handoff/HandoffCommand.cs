@@ -71,7 +71,11 @@ internal sealed class HandoffCommand : Command
         }
 
         if (only.Contains("large"))
-            marks.AddRange(await new LargeMove(quick ? 200 : 2000, parsed.GetValue(_clients) ?? 4, Say).RunAsync(cancellationToken));
+        {
+            LargeMove large = new(quick ? 200 : 2000, parsed.GetValue(_clients) ?? 4, Say);
+            marks.AddRange(await large.RunAsync(Directory.CreateTempSubdirectory("quorleans-bench-"), cancellationToken));
+        }
+
         if (only.Contains("crashes"))
         {
             MovesUnderCrashes crashes = new() { Moves = parsed.GetValue(_moves) ?? (quick ? 10 : 100), Say = Say };

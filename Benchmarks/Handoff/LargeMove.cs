@@ -16,17 +16,17 @@ internal sealed class LargeMove(int megabytes, int writers, Action<string> say)
     private const long NodeBudget = 256 << 20;
 
     private readonly string _tag = KeyPicker.TagOf(Shard);
+    private readonly byte[] _noise = System.Security.Cryptography.RandomNumberGenerator.GetBytes(2 * ValueBytes);
 
     // How often each key was overwritten. Each key has one writer.
     private readonly int[] _rounds = new int[megabytes * 1_000_000L / ValueBytes];
 
     /// <summary>Measures.</summary>
-    public async Task<IReadOnlyList<Mark>> RunAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<Mark>> RunAsync(DirectoryInfo folder, CancellationToken cancellationToken)
     {
         say($"three nodes, two groups; loading {megabytes} MB into shard {Shard}");
         EmbeddedClusterOptions options = new() { MemoryBudgetBytes = BenchCluster.Nodes.Length * NodeBudget };
-        await using BenchCluster cluster = await BenchCluster.StartAsync(
-            Directory.CreateTempSubdirectory("quorleans-bench-"), options, null, cancellationToken);
+        await using BenchCluster cluster = await BenchCluster.StartAsync(folder, options, null, cancellationToken);
         await cluster.JoinAsync([2], cancellationToken);
         IClerk clerk = cluster.Client.Clerk;
         ParallelOptions parallel = new() { MaxDegreeOfParallelism = Loaders, CancellationToken = cancellationToken };
@@ -47,11 +47,15 @@ internal sealed class LargeMove(int megabytes, int writers, Action<string> say)
             if (!(await clerk.GetAsync(KeyOf(i), cancel)).Value.Span.SequenceEqual(ValueOf(i))) Interlocked.Increment(ref wrong);
         });
         List<double> all = [.. waits.SelectMany(static one => one)];
+        Mark[] details = writers == 0 ? [Mark.AtLeast("  its pace", megabytes / took.TotalSeconds, 50, "MB/s")] :
+        [
+            Mark.Beside("  written to it meanwhile", Mark.Text((double)all.Count * ValueBytes / 1e6, "MB")),
+            Mark.Beside("  these writes, p99", Mark.Text(Percentiles.Of(all, 99), "ms")),
+        ];
         return
         [
             Mark.Beside($"a shard of {megabytes} MB moves in", Mark.Text(took.TotalSeconds, "s")),
-            Mark.Beside("  written to it meanwhile", Mark.Text((double)all.Count * ValueBytes / 1e6, "MB")),
-            Mark.Beside("  these writes, p99", Mark.Text(Percentiles.Of(all, 99), "ms")),
+            .. details,
             Mark.Is("  every value is the last one written", wrong == 0 ? "yes" : "NO", wrong == 0),
         ];
     }
@@ -76,8 +80,7 @@ internal sealed class LargeMove(int megabytes, int writers, Action<string> say)
 
     private byte[] ValueOf(int i)
     {
-        byte[] value = new byte[ValueBytes];
-        value.AsSpan().Fill((byte)i);
+        byte[] value = _noise.AsSpan(i % ValueBytes, ValueBytes).ToArray();
         BinaryPrimitives.WriteInt32LittleEndian(value, i);
         BinaryPrimitives.WriteInt32LittleEndian(value.AsSpan(^sizeof(int)), _rounds[i]);
         return value;

@@ -70,6 +70,7 @@ public sealed class ConsumerGrain(Arrivals arrivals) : Grain, IGrainWithStringKe
 /// <summary>The events that have reached their consumers.</summary>
 public sealed class Arrivals
 {
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(60);
     private long _count, _lastAt, _lastSentAt;
 
     /// <summary>How many.</summary>
@@ -80,6 +81,17 @@ public sealed class Arrivals
 
     /// <summary>The time that the last event took.</summary>
     public TimeSpan LastDelay => Stopwatch.GetElapsedTime(Volatile.Read(ref _lastSentAt), LastAt);
+
+    /// <summary>Waits until <see cref="Count"/> has reached a number.</summary>
+    /// <exception cref="TimeoutException">No event has arrived for a minute.</exception>
+    public async Task WaitAsync(long count, CancellationToken cancellationToken)
+    {
+        for (long start = Stopwatch.GetTimestamp(); Count < count; await Task.Delay(TimeSpan.FromMilliseconds(5), cancellationToken))
+        {
+            if (Stopwatch.GetElapsedTime(Math.Max(start, LastAt)) > LongestSilence)
+                throw new TimeoutException($"{count - Count} events have not arrived.");
+        }
+    }
 
     /// <summary>Counts an event.</summary>
     /// <param name="sentAt">The timestamp at which it was sent.</param>

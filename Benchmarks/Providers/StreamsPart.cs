@@ -20,7 +20,6 @@ internal sealed class StreamsPart(IGrainFactory grains, Arrivals arrivals)
     public const string Quorleans = "quorleans", Nats = "nats", Memory = "memory";
 
     private const int Producers = 64, SinglesInRound = 30;
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(60);
 
     /// <summary>Starts three silos and a NATS server, and measures.</summary>
     /// <param name="folder">A folder for their data.</param>
@@ -103,14 +102,7 @@ internal sealed class StreamsPart(IGrainFactory grains, Arrivals arrivals)
         long before = arrivals.Count;
         Task<int[]> sending = Task.WhenAll(producers.Select(producer => Producer(producer).Run(provider, time)));
         int sent = (await sending.WaitAsync(cancellationToken)).Sum();
-        long end = Stopwatch.GetTimestamp();
-        while (arrivals.Count - before < sent)
-        {
-            if (Stopwatch.GetElapsedTime(Math.Max(end, arrivals.LastAt)) > LongestSilence)
-                throw new TimeoutException($"{provider} has delivered {arrivals.Count - before} of {sent} events.");
-            await Task.Delay(TimeSpan.FromMilliseconds(5), cancellationToken);
-        }
-
+        await arrivals.WaitAsync(before + sent, cancellationToken);
         return sent;
 
         IProducerGrain Producer(int number) => grains.GetGrain<IProducerGrain>(FormattableString.Invariant($"{provider}{number}"));

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Grains.Raft;
-using Quorleans.Hosting;
 using Quorleans.Tests.Shared.Capacity;
+using static Quorleans.Benchmarks.Storage.LocalNode;
 
 namespace Quorleans.Benchmarks.Storage;
 
@@ -19,16 +19,8 @@ internal static class KeyMemoryPart
     private const int FewKeys = 400_000, ManyKeys = 2_000_000;
 
     public static Task<IReadOnlyList<Mark>> MeasureAsync(StoragePlan plan, CancellationToken cancellationToken) =>
-        plan.InFolderAsync<IReadOnlyList<Mark>>("memory", async folder =>
+        LocalNode.MeasureAsync(plan, Budget, async (services, folder) =>
         {
-            await using EmbeddedCluster cluster = new(new EmbeddedClusterOptions
-            {
-                DataDirectory = folder, Nodes = 1, SiloPort = 0, GatewayPort = 0, MemoryBudgetBytes = Budget,
-                ConfigureSilo = static (_, silo) =>
-                    silo.Services.AddQuorleansClerk(static clerk => clerk.OperationTimeout = TimeSpan.FromMinutes(1)),
-            });
-            await cluster.StartAsync(cancellationToken);
-            IServiceProvider services = cluster.GetServices("n1")!;
             (long heap, _) = await GrowAsync(services, 0, FewKeys, cancellationToken);
             (long largerHeap, long indexes) = await GrowAsync(services, FewKeys, ManyKeys, cancellationToken);
             double held = (largerHeap - heap) / (double)(ManyKeys - FewKeys), cached = indexes / (double)ManyKeys;
@@ -38,7 +30,7 @@ internal static class KeyMemoryPart
                     $"{Mark.Text(held, "B")}; {Mark.Text(cached, "B")}"),
                 Mark.AtMost("memory for a cold key", Math.Max(0, held) + cached, 8, "B"),
             ];
-        });
+        }, cancellationToken);
 
     private static async Task<(long Heap, long Indexes)> GrowAsync(
         IServiceProvider services, int from, int to, CancellationToken cancellationToken)
@@ -58,14 +50,5 @@ internal static class KeyMemoryPart
 
         SizeOptions.Say($"{to} keys: {heap / 1e6:F1} MB of live heap, with {indexes / 1e6:F1} MB of indexes and filters");
         return (heap, indexes);
-    }
-
-    private static Task ForEachAsync(int count, Func<int, Task> write, CancellationToken cancellationToken)
-    {
-        int next = -1;
-        return Callers.RunAsync(2048, async (_, stop) =>
-        {
-            for (int i; !stop.IsCancellationRequested && (i = Interlocked.Increment(ref next)) < count;) await write(i);
-        }, cancellationToken);
     }
 }

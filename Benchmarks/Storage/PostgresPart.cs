@@ -1,14 +1,12 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
+using Quorleans.Benchmarks.Peers.Servers;
 using Quorleans.Benchmarks.Providers;
 using Quorleans.Clerk;
 using Quorleans.Hosting;
-using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Capacity;
 using Quorleans.Tests.Shared.Databases;
-using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Benchmarks.Storage;
 
@@ -17,33 +15,17 @@ internal static class PostgresPart
 {
     private const string Postgres = "bench-postgres", StateName = "profile";
     private const int Nodes = 3, OurFillers = 1024;
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100), Timeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     public static Task<IReadOnlyList<Mark>> MeasureAsync(StoragePlan plan, CancellationToken cancellationToken) =>
         plan.InFolderAsync<IReadOnlyList<Mark>>("postgres", async folder =>
         {
             if (OrleansPostgres.Folder is null)
                 return [new Mark("grain states, against PostgreSQL", "not installed: apt-get install postgresql", "≥ 2×", false)];
-            string port = Ports.FindRun(1).ToString(CultureInfo.InvariantCulture), password = RandomNumberGenerator.GetHexString(32);
-            string files = Directory.CreateDirectory(Path.Combine(folder, "server")).FullName;
-            string[] command = await OrleansPostgres.CreateAsync(files, port, password);
-            await using ChildProcess server = await ChildProcess.StartAsync(
-                command[0], [.. command[1..], FormattableString.Invariant($"--shared_buffers={plan.BudgetBytes >> 20}MB")]);
-            try
-            {
-                bool IsReady() => server.Error.Contains(OrleansPostgres.ReadyLine, StringComparison.Ordinal);
-                await Poll.UntilAsync(() => Task.FromResult(IsReady() || server.HasExited), Look, Timeout, cancellationToken);
-                if (!IsReady()) throw new InvalidOperationException($"PostgreSQL has not started.\n{server}");
-                string connection = OrleansPostgres.Connection(port, password)
-                    + $";Maximum Pool Size={StoragePlan.Clients};Max Auto Prepare=10;No Reset On Close=true";
-                await OrleansPostgres.CreateTablesAsync(connection);
-                return await CompareAsync(plan, Path.Combine(folder, "quorleans"), connection, cancellationToken);
-            }
-            finally
-            {
-                if (!server.HasExited) await server.SignalAsync(OrleansPostgres.Signal);
-                await server.WaitAsync();
-            }
+            await using IPeerServers server = await PostgresServer.StartAsync(
+                Directory.CreateDirectory(Path.Combine(folder, "server")).FullName,
+                [FormattableString.Invariant($"--shared_buffers={plan.BudgetBytes >> 20}MB")], cancellationToken);
+            return await CompareAsync(plan, Path.Combine(folder, "quorleans"), server.Endpoints, cancellationToken);
         });
 
     private static async Task<IReadOnlyList<Mark>> CompareAsync(

@@ -4,7 +4,7 @@ using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Benchmarks.Storage;
 
-/// <summary>Three processes with the storage engine beside three with the in-memory store, with the same data.</summary>
+/// <summary>Three processes with the storage engine beside three with an earlier store, with the same data.</summary>
 internal static class RatesPart
 {
     private const string Ours = "the engine", Baseline = "the in-memory store";
@@ -25,6 +25,26 @@ internal static class RatesPart
                 static store => store.PutAsync(store.Any(Random.Shared.Next(10) > 0 ? 100 : 1))),
             ($"{plan.ColdName}, puts, all cold", 0.3, static store => store.PutAsync(store.Any())),
         ], cancellationToken);
+
+    /// <summary>Puts of JSON states among a million keys, beside this program at cluster version 4, which does not compress.</summary>
+    public static Task<IReadOnlyList<Mark>> MeasureJsonAsync(StoragePlan plan, CancellationToken cancellationToken) =>
+        plan.InFolderAsync("json", async folder =>
+        {
+            byte[][] states = [.. Enumerable.Range(0, 10_000).Select(JsonStates.Of)];
+            await using Store ours = new("compressed", Path.Combine(folder, "5"), plan.Silo, [], bytes: 0);
+            await using Store other = new("uncompressed", Path.Combine(folder, "4"), plan.Silo, ["--highest-version", "4"], bytes: 0);
+            return await Rounds.CompareAsync(
+                plan, "puts of JSON states", await StartAsync(ours), await StartAsync(other), 0.9, cancellationToken);
+
+            async Task<Contender> StartAsync(Store store)
+            {
+                store.Cluster.DisableAutopilot();
+                await store.StartAsync(usesRuns: true, cancellationToken);
+                return new(store.Name, _ => store.PutAsync(JsonStates.KeyOf(Random.Shared.Next(1_000_000)), AnyState()), store.Processor);
+            }
+
+            byte[] AnyState() => states[Random.Shared.Next(states.Length)];
+        });
 
     private static Task<IReadOnlyList<Mark>> CompareAsync(
         StoragePlan plan, long bytes, long? budgetBytes, (string What, double Times, Func<Store, Task> Operation)[] loads,
@@ -57,8 +77,10 @@ internal static class RatesPart
     {
         private static readonly TimeSpan LoadTimeout = TimeSpan.FromMinutes(1);
         private readonly KnownData _data = new(bytes, StoragePlan.ValueBytes);
-        private readonly byte[] _value = System.Security.Cryptography.RandomNumberGenerator.GetBytes(StoragePlan.ValueBytes);
+        private readonly byte[] _noise = System.Security.Cryptography.RandomNumberGenerator.GetBytes(1 << 20);
         private ICluster? _client;
+
+        public string Name => name;
 
         public ClusterProcesses Cluster { get; } = new(Directory.CreateDirectory(folder).FullName) { Silo = silo, Arguments = arguments };
 
@@ -80,11 +102,14 @@ internal static class RatesPart
         /// <summary>A random key among the first part of all.</summary>
         public byte[] Any(int parts = 1) => KnownData.KeyOf(Random.Shared.Next(_data.Keys / parts));
 
-        public Task<long> PutAsync(byte[] key) => _client!.Clerk.PutAsync(key, _value);
+        public Task<long> PutAsync(byte[] key) =>
+            PutAsync(key, _noise.AsMemory(Random.Shared.Next(_noise.Length - StoragePlan.ValueBytes), StoragePlan.ValueBytes));
+
+        public Task<long> PutAsync(byte[] key, ReadOnlyMemory<byte> value) => _client!.Clerk.PutAsync(key, value);
 
         public async Task GetAsync(byte[] key)
         {
-            if ((await _client!.Clerk.GetAsync(key)).Value.Length != _value.Length)
+            if ((await _client!.Clerk.GetAsync(key)).Value.Length != StoragePlan.ValueBytes)
                 throw new InvalidDataException($"{name} has lost a value.");
         }
 

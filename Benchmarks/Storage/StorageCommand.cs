@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorleans.Benchmarks.Handoff;
 using Quorleans.Benchmarks.Peers;
 using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Processes;
@@ -12,7 +13,8 @@ internal sealed class StorageCommand : Command
     private static readonly (string Name, Func<StoragePlan, CancellationToken, Task<IReadOnlyList<Mark>>> MeasureAsync)[] Parts =
     [
         ("restart", RestartPart.MeasureAsync), ("fits", RatesPart.MeasureFittingAsync), ("cold", RatesPart.MeasureColdAsync),
-        ("memory", KeyMemoryPart.MeasureAsync), ("postgres", PostgresPart.MeasureAsync),
+        ("memory", KeyMemoryPart.MeasureAsync), ("postgres", PostgresPart.MeasureAsync), ("queue", QueuePart.MeasureAsync),
+        ("json-disk", JsonDiskPart.MeasureAsync), ("json-puts", RatesPart.MeasureJsonAsync), ("move", MeasureMoveAsync),
     ];
 
     private readonly Option<double> _gigabytes = Gigabytes();
@@ -50,6 +52,10 @@ internal sealed class StorageCommand : Command
             Add(option);
         SetAction((parsed, _) => RunAsync(parsed));
     }
+
+    private static Task<IReadOnlyList<Mark>> MeasureMoveAsync(StoragePlan plan, CancellationToken cancellationToken) =>
+        new LargeMove((int)Math.Min(2000, plan.LargeBytes / 1_000_000), writers: 0, static text => Say($"{text}"))
+            .RunAsync(plan.Folder.CreateSubdirectory("move"), cancellationToken);
 
     private static string? SiloIn(DirectoryInfo? programs) =>
         programs is null ? null : Path.Combine(programs.FullName, "silo", Path.GetFileName(Programs.Silo));

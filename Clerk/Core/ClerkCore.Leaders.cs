@@ -6,6 +6,9 @@ public sealed partial class ClerkCore
     // A dead leader must be detected before callers notice it, however slow the leader was.
     private const int MaxSuspectAfterMs = 1000;
 
+    // With the default timeout, from half a second to four seconds.
+    private const int MaxProbeDoublings = 3;
+
     private void GiveUpLateAttempts(GroupState group, long nowMs)
     {
         while (group.Oldest is { } attempt && attempt.SentMs + _attemptTimeoutMs <= nowMs)
@@ -92,7 +95,7 @@ public sealed partial class ClerkCore
             return;
         }
 
-        RequestMapFor(group, nowMs);
+        _maps.RequestMapFor(group, nowMs);
         AskReplicas(group, AttemptKind.Probe, _probePayload, nowMs);
     }
 
@@ -111,15 +114,34 @@ public sealed partial class ClerkCore
         LeaderLocator locator = group.Locator;
         if (locator.IsSearching && group.HasWork) next = Math.Min(next, locator.ProbeAtMs);
         if (locator.Leader is null) return next;
-        if (group.Writes.Queue.Count > 0) next = Math.Min(next, CanSend(group, group.Writes) ? group.Writes.NotBeforeMs : GatesOpenAtMs());
-        if (group.Reads.Queue.Count > 0 && CanSend(group, group.Reads)) next = Math.Min(next, group.Reads.NotBeforeMs);
+        if (group.Writes.Queue.Count > 0)
+            next = Math.Min(next, _sender.CanSend(group, group.Writes) ? group.Writes.NotBeforeMs : _sender.GatesOpenAtMs());
+        if (group.Reads.Queue.Count > 0 && _sender.CanSend(group, group.Reads)) next = Math.Min(next, group.Reads.NotBeforeMs);
         return next;
     }
 
-    private long GatesOpenAtMs()
+    internal void AskReplicas(GroupState group, AttemptKind kind, byte[] payload, long nowMs)
     {
-        long next = long.MaxValue;
-        foreach (NodeGate gate in _gates) next = Math.Min(next, gate.OpensAtMs);
-        return next;
+        LeaderLocator locator = group.Locator;
+        foreach (Replica replica in locator.Replicas)
+        {
+            if (replica.Probe is not { } probe || probe.SentMs + ProbeTimeoutMs(replica) > nowMs) continue;
+            replica.Probe = null;
+            replica.Unanswered++;
+        }
+
+        while (locator.ProbeAtMs <= nowMs && locator.NextToProbe(nowMs, _random.NextDouble()) is { } replica)
+            Ask(group, replica, kind, payload, nowMs);
+    }
+
+    // An overloaded node answers late. If thousands of clients repeated their probes before it can answer, the node would only handle
+    // probes.
+    private long ProbeTimeoutMs(Replica replica) => (long)_probeTimeoutMs << Math.Min(replica.Unanswered, MaxProbeDoublings);
+
+    internal void Ask(GroupState group, Replica replica, AttemptKind kind, byte[] payload, long nowMs)
+    {
+        ClerkAttempt question = new(NextAttempt(), kind, group, replica, payload, [], nowMs);
+        replica.Probe = question;
+        Effects.Sends.Add(question);
     }
 }

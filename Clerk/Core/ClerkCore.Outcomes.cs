@@ -79,7 +79,7 @@ public sealed partial class ClerkCore
                 operation.Current = null;
                 if (!result.Value.IsEmpty)
                 {
-                    OnLocked(result.Value.Span, nowMs);
+                    _transactions.OnLocked(result.Value.Span, nowMs);
                     operation.LastRefusal = null;
                     operation.LastProblem = "a transaction holds its key";
                     ParkUntil(operation, nowMs + LockPause(++operation.Refusals));
@@ -123,7 +123,7 @@ public sealed partial class ClerkCore
             return;
         }
 
-        if (!isMoving || shard.Refusals >= DoubtAfterRefusals) RequestMap();
+        if (!isMoving || shard.Refusals >= DoubtAfterRefusals) _maps.RequestMap();
         int pause = ShardPause(shard.Refusals + 1);
         if (result.Owner is { RetryAfterMs: > 0 } owner) pause = Math.Max(pause, Math.Min(owner.RetryAfterMs, _maxBackOffMs * 5));
         shard.Pause(nowMs, pause);
@@ -163,7 +163,7 @@ public sealed partial class ClerkCore
     {
         if (_described == group) return _description!;
         _described = group;
-        string controller = _controller is null ? "" : $"; controller: {_mapProblem ?? _controller.Locator.Describe()}";
+        string controller = _controller is null ? "" : $"; controller: {_maps.Problem ?? _controller.Locator.Describe()}";
         _description = group == _noGroup
             ? $"no group serves its shard{controller}"
             : group.Locator.Leader is { } leader
@@ -176,7 +176,7 @@ public sealed partial class ClerkCore
     private void Fail(ClerkOperation operation, ClerkError error, string message) =>
         End(operation, error, operation.IsRead || !MayHaveHappened(operation) ? OperationOutcome.DidNotHappen : OperationOutcome.Unknown, message);
 
-    private void End(ClerkOperation operation, ClerkError error, OperationOutcome outcome, string message)
+    internal void End(ClerkOperation operation, ClerkError error, OperationOutcome outcome, string message)
     {
         if (operation is ScanPart part) operation = part.Whole.Scan;
         operation.Error = error;
@@ -185,24 +185,32 @@ public sealed partial class ClerkCore
         Complete(operation);
     }
 
-    private void Complete(ClerkOperation operation)
+    internal void Complete(ClerkOperation operation)
     {
         Leave(operation);
-        if (operation is TransactionPart part) _answered.Enqueue(part);
+        if (operation is TransactionPart part) _transactions.OnAnswered(part);
         else Effects.Completions.Add(operation);
     }
 
-    private void Leave(ClerkOperation operation)
+    internal void Leave(ClerkOperation operation)
     {
         if (operation.State == OperationState.Queued) operation.Lane!.Queue.Remove(operation);
         _deadlines.Remove(operation);
         _parked.Remove(operation);
-        if (operation.Run is { } run) _left.Enqueue(run);
+        if (operation.Run is { } run) _transactions.OnLeft(run);
         else if (operation.Gather is { } gather) DropParts(gather);
         else if (!operation.IsRead) operation.Shard!.Session.Remove(operation);
         operation.Current = null;
         operation.State = OperationState.Done;
         Outstanding--;
         OutstandingBytes -= operation.Bytes;
+    }
+
+    /// <summary>Whether an operation may have taken effect although its outcome is not known.</summary>
+    internal static bool MayHaveHappened(ClerkOperation operation)
+    {
+        if (operation.Run is not { } run) return operation.OpenAttempts > 0;
+        if (run.Stage is RunStage.Committing or RunStage.Resolving) return true;
+        return run.Stage == RunStage.Deciding && run.Parts is [{ OpenAttempts: > 0 }];
     }
 }

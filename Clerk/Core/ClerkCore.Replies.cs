@@ -23,7 +23,7 @@ public sealed partial class ClerkCore
         LeaderLocator locator = attempt.Group.Locator;
         if (reply.Status == OutcomeStatus.Ok)
         {
-            if (attempt.Kind == AttemptKind.Map && !ReadMap(attempt, reply.Result, nowMs)) return;
+            if (attempt.Kind == AttemptKind.Map && !_maps.ReadMap(attempt, reply.Result, nowMs)) return;
             if (attempt.Count > 0 && !ReadResults(attempt, reply.Result, nowMs)) return;
             if (reply.LeaderHint is null || reply.LeaderHint == replica.Node) OnLeaderAnswered(attempt, reply, nowMs);
 
@@ -62,7 +62,8 @@ public sealed partial class ClerkCore
                 FailAll(ClerkError.Invalid, reply.Error ?? "The cluster refuses this user.");
                 return;
             case OutcomeStatus.Invalid when attempt.Count > 0:
-                SendSeparately(attempt, ClerkError.Invalid, reply.Error ?? "The replica refused the batch as invalid.", nowMs);
+                ClerkError refusal = LossRefusal.Is(reply.Error) ? ClerkError.DataLost : ClerkError.Invalid;
+                SendSeparately(attempt, refusal, reply.Error ?? "The replica refused the batch as invalid.", nowMs);
                 return;
             default:
                 locator.Denied(replica, reply.LeaderHint, problem, nowMs);

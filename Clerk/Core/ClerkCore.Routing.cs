@@ -11,7 +11,6 @@ public sealed partial class ClerkCore
     // After this many refusals the controller's map is more reliable than the hint that led to the group.
     private const int DoubtAfterRefusals = 4;
 
-    private ShardMap? _map;
     private bool _mustReroute;
 
     private static int GidOf(string group) =>
@@ -58,7 +57,7 @@ public sealed partial class ClerkCore
         operation.Lane.Queue.Return(operation);
     }
 
-    private void ParkUntil(ClerkOperation operation, long timeMs)
+    internal void ParkUntil(ClerkOperation operation, long timeMs)
     {
         operation.NotBeforeMs = timeMs;
         operation.State = OperationState.Parked;
@@ -74,25 +73,15 @@ public sealed partial class ClerkCore
         {
             // Its nodes are unknown until the controller names them. Try the usual ones: any replica names the leader.
             group = AddGroup((int)owner.Group, _options.Nodes);
-            RequestMap();
+            _maps.RequestMap();
         }
 
         MoveTo(shard, group, owner.Epoch);
     }
 
-    /// <summary>Handles a map of all shards from the controller.</summary>
-    /// <returns>Null, or the error message.</returns>
-    private string? LearnMap(ShardMap map)
+    /// <summary>Takes the owners of shards from the controller's map, and forgets groups that no longer exist.</summary>
+    internal void LearnOwners(ShardMap map)
     {
-        if (map.Shards.Length != _shards.Length)
-            return $"the cluster has {map.Shards.Length} shards, and {nameof(ClerkOptions)}.{nameof(ClerkOptions.Shards)} {_shards.Length}";
-        if (_map is not null && map.Revision < _map.Revision) return null;
-        if (_map is null || map.Revision > _map.Revision)
-        {
-            _map = map;
-            foreach (GroupPlace place in map.Groups) LearnGroup(place);
-        }
-
         for (int i = 0; i < _shards.Length; i++)
         {
             ShardState shard = _shards[i];
@@ -109,11 +98,9 @@ public sealed partial class ClerkCore
             GroupState group = _groups[i];
             if (map.Find(group.Gid) is null && !group.HasWork && !ServesAny(group)) _groups.RemoveAt(i);
         }
-
-        return null;
     }
 
-    private void LearnGroup(GroupPlace place)
+    internal void LearnGroup(GroupPlace place)
     {
         if (place.Nodes.IsEmpty) return;
         string[] nodes = new string[place.Nodes.Length];
@@ -121,7 +108,7 @@ public sealed partial class ClerkCore
         GroupState group = FindGroup(place.Gid) ?? AddGroup(place.Gid, nodes);
         if (group.Incarnation == place.Incarnation) group.Locator.SetNodes(nodes);
         else if (group.Incarnation == 0) group.Adopt(place.Incarnation, nodes);
-        else group.BeginAnew(place.Incarnation, NewLocator(group.Name, nodes), _lastAttempt);
+        else group.BeginAnew(place.Incarnation, NewLocator(group.Name, nodes), LastAttempt);
     }
 
     private bool ServesAny(GroupState group)

@@ -35,7 +35,7 @@ public sealed partial class ClerkCore
         }
 
         if (!gather.MissesAny) return;
-        RequestMap();
+        _maps.RequestMap();
         scan.LastProblem = "some of its shards have no owner";
         PauseScan(scan, nowMs);
     }
@@ -80,7 +80,7 @@ public sealed partial class ClerkCore
         if (!gather.Take(part, result))
         {
             // No group serves a shard during the last step of a move. The scan is parked and split again soon.
-            RequestMap();
+            _maps.RequestMap();
             scan.LastProblem = $"{part.Group.Name} does not serve all of its shards";
             if (scan.State == OperationState.Split) PauseScan(scan, nowMs);
         }

@@ -51,8 +51,9 @@ public sealed partial class ClerkCore
     private readonly GroupState? _controller;
     private readonly OperationHeap _deadlines = new(byDeadline: true);
     private readonly OperationHeap _parked = new(byDeadline: false);
-    private readonly WriteBatchBuilder _writeBuilder;
-    private readonly ReadBatchBuilder _readBuilder;
+    private readonly BatchSender _sender;
+    private readonly ShardMapTracker _maps;
+    private readonly TransactionCoordinator _transactions;
     private readonly byte[] _probePayload;
     private readonly int _timeoutMs;
     private readonly int _attemptTimeoutMs;
@@ -60,10 +61,8 @@ public sealed partial class ClerkCore
     private readonly int _suspectAfterMs;
     private readonly int _minBackOffMs;
     private readonly int _maxBackOffMs;
-    private readonly int _mapRefreshMs;
     private SplitMix64 _random;
     private long _lastSequence;
-    private long _lastAttempt;
     private GroupState? _described;
     private string? _description;
 
@@ -87,17 +86,16 @@ public sealed partial class ClerkCore
         _suspectAfterMs = Milliseconds(options.SuspectAfter);
         _minBackOffMs = Milliseconds(options.MinBackOff);
         _maxBackOffMs = Milliseconds(options.MaxBackOff);
-        _mapRefreshMs = Milliseconds(options.MapRefresh);
         _firstGroup = NewGroup(GidOf(options.Group), options.Group, options.Nodes);
         _groups.Add(_firstGroup);
         _noGroup = NewGroup(0, "no group", options.Nodes);
         if (options.Controller is { } controller) _controller = NewGroup(0, controller, options.Nodes);
         _shards = new ShardState[options.Shards.ShardCount];
         for (int i = 0; i < _shards.Length; i++) _shards[i] = new ShardState(new ShardId(i), _firstGroup);
-        _writeBuilder = new WriteBatchBuilder(_limits);
-        _readBuilder = new ReadBatchBuilder(_limits);
-        _readBuilder.Begin();
-        _probePayload = _readBuilder.ToArray();
+        _sender = new BatchSender(this, options, _shards.Length);
+        _maps = new ShardMapTracker(this, options, _shards, _controller);
+        _transactions = new TransactionCoordinator(this, options, _shards);
+        _probePayload = _sender.EmptyRead();
     }
 
     /// <summary>The work to do. The driver executes and clears it, or replaces it with <see cref="SwapEffects"/>.</summary>
@@ -117,6 +115,22 @@ public sealed partial class ClerkCore
 
     /// <summary>The node of <see cref="ClerkOptions.Group"/>'s leader as far as known, or null.</summary>
     public string? LeaderNode => _firstGroup.Locator.Leader?.Node;
+
+    /// <summary>The node that last proved to lead the group of a shard; null if none is known.</summary>
+    internal string? LeaderOf(ShardId shard) => _shards[shard.Value].Group.Locator.Leader?.Node;
+
+    /// <summary>The number of the newest configuration received from the controller; -1 before the first.</summary>
+    public long ConfigurationNumber => _maps.Map?.Number ?? -1;
+
+    /// <summary>The id of the newest attempt. Ids rise in the order of sending.</summary>
+    internal long LastAttempt { get; private set; }
+
+    internal List<GroupState> Groups => _groups;
+
+    /// <summary>Whether operations wait for shards without a known owner.</summary>
+    internal bool HasUnroutedWork => _noGroup.HasWork;
+
+    internal long NextAttempt() => ++LastAttempt;
 
     /// <summary>Takes the effects and replaces them with an empty list.</summary>
     /// <param name="empty">An empty list.</param>
@@ -146,7 +160,7 @@ public sealed partial class ClerkCore
             return;
         }
 
-        if (operation.IsShared) BeginTransaction(operation, nowMs);
+        if (operation.IsShared) _transactions.Begin(operation, nowMs);
         else Route(operation, _shards[_options.Shards.Of(operation.Key.Span).Value], nowMs);
     }
 
@@ -191,7 +205,7 @@ public sealed partial class ClerkCore
         _described = null;
         Expire(nowMs);
         Unpark(nowMs);
-        AdvanceTransactions(nowMs);
+        _transactions.Advance(nowMs);
         foreach (GroupState group in _groups)
         {
             GiveUpLateAttempts(group, nowMs);
@@ -201,24 +215,22 @@ public sealed partial class ClerkCore
         }
 
         if (_mustReroute) Reroute(nowMs);
-        AskController(nowMs);
+        _maps.AskController(nowMs);
         long next = Math.Min(_deadlines.NextMs, _parked.NextMs);
-        foreach (NodeGate gate in _gates) gate.Expire(nowMs);
-        CountWaiting();
+        _sender.BeginCalls(nowMs);
         foreach (GroupState group in _groups)
         {
             FindLeader(group, nowMs);
-            Flush(group, group.Writes, nowMs);
-            Flush(group, group.Reads, nowMs);
+            _sender.Flush(group, group.Writes, nowMs);
+            _sender.Flush(group, group.Reads, nowMs);
             next = Math.Min(next, NextTimeOf(group));
         }
 
-        foreach (NodeGate gate in _gates) gate.Current = null;
-
-        NextWakeMs = Math.Max(nowMs + 1, Math.Min(Math.Min(next, _forgetAtMs), NextControllerTime()));
+        _sender.EndCalls();
+        NextWakeMs = Math.Max(nowMs + 1, Math.Min(Math.Min(next, _transactions.ForgetAtMs), _maps.NextControllerTime()));
     }
 
-    private static int Milliseconds(TimeSpan time) => (int)time.TotalMilliseconds;
+    internal static int Milliseconds(TimeSpan time) => (int)time.TotalMilliseconds;
 
     private int Pause(int failures)
     {
@@ -242,9 +254,23 @@ public sealed partial class ClerkCore
             ClerkOperation operation = _parked.Peek();
             _parked.Remove(operation);
             if (operation.Gather is not null) Split(operation, nowMs);
-            else if (operation.Run is { } run) BeginRound(run, nowMs);
+            else if (operation.Run is { } run) _transactions.BeginRound(run, nowMs);
             else if (operation is ScanPart part && IsOutdated(part)) Dissolve(part, nowMs);
             else Enqueue(operation);
         }
+    }
+
+    // Most locks last for two round trips.
+    internal int LockPause(int refusals) => 1 + (int)(_random.NextDouble() * (1 << Math.Min(refusals, 6)));
+
+    /// <summary>Submits one request of a transaction. The limits of outstanding operations do not refuse it.</summary>
+    internal void SubmitPart(TransactionPart part, ShardState shard, long deadlineMs, long nowMs)
+    {
+        part.Bytes = part.Key.Length + part.Value.Length;
+        Outstanding++;
+        OutstandingBytes += part.Bytes;
+        part.DeadlineMs = deadlineMs;
+        _deadlines.Add(part);
+        Route(part, shard, nowMs);
     }
 }

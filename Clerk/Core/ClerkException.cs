@@ -69,6 +69,11 @@ public enum ClerkError
     /// larger still work.
     /// </summary>
     MemoryFull,
+
+    /// <summary>
+    /// The operation needs a key whose block is damaged on all replicas. Other keys still work. <c>doctor</c> names the way out.
+    /// </summary>
+    DataLost,
 }
 
 /// <summary>An operation failed. <see cref="Outcome"/> tells whether it may have taken effect.</summary>

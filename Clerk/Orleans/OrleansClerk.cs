@@ -217,6 +217,13 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         Queue(this);
     }
 
+    /// <summary>The node that led the group of a key at its last response; null if none is known.</summary>
+    internal string? LeaderOf(ReadOnlySpan<byte> key)
+    {
+        ShardId shard = _shards.Of(key);
+        lock (_lock) return _core.LeaderOf(shard);
+    }
+
     /// <summary>Removes an operation whose caller cancelled the wait.</summary>
     internal void Forget(PendingOperation operation)
     {

@@ -36,7 +36,8 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
         {
             if (time.GetElapsedTime(start) > StopTimeout) throw new ClientException($"node {node} is still stopping; see: node list");
             await Task.Delay(Pause, time, cancellationToken);
-            ClusterReports reports = await cluster.SurveyAsync(cancellationToken);
+            // Silence is the expected result, so a long --timeout must not prolong each survey.
+            ClusterReports reports = await cluster.SurveyAsync(NodeCalls.Timeout, cancellationToken);
             misses = reports.Nodes.Any(one => one.Name == node && one.State == Running) ? 0 : misses + 1;
         }
 
@@ -50,7 +51,8 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
         IReadOnlyList<NodeReport> nodes = await ListAsync(cluster, cancellationToken);
         NodeReport report = Find(nodes, node);
         if (report.IsRunning()) throw new ClientException($"node {node} runs already");
-        Read<bool>(await cluster.OperateAsync(AnyRunning(nodes), grain => grain.StartNode(node), StartTimeout, cancellationToken));
+        Read<bool>(await cluster.OperateAsync(
+            AnyRunning(nodes), grain => grain.StartNode(node), options.TimeoutOr(StartTimeout), cancellationToken));
         return report with { State = Running, Detail = null };
     }
 
@@ -96,9 +98,6 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
     private static async Task<ClusterReports> SurveyAsync(ICluster cluster, CancellationToken cancellationToken)
     {
         ClusterReports reports = await cluster.SurveyAsync(cancellationToken);
-        // The first calls of a new process are slow, and would raise false alarms on a busy machine.
-        if (reports.Failures.Any(static failure => failure.Error == FailedCall.TooLate) || !reports.Controller.Answers)
-            reports = await cluster.SurveyAsync(cancellationToken);
         // Such as a user that the cluster refuses.
         bool isSilent = !reports.Nodes.Any(static node => node.State == Running);
         return isSilent && reports.Failures.FirstOrDefault(static failure => failure.Error != FailedCall.NotInCluster) is { } first

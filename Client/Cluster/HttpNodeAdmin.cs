@@ -10,32 +10,43 @@ namespace Quorleans.Client;
 /// <param name="credentials">The user.</param>
 internal sealed class HttpNodeAdmin(Endpoint endpoint, ClusterCertificates? certificates = null, ClusterCredentials? credentials = null) : INodeAdmin, IDisposable
 {
-    private readonly NodeAdminClient _client = new(new Uri($"{(certificates is null ? "http" : "https")}://{endpoint}"), null, certificates, credentials);
+    private readonly NodeAdminClient _client = new(
+        new Uri($"{(certificates is null ? "http" : "https")}://{endpoint}"), Timeout.InfiniteTimeSpan, certificates,
+        credentials);
+
+    // A graceful stop transfers leaderships first.
+    private TimeSpan _timeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Applies <c>--timeout</c>. The server's survey has several rounds, which must end within half of it.</summary>
+    public void SetTimeout(ConnectOptions options) =>
+        (_timeout, _client.SurveySeconds) = (options.TimeoutOr(_timeout), (int)(options.Timeout.TotalSeconds / 10));
 
     /// <inheritdoc/>
     public Task<IReadOnlyList<NodeReport>> ListAsync(CancellationToken cancellationToken) =>
-        ExplainAsync(() => _client.ListAsync(cancellationToken), cancellationToken);
+        ExplainAsync(_client.ListAsync, cancellationToken);
 
     /// <inheritdoc/>
     public Task<NodeReport> StopAsync(string node, bool abrupt, CancellationToken cancellationToken) =>
-        ExplainAsync(() => _client.StopAsync(node, abrupt, cancellationToken), cancellationToken);
+        ExplainAsync(limit => _client.StopAsync(node, abrupt, limit), cancellationToken);
 
     /// <inheritdoc/>
     public Task<NodeReport> StartAsync(string node, CancellationToken cancellationToken) =>
-        ExplainAsync(() => _client.StartAsync(node, cancellationToken), cancellationToken);
+        ExplainAsync(limit => _client.StartAsync(node, limit), cancellationToken);
 
     /// <inheritdoc/>
     public Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken) =>
-        ExplainAsync(() => _client.GetOverviewAsync(cancellationToken), cancellationToken);
+        ExplainAsync(_client.GetOverviewAsync, cancellationToken);
 
     /// <inheritdoc/>
     public void Dispose() => _client.Dispose();
 
-    private async Task<T> ExplainAsync<T>(Func<Task<T>> call, CancellationToken cancellationToken)
+    private async Task<T> ExplainAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(_timeout);
         try
         {
-            return await call();
+            return await call(limit.Token);
         }
         catch (ClusterException e)
         {
@@ -49,7 +60,8 @@ internal sealed class HttpNodeAdmin(Endpoint endpoint, ClusterCertificates? cert
         {
             await TlsDiagnosis.CheckAsync(endpoint, certificates, cancellationToken);
             throw new ClientException(
-                $"no Quorleans silo answers at http://{endpoint}; start one with: dotnet run -c Release --project Silo, or name its port with --http", e);
+                $"no Quorleans silo answers at http://{endpoint}; start Quorleans.Silo, name its port with --http, "
+                + "or name an application with --gateway", e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {

@@ -50,6 +50,9 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>Collects the reports of all nodes, for <see cref="ClusterAssessment"/>.</summary>
     Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken);
 
+    /// <summary>The same with another time for each answer than <see cref="ConnectOptions.AnswerTimeout"/>.</summary>
+    Task<ClusterReports> SurveyAsync(TimeSpan answerTimeout, CancellationToken cancellationToken) => SurveyAsync(cancellationToken);
+
     /// <summary>Transfers a group's leadership to a node.</summary>
     /// <returns>Null if the node leads now; otherwise the error message.</returns>
     Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken);
@@ -63,7 +66,7 @@ internal interface ICluster : IAsyncDisposable
     Task<T> AskAutopilotAsync<T>(string node, Func<IAutopilotGrain, Task<T>> call, CancellationToken cancellationToken);
 
     /// <summary>Captures a consistent snapshot of all keys and values.</summary>
-    /// <param name="timeout">The time to wait for groups without a leader and for moving shards.</param>
+    /// <param name="timeout">The time to wait for groups without a leader and for moving shards, unless the user has set one.</param>
     /// <param name="cancellationToken">Gives up.</param>
     Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken);
 }

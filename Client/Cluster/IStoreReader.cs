@@ -4,7 +4,7 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Client;
 
-/// <summary>A consistent snapshot of a store.</summary>
+/// <summary>A consistent snapshot of a store. Reads throw a <see cref="ClientException"/> if a node has lost its part.</summary>
 internal interface IStoreReader : IAsyncDisposable
 {
     /// <summary>The shards, by number.</summary>

@@ -10,9 +10,9 @@ namespace Quorleans.Client;
 
 /// <summary>A cluster behind an Orleans client.</summary>
 /// <param name="host">The client's host, which has started. This object stops it.</param>
-internal sealed class OrleansCluster(IHost host) : ICluster
+/// <param name="connection">Has the timeouts.</param>
+internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : ICluster
 {
-    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
     private readonly IClusterClient _client = host.Services.GetRequiredService<IClusterClient>();
     private readonly INodeGateways? _gateways = host.Services.GetService<INodeGateways>();
@@ -39,7 +39,10 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     /// <inheritdoc/>
     public IGroupAdministrator Members { get; } = new GroupAdministrator(
         host.Services.GetRequiredService<IClusterClient>(), host.Services.GetRequiredService<IOptions<ClerkOptions>>().Value.Nodes,
-        gateways: host.Services.GetService<INodeGateways>());
+        gateways: host.Services.GetService<INodeGateways>())
+    {
+        Timeout = connection.Timeout, AnswerTimeout = connection.AnswerTimeout,
+    };
 
     /// <inheritdoc/>
     public async Task<GetResult> GetFromAsync(string node, byte[] key, CancellationToken cancellationToken)
@@ -76,7 +79,9 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     {
         try
         {
-            return await _calls.CallAsync(node, route => Replica(route, group, node).GetShards(), HedgedCalls.QuestionSilence, StatusTimeout, cancellationToken);
+            return await _calls.CallAsync(
+                node, route => Replica(route, group, node).GetShards(), HedgedCalls.QuestionSilence, connection.AnswerTimeout,
+                cancellationToken);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -104,7 +109,11 @@ internal sealed class OrleansCluster(IHost host) : ICluster
 
     /// <inheritdoc/>
     public Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken) =>
-        ClientSurvey.CollectAsync(host.Services, cancellationToken);
+        SurveyAsync(connection.AnswerTimeout, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<ClusterReports> SurveyAsync(TimeSpan answerTimeout, CancellationToken cancellationToken) =>
+        ClientSurvey.CollectAsync(host.Services, answerTimeout, cancellationToken);
 
     // The silos of an application keep their membership table in a group, too. An embedded cluster has no such group.
     private async Task<IReadOnlyList<ReplicaReport>> FindTableAsync(ShardMap? map, CancellationToken cancellationToken)
@@ -136,13 +145,39 @@ internal sealed class OrleansCluster(IHost host) : ICluster
             return $"there is no group {group}; there is {string.Join(", ", all.Select(replica => replica.Group).Distinct())}";
         if (!replicas.Any(replica => replica.Node == node))
             return $"{group} has no replica on {node}; it has on {string.Join(", ", replicas.Select(replica => replica.Node))}";
-        ReplicaStatus? leader = ReplicaStatus.FindLeader(replicas.Select(static replica => replica.Status));
-        if (leader is null) return "no replica leads now; try again soon";
+        string? problem = null;
+        try
+        {
+            long start = TimeProvider.System.GetTimestamp();
+            ReplicaStatus leader = ReplicaStatus.FindLeader(replicas.Select(static replica => replica.Status))
+                ?? await Members.GetMembersAsync(group, cancellationToken);
+            while ((problem = await AskToTransferAsync(leader, node, cancellationToken)) is not null)
+            {
+                long term = leader.Term;
+                leader = await Members.GetMembersAsync(group, cancellationToken);
+                if (TimeProvider.System.GetElapsedTime(start) > connection.Timeout) return problem;
+                // Raft gives a transfer up after one election timeout, which a busy node or one that catches up may miss.
+                bool wasSlow = problem.Contains("did not take over", StringComparison.Ordinal)
+                    && replicas.Any(replica => replica.Node == node && replica.Status is { IsRunning: true });
+                if (leader.Term == term && !wasSlow) return problem;
+            }
+
+            return null;
+        }
+        catch (MembershipException e)
+        {
+            return problem ?? e.Message;
+        }
+    }
+
+    private async Task<string?> AskToTransferAsync(ReplicaStatus leader, string node, CancellationToken cancellationToken)
+    {
         if (leader.Node == node) return null;
         try
         {
             return await _calls.CallAsync(
-                leader.Node, route => Replica(route, group, leader.Node).TransferLeadership(node), HedgedCalls.ChangeSilence, _options.OperationTimeout, cancellationToken);
+                leader.Node, route => Replica(route, leader.Group, leader.Node).TransferLeadership(node), HedgedCalls.ChangeSilence,
+                _options.OperationTimeout, cancellationToken);
         }
         catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException)
             && !cancellationToken.IsCancellationRequested)
@@ -226,7 +261,10 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     {
         try
         {
-            return new CaptureReader(await StoreCapture.OpenAsync(_client, Shards, _gateways, timeout, cancellationToken: cancellationToken));
+            StoreCapture capture = await StoreCapture.OpenAsync(
+                _client, Shards, _gateways, connection.TimeoutOr(timeout), cancellationToken: cancellationToken);
+            capture.ReadTimeout = connection.Timeout;
+            return new CaptureReader(capture);
         }
         catch (Exception e) when (e is TimeoutException or ShardControllerException)
         {
@@ -258,7 +296,7 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     {
         try
         {
-            return await Shards.GetMapAsync(cancellationToken).WaitAsync(StatusTimeout, cancellationToken);
+            return await Shards.GetMapAsync(cancellationToken).WaitAsync(connection.AnswerTimeout, cancellationToken);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -287,12 +325,14 @@ internal sealed class OrleansCluster(IHost host) : ICluster
     {
         try
         {
-            ReplicaStatus status = await _calls.CallAsync(node, route => Replica(route, group, node).GetState(), HedgedCalls.QuestionSilence, StatusTimeout, cancellationToken);
+            ReplicaStatus status = await _calls.CallAsync(
+                node, route => Replica(route, group, node).GetState(), HedgedCalls.QuestionSilence, connection.AnswerTimeout,
+                cancellationToken);
             return new ReplicaReport(group, node, status, null);
         }
         catch (TimeoutException)
         {
-            return new ReplicaReport(group, node, null, $"no answer within {StatusTimeout.TotalSeconds} s");
+            return new ReplicaReport(group, node, null, $"no answer within {connection.AnswerTimeout.TotalSeconds} s");
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
@@ -9,23 +10,18 @@ namespace Quorleans.Client;
 /// <summary>Gives the command line's options to a <see cref="ClusterConnector"/>, and turns its failures into the CLI's errors.</summary>
 internal sealed class OrleansConnector : IClusterConnector
 {
-    private const string HowToStart = "start one with: dotnet run -c Release --project Silo";
-
-    // Orleans waits long for a missing gateway, but a user who forgot to start the cluster needs the error at once.
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
-    private const int ProbesInTimeout = 5;
-
     /// <inheritdoc/>
     public async Task<ICluster> ConnectAsync(ConnectOptions options, CancellationToken cancellationToken)
     {
         ClusterConfiguration? configuration = options.Config is { } config
-            ? await EffectiveConfiguration.ReadAsync(config, options.Security, ProbeTimeoutOf(options), cancellationToken)
+            ? await EffectiveConfiguration.ReadAsync(config, options.Security, options.AnswerTimeout, cancellationToken)
             : null;
         ClientSecurity security = options.Security.Open(configuration);
         GatewayAddresses gateways = configuration is null
             ? Parse(options.Gateways)
             : new GatewayAddresses(() => configuration.Nodes.Select(ConfiguredDirectory.GatewayOf));
-        string found = string.Join(",", (await ProbeAsync(gateways, options, cancellationToken)).AsEnumerable());
+        (gateways, IPEndPoint[] addresses) = await ProbeAsync(gateways, options, cancellationToken);
+        string found = string.Join(",", addresses.AsEnumerable());
         // The usual ids are tried quickly, and then again with patience unless a gateway has named another one.
         Queue<(string Id, bool IsGuess)> attempts = new(
             options.ClusterId is { } id ? [(id, false)] : [(OrleansIds.ClusterId, true), (ClusterOptions.DefaultClusterId, true)]);
@@ -35,11 +31,13 @@ internal sealed class OrleansConnector : IClusterConnector
             ClusterConnector connector = new(gateways, security, client =>
             {
                 if (configuration is null)
-                    client.UseCluster(_ => new LearnedDirectory(gateways, security), security.Credentials is not null);
+                    client.UseCluster(
+                        _ => new LearnedDirectory(gateways, security) { Timeout = options.Timeout / 2 }, security.NeedsLogin);
                 else
                     ConfiguredDirectory.AddTo(client, configuration, configuration.HasApplicationTls ? security.Gateways : null);
                 // Clients use the id of the service only for providers of their own.
                 client.Configure<ClusterOptions>(cluster => (cluster.ClusterId, cluster.ServiceId) = (clusterId, clusterId));
+                AddClients(client.Services, options);
                 client.Services.AddQuorleansClerk(clerk => Configure(clerk, options, configuration));
             })
             {
@@ -47,7 +45,7 @@ internal sealed class OrleansConnector : IClusterConnector
             };
             try
             {
-                return new OrleansCluster(await connector.ConnectAsync(options.Timeout, cancellationToken));
+                return new OrleansCluster(await connector.ConnectAsync(options.Timeout, cancellationToken), options);
             }
             catch (ClusterException e) when (e.Error == ClusterError.OtherCluster)
             {
@@ -71,33 +69,65 @@ internal sealed class OrleansConnector : IClusterConnector
         }
     }
 
-    /// <summary>Finds the gateways' addresses, and waits until one of them accepts a connection.</summary>
-    /// <exception cref="ClientException">None does, or no name is known.</exception>
-    internal static async Task<IPEndPoint[]> ProbeAsync(
-        GatewayAddresses gateways, ConnectOptions options, CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public async Task<bool> UsesFallbackAsync(ConnectOptions options, CancellationToken cancellationToken)
     {
-        (IPEndPoint[] found, string unknown) = await gateways.ResolveAsync(cancellationToken);
-        if (found.Length == 0) throw new ClientException($"no host of a gateway is known ({unknown})");
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(options.Timeout < ProbeTimeout ? options.Timeout : ProbeTimeoutOf(options));
-        await foreach (Task<bool> probe in Task.WhenEach(found.Select(gateway => LocalGateway.AcceptsAsync(gateway, limit.Token))))
-            if (await probe) return found;
-        cancellationToken.ThrowIfCancellationRequested();
-        string how = options.Config is null
-            ? HowToStart
-            : $"start its nodes with: dotnet run -c Release --project Silo -- --config {options.Config} --node NAME";
-        string given = string.Join(", ", gateways.Addresses.Select(GatewayAddresses.Format));
-        throw new ClientException($"no Quorleans cluster at {given}; {how}");
+        if (options.FallbackGateway is null) return false;
+        GatewayAddresses first = Parse(options.Gateways);
+        try
+        {
+            return (await ProbeAsync(first, options, cancellationToken)).Gateways != first;
+        }
+        catch (ClientException)
+        {
+            return false;
+        }
     }
 
-    /// <summary>The wait for a silent host. It grows with a long timeout, which a user sets for a slow network or a busy machine.</summary>
-    internal static TimeSpan ProbeTimeoutOf(ConnectOptions options) =>
-        options.Timeout / ProbesInTimeout > ProbeTimeout ? options.Timeout / ProbesInTimeout : ProbeTimeout;
+    /// <summary>Finds the gateways' addresses, and waits until one accepts a connection. If none does, tries the fallback.</summary>
+    /// <remarks>Orleans waits long for a missing gateway, but a user who forgot to start the cluster needs the error at once.</remarks>
+    /// <exception cref="ClientException">Nothing accepts a connection, or no name is known.</exception>
+    internal static async Task<(GatewayAddresses Gateways, IPEndPoint[] Found)> ProbeAsync(
+        GatewayAddresses first, ConnectOptions options, CancellationToken cancellationToken)
+    {
+        // The two are different clusters, so they never share a list.
+        GatewayAddresses[] clusters = options.FallbackGateway is { } fallback ? [first, Parse(fallback)] : [first];
+        foreach (GatewayAddresses gateways in clusters)
+        {
+            (IPEndPoint[] found, string unknown) = await gateways.ResolveAsync(cancellationToken);
+            if (found.Length == 0) throw new ClientException($"no host of a gateway is known ({unknown})");
+            using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            limit.CancelAfter(options.AnswerTimeout);
+            await foreach (Task<bool> probe in Task.WhenEach(found.Select(gateway => LocalGateway.AcceptsAsync(gateway, limit.Token))))
+                if (await probe) return (gateways, found);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        string how = options.Config is null
+            ? "start your application or Quorleans.Silo, or name its gateway with --gateway HOST:PORT"
+            : $"start its nodes with: Quorleans.Silo --config {options.Config} --node NAME";
+        string tried = string.Join(", ", clusters.SelectMany(static one => one.Addresses).Select(GatewayAddresses.Format));
+        throw new ClientException($"no Quorleans cluster at {tried}; {how}");
+    }
 
     private static GatewayAddresses Parse(string text) =>
         Endpoint.TryParseList(text, out IReadOnlyList<Endpoint> given, out string? problem)
             ? new GatewayAddresses(() => given.Select(static endpoint => endpoint.ToDns()))
             : throw ClientException.Usage(problem);
+
+    private static void AddClients(IServiceCollection services, ConnectOptions options)
+    {
+        services.AddSingleton<IShardController>(client =>
+            new ShardController(client.GetRequiredService<IGrainFactory>(), client.GetService<INodeGateways>())
+            {
+                Timeout = options.Timeout,
+            });
+        services.AddSingleton<IJobs>(client =>
+            new JobsClient(client.GetRequiredService<IGrainFactory>(), TimeProvider.System, client.GetService<INodeGateways>())
+            {
+                Timeout = options.TimeoutOr(JobsClient.DefaultTimeout),
+            });
+    }
 
     private static void Configure(ClerkOptions clerk, ConnectOptions options, ClusterConfiguration? configuration)
     {

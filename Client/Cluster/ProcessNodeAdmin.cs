@@ -6,10 +6,9 @@ namespace Quorleans.Client;
 /// <summary>Calls the nodes of a cluster of processes, each at its own HTTP address.</summary>
 /// <param name="configuration">The cluster.</param>
 /// <param name="reach">Creates the client for an address.</param>
-internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<Endpoint, INodeAdmin> reach) : INodeAdmin
+/// <param name="timeout">The time after which a node counts as down.</param>
+internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<Endpoint, INodeAdmin> reach, TimeSpan timeout) : INodeAdmin
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3), OverviewTimeout = TimeSpan.FromSeconds(5);
-
     /// <inheritdoc/>
     public async Task<IReadOnlyList<NodeReport>> ListAsync(CancellationToken cancellationToken) =>
         await Task.WhenAll(configuration.Nodes.Select(node => FindAsync(node, cancellationToken)));
@@ -26,7 +25,7 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
     public Task<NodeReport> StartAsync(string node, CancellationToken cancellationToken)
     {
         ConfiguredNode configured = Find(node);
-        throw new ClientException($"node {configured.Name} is a process of its own: start it on its machine with Silo --config {configuration.Source} --node {configured.Name}, or let its supervisor");
+        throw new ClientException($"node {configured.Name} is a process of its own: start it on its machine with Quorleans.Silo --config {configuration.Source} --node {configured.Name}, or let its supervisor");
     }
 
     /// <inheritdoc/>
@@ -36,7 +35,7 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
         (string, ClusterOverview?)[] answers = await Task.WhenAll(configuration.Nodes.Select(AskAsync));
         return OverviewChoice.Of(answers) ?? throw refusal ?? new ClientException(
             $"no node of {configuration.Source} answers at its http port; "
-            + $"start them with: Silo --config {configuration.Source} --node NAME");
+            + $"start them with: Quorleans.Silo --config {configuration.Source} --node NAME");
 
         async Task<(string, ClusterOverview?)> AskAsync(ConfiguredNode node)
         {
@@ -44,7 +43,7 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
             using IDisposable? owned = process as IDisposable;
             try
             {
-                return (node.Name, await process.GetOverviewAsync(cancellationToken).WaitAsync(OverviewTimeout, cancellationToken));
+                return (node.Name, await process.GetOverviewAsync(cancellationToken).WaitAsync(timeout, cancellationToken));
             }
             catch (Exception e) when (e is ClientException or TimeoutException)
             {
@@ -62,7 +61,7 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
         using IDisposable? owned = process as IDisposable;
         try
         {
-            return (await process.ListAsync(cancellationToken).WaitAsync(Timeout, cancellationToken)).Single(report => report.Node == node.Name);
+            return (await process.ListAsync(cancellationToken).WaitAsync(timeout, cancellationToken)).Single(report => report.Node == node.Name);
         }
         catch (Exception e) when (e is ClientException or TimeoutException or InvalidOperationException)
         {

@@ -33,9 +33,9 @@ internal sealed record SecurityOptions
     /// <summary>Reads a configuration file, and applies these options to it.</summary>
     /// <remarks>The files replace those of the configuration. If it has none, they are for an application's own TLS.</remarks>
     /// <exception cref="ClientException">A file is missing or wrong.</exception>
-    public ClusterConfiguration ReadConfiguration(string path) => Explain(() =>
+    public ClusterConfiguration ReadConfiguration(string path, bool isPartial = false) => Explain(() =>
     {
-        ClusterConfiguration cluster = ClusterConfigurationFile.Read(path, Secret);
+        ClusterConfiguration cluster = ClusterConfigurationFile.Read(path, Secret, isPartial);
         if ((Secret ?? (cluster is { Secret: null, Tls: null } ? DefaultSecret : null)) is { } secret)
             cluster = cluster.WithSecret(secret, cluster.TlsMode);
         if (Files is not null) cluster = cluster.Tls is null ? cluster with { HasApplicationTls = true } : cluster with { Tls = Files };

@@ -20,6 +20,10 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
     }
 
     /// <inheritdoc/>
+    public Task<bool> UsesFallbackAsync(ConnectOptions options, CancellationToken cancellationToken) =>
+        connector.UsesFallbackAsync(options, cancellationToken);
+
+    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         ICluster? cluster = _cluster;
@@ -54,6 +58,9 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
             cluster.GetReplicasAsync(cancellationToken);
 
         public Task<Hosting.ClusterReports> SurveyAsync(CancellationToken cancellationToken) => cluster.SurveyAsync(cancellationToken);
+
+        public Task<Hosting.ClusterReports> SurveyAsync(TimeSpan answerTimeout, CancellationToken cancellationToken) =>
+            cluster.SurveyAsync(answerTimeout, cancellationToken);
 
         public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
             cluster.TransferLeadershipAsync(group, node, cancellationToken);

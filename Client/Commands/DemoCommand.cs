@@ -30,8 +30,11 @@ internal sealed class DemoCommand : ClientCommand
             string? repository = MarkdownLines.FindRoot(Environment.CurrentDirectory, AppContext.BaseDirectory);
             Demonstration demonstration = new(cluster, narrator, Context.Time, directory.FullName, repository);
             bool whole = await demonstration.RunAsync(cancellationToken);
+            string permanent = repository is null
+                ? "call UseQuorleans() on your application's silo"
+                : "dotnet run -c Release --project Silo";
             if (parsed.GetValue(_keep)) await KeepAsync(cluster, narrator, cancellationToken);
-            else narrator.Say("With --keep the cluster keeps running, with its dashboard. To start a permanent one: dotnet run -c Release --project Silo");
+            else narrator.Say($"With --keep the cluster keeps running, with its dashboard. To start a permanent one: {permanent}");
             if (whole) return ExitCode.Ok;
             throw new ClientException("acknowledged writes or money are missing, or what clients saw is not linearizable; the lines above say which");
         }

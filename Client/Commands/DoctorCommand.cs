@@ -7,14 +7,8 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>doctor</c>: finds problems of a cluster, or of a machine before a node is started on it.</summary>
 internal sealed class DoctorCommand : ClientCommand
 {
-    // Without a majority the query for added nodes never succeeds. Each node's overview lists them anyway.
-    private static readonly TimeSpan NodeListTimeout = TimeSpan.FromSeconds(2);
-
-    private readonly Option<string?> _node = new("--node")
-    {
-        Description = "Check this machine before this node is started on it: ports, data directory, disk. Needs --config.",
-        HelpName = "NAME",
-    };
+    private readonly LocalNodeOptions _node =
+        new("Check this machine before this node is started on it: ports, data directory, disk. Needs --config or --data.");
 
     private readonly Option<string?> _mayStop = new("--may-stop")
     {
@@ -22,27 +16,36 @@ internal sealed class DoctorCommand : ClientCommand
         HelpName = "NAME",
     };
 
+    private readonly Option<bool> _production = new("--production")
+    {
+        Description = "Also check the production checklist: machines, TLS, ServiceId, data folders, backups and equal settings.",
+    };
+
     public DoctorCommand(ClientContext context)
         : base(context, "doctor", "Check a cluster, or a machine, and print problems with their remedies.",
             "Checks nodes, leaders, votes, copies, disk space, sync times, clocks, file limits, lagging replicas and backups. "
             + "The status page and status show the same alarms. The exit status is 1 if there is a problem.",
             "doctor", "doctor --gateway localhost:30000", "doctor --config cluster.json", "doctor --config cluster.json --may-stop n1",
-            "doctor --config cluster.json --node n1", "doctor --json")
+            "doctor --config cluster.json --node n1", "doctor --data quorleans", "doctor --production", "doctor --json")
     {
-        Add(_node);
+        _node.AddTo(this);
         Add(_mayStop);
+        Add(_production);
     }
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        (IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad) = (parsed.GetValue(_node), parsed.GetValue(_mayStop)) switch
+        string? machine = parsed.GetValue(_node.Node) ?? parsed.GetValue(_node.Data);
+        (IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad) = (machine, parsed.GetValue(_mayStop)) switch
         {
             (not null, not null) =>
-                throw ClientException.Usage("--node checks a machine and --may-stop a running cluster; give one of them"),
-            ({ } node, _) => MachineCheck.Run(Find(parsed, node)),
+                throw ClientException.Usage("--node and --data check a machine and --may-stop a running cluster; give one of them"),
+            not (null, null) when parsed.GetValue(_production) =>
+                throw ClientException.Usage("--production checks a whole cluster; leave out --node, --data and --may-stop"),
+            (not null, _) => MachineCheck.Run(await FindAsync(parsed, cancellationToken)),
             (_, { } node) => CheckStop(await LookAsync(parsed, cancellationToken), node),
-            _ => CheckCluster(await LookAsync(parsed, cancellationToken)),
+            _ => CheckCluster(await LookAsync(parsed, cancellationToken), parsed.GetValue(_production)),
         };
         if (parsed.GetValue(_mayStop) is null) bad = [.. bad, .. CheckOwnCertificate(parsed)];
         if (Json(parsed))
@@ -63,29 +66,44 @@ internal sealed class DoctorCommand : ClientCommand
     {
         GlobalOptions options = Context.Options;
         TlsConfiguration? tls = options.SecurityOf(parsed).Files
-            ?? (options.ConfigOf(parsed) is { } config ? options.ReadConfiguration(parsed, config).Tls : null);
+            ?? (options.ConfigOf(parsed) is { } config ? options.SecurityOf(parsed).ReadConfiguration(config, isPartial: true).Tls : null);
         if (tls is null) yield break;
         ClusterCertificates own = new(tls, Context.Time);
         if (SecurityAlarms.FindExpiry($"The certificate '{own.OwnFile}'", own.Expiry, DateTimeOffset.UtcNow) is { } alarm)
             yield return alarm;
     }
 
-    private ConfiguredNode Find(ParseResult parsed, string node)
+    private async Task<ConfiguredNode> FindAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string config = Context.Options.ConfigOf(parsed) ?? throw ClientException.Usage("doctor --node needs --config, the file with the node's address and ports");
         try
         {
-            return Context.Options.ReadConfiguration(parsed, config).Find(node);
+            return await _node.FindAsync(Context.Options, parsed, AskClusterAsync);
         }
         catch (ClusterException e)
         {
             throw ClientException.Usage(e.Message);
         }
+
+        async Task<ConfiguredNode> AskClusterAsync(ClusterConfiguration file, string node)
+        {
+            if (file.Nodes.Any(static one => one.Peer == 0)) return file.Find(node);
+            ConnectOptions options = Context.Options.OptionsOf(parsed);
+            using NodeRegistry registry = new(options.Security.ReadConfiguration(file.Source), options.Timeout);
+            try
+            {
+                return (await registry.ReadAsync(cancellationToken)).Find(node);
+            }
+            catch (ClusterException e) when (e.Error == ClusterError.MembersUnavailable)
+            {
+                throw ClientException.Usage(
+                    $"'{file.Source}' has no node '{node}', and the cluster cannot be asked for added ones: {e.Message}");
+            }
+        }
     }
 
     private async Task<ClusterOverview> LookAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        INodeAdmin nodes = await NodeAdminCommand.ReachAsync(Context, parsed, NodeListTimeout, cancellationToken);
+        INodeAdmin nodes = await NodeAdminCommand.ReachAsync(Context, parsed, cancellationToken);
         using IDisposable? owned = nodes as IDisposable;
         return EarlierOverview.Amend(await nodes.GetOverviewAsync(cancellationToken));
     }
@@ -100,7 +118,7 @@ internal sealed class DoctorCommand : ClientCommand
         return obstacles.Count == 0 ? ([$"{node} may stop: every group keeps a majority"], []) : ([], [.. obstacles, .. overview.Alarms]);
     }
 
-    private static (IReadOnlyList<string> Good, IReadOnlyList<ClusterAlarm> Bad) CheckCluster(ClusterOverview overview)
+    private static (IReadOnlyList<string> Good, IReadOnlyList<ClusterAlarm> Bad) CheckCluster(ClusterOverview overview, bool isProduction)
     {
         List<string> good = [];
         int up = overview.Nodes.Count(static node => node.State == nameof(NodeState.Running));
@@ -115,7 +133,7 @@ internal sealed class DoctorCommand : ClientCommand
             good.Add(Say($"a sync of the log takes {slowest.Details!.SyncUs / 1000:F1} ms or less"));
         if (BackupAlarms.StatusOf(overview) is { File: not null } backup && backup.AgeMs <= backup.MaxAgeMs)
             good.Add($"the last backup is {BackupAlarms.Format(backup.AgeMs)} old: {backup.File} on node {backup.Node}");
-        return (good, overview.Alarms);
+        return (good, isProduction ? [.. overview.Alarms, .. ProductionChecklist.Find(overview)] : overview.Alarms);
     }
 
     private void WriteJson(string level, string? kind, string text, string? action)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Quorleans.Client.Backup;
 using Quorleans.Client.Interactive;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Client.Commands;
 
@@ -56,12 +57,22 @@ internal sealed class ImportCommand : ClusterCommand
             JsonElement root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Object) throw new JsonException("it is not an object");
             if (root.TryGetProperty("continuation", out _) && !root.TryGetProperty("key", out _)) return null;
-            return (Bytes(root, "key"), Bytes(root, "value"), root.TryGetProperty("ttlMs", out JsonElement time) ? time.GetInt64() : null);
+            return (Bytes(root, "key"), Bytes(root, "value"), TimeToLiveMs(root));
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
         {
             throw ClientException.Usage($"{where}: {e.Message.Split(" LineNumber:")[0].TrimEnd('.')}");
         }
+    }
+
+    // Data frames write whole numbers as 60000.0 and missing ones as null, and converters from CSV write strings.
+    private static long? TimeToLiveMs(JsonElement line)
+    {
+        if (!line.TryGetProperty("ttlMs", out JsonElement time) || time.ValueKind == JsonValueKind.Null) return null;
+        return double.TryParse(time.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out double milliseconds)
+            && milliseconds is >= 1 and <= OperationTable.MaxTimeToLiveMs
+            ? (long)Math.Ceiling(milliseconds)
+            : throw new JsonException("\"ttlMs\" must be a number of milliseconds from 1 to ten years, or null if the key does not expire");
     }
 
     private static byte[] Bytes(JsonElement line, string name)

@@ -34,8 +34,15 @@ internal static class MachineCheck
     private static void CheckPorts(ConfiguredNode node, List<string> good, List<ClusterAlarm> bad)
     {
         int before = bad.Count;
+        List<string> unknown = [];
         foreach ((string name, int port) in (ReadOnlySpan<(string, int)>)[("silo", node.Silo), ("gateway", node.Gateway), ("http", node.Http), ("peer", node.Peer)])
         {
+            if (port == 0)
+            {
+                unknown.Add(name);
+                continue;
+            }
+
             try
             {
                 LoopbackPorts.RequireFree(node.Address, port, $"The port \"{name}\" of node '{node.Name}'");
@@ -46,12 +53,13 @@ internal static class MachineCheck
             }
         }
 
-        if (bad.Count == before) good.Add($"the ports of {node.Name} are free at {node.Address}");
+        if (unknown.Count > 0) good.Add($"these ports of {node.Name} are unknown and were not checked: {string.Join(", ", unknown)}");
+        else if (bad.Count == before) good.Add($"the ports of {node.Name} are free at {node.Address}");
     }
 
     private static void CheckDisk(string folder, List<string> good, List<ClusterAlarm> bad)
     {
-        Directory.CreateDirectory(folder);
+        PrivateFiles.CreateFolder(folder);
         DriveInfo drive = new(folder);
         string space = string.Create(CultureInfo.InvariantCulture, $"{drive.AvailableFreeSpace >> 20} MiB");
         if (drive.AvailableFreeSpace < LeastFreeBytes) bad.Add(new ClusterAlarm("disk-space", false, $"The disk of {folder} has {space} left.", "Make space, or use a larger disk."));

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
@@ -16,25 +17,31 @@ internal abstract class NodeAdminCommand(ClientContext context, string name, str
     }
 
     /// <summary>Creates the client for the nodes that a command line names.</summary>
-    internal static Task<INodeAdmin> ReachAsync(ClientContext context, ParseResult parsed, CancellationToken cancellationToken) =>
-        ReachAsync(context, parsed, timeout: null, cancellationToken);
-
-    /// <summary>The same. <paramref name="timeout"/> limits the query for added and removed nodes; null: <c>--timeout</c> does.</summary>
-    internal static async Task<INodeAdmin> ReachAsync(
-        ClientContext context, ParseResult parsed, TimeSpan? timeout, CancellationToken cancellationToken)
+    internal static async Task<INodeAdmin> ReachAsync(ClientContext context, ParseResult parsed, CancellationToken cancellationToken)
     {
-        SecurityOptions security = context.Options.SecurityOf(parsed);
-        if (context.Options.ConfigOf(parsed) is not { } config)
+        ConnectOptions options = context.Options.OptionsOf(parsed);
+        if (options.Config is not { } config)
         {
-            if (context.Options.HttpOf(parsed) is not { } address) return ByGateway(context, parsed);
-            Endpoint http = Reach(address);
-            return security.Open() is { Peers: { } own } user ? new HttpNodeAdmin(http, own, user.Credentials) : context.NodeAdmin(http);
+            // An application has no HTTP port of ours.
+            if (context.Options.HttpOf(parsed) is not { } address || await context.Connector.UsesFallbackAsync(options, cancellationToken))
+                return ByGateway(context, parsed);
+            ClientSecurity user = options.Security.Open();
+            return Open(Reach(address), user.Peers, user.Credentials);
         }
 
-        timeout ??= TimeSpan.FromSeconds(parsed.GetRequiredValue(context.Options.Timeout));
-        ClusterConfiguration cluster = await EffectiveConfiguration.ReadAsync(config, security, timeout.Value, cancellationToken);
-        if (cluster.OpenClientCertificates(context.Time) is not { } certificates) return new ProcessNodeAdmin(cluster, context.NodeAdmin);
-        return new ProcessNodeAdmin(cluster, endpoint => new HttpNodeAdmin(endpoint, certificates, cluster.Credentials));
+        // Without a majority the query for added nodes never succeeds. Each node's overview lists them anyway.
+        ClusterConfiguration cluster =
+            await EffectiveConfiguration.ReadAsync(config, options.Security, options.AnswerTimeout, cancellationToken);
+        ClusterCertificates? own = cluster.OpenClientCertificates(context.Time);
+        // A node waits for silent nodes itself before it answers.
+        return new ProcessNodeAdmin(cluster, endpoint => Open(endpoint, own, cluster.Credentials), options.Timeout / 2);
+
+        INodeAdmin Open(Endpoint endpoint, ClusterCertificates? certificates, ClusterCredentials? credentials)
+        {
+            INodeAdmin admin = certificates is null ? context.NodeAdmin(endpoint) : new HttpNodeAdmin(endpoint, certificates, credentials);
+            if (admin is HttpNodeAdmin http) http.SetTimeout(options);
+            return admin;
+        }
     }
 
     /// <summary>Creates the client for the gateways that a command line names.</summary>

@@ -16,33 +16,35 @@ internal sealed class RecoverCommand : ClientCommand
     ];
 
     private readonly Option<string> _survivors = new("--keep-survivors") { Description = "All surviving nodes, separated by commas. The others must never run again with their old data.", HelpName = "NODE[,...]", Required = true };
-    private readonly Option<string> _node = new("--node") { Description = "The node on this machine; it must be stopped.", HelpName = "NODE", Required = true };
+    private readonly LocalNodeOptions _node = new("The node on this machine; it must be stopped. Default: the only one in --data.");
     private readonly Option<bool> _yes = new("--yes") { Description = "Change the node. Without this option the command only prints what will be lost." };
 
     public RecoverCommand(ClientContext context)
         : base(context, "recover", "Continue with the remaining nodes after a majority was lost forever.",
             "Acknowledged writes that only the lost nodes had are lost. Restore a backup instead if that loses less. Stop all survivors, and run the same command on the machine of each, first without --yes. "
             + "Then start them, and give the groups new replicas. The cluster refuses lost nodes that come back; they can join again with an empty data directory. Without --yes the exit status is 1.",
-            "recover --keep-survivors n1 --node n1 --config cluster.json", "recover --keep-survivors n1,n4 --node n4 --config cluster.json --yes")
+            "recover --keep-survivors n1 --data quorleans", "recover --keep-survivors n1,n4 --node n4 --config cluster.json --yes")
     {
         Add(_survivors);
-        Add(_node);
+        _node.AddTo(this);
         Add(_yes);
     }
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string name = parsed.GetRequiredValue(_node), config = Context.Options.ConfigOf(parsed)
-            ?? throw ClientException.Usage("recover needs --config, because it changes the files of a node that is stopped");
         string[] survivors = parsed.GetRequiredValue(_survivors).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (!survivors.Contains(name)) throw ClientException.Usage($"--keep-survivors does not name {name}, the node of this machine");
+        string name;
         bool yes = parsed.GetValue(_yes);
         try
         {
+            ConfiguredNode node =
+                await _node.FindAsync(Context.Options, parsed, static (file, unknown) => Task.FromResult(file.Find(unknown)));
+            name = node.Name;
+            if (!survivors.Contains(name)) throw ClientException.Usage($"--keep-survivors does not name {name}, the node of this machine");
             // Opening the log reads all of it.
             await Task.Run(
-                () => SurvivorRecovery.Run(Find(config, name), survivors, yes, groups => Warn(parsed, groups)), cancellationToken);
+                () => SurvivorRecovery.Run(node, survivors, yes, groups => Warn(parsed, groups)), cancellationToken);
         }
         catch (ClusterException e)
         {
@@ -54,13 +56,6 @@ internal sealed class RecoverCommand : ClientCommand
             ? $"{name} continues with {string.Join(", ", survivors)}. Start it after the other survivors have been recovered, too."
             : "Nothing was changed. Writes after the last entries above are lost if only the other nodes had them. Repeat the command with --yes to recover the node.");
         return yes ? ExitCode.Ok : ExitCode.Error;
-    }
-
-    // A node that was added to the running cluster is in its own list only.
-    private static ConfiguredNode Find(string config, string name)
-    {
-        ClusterConfiguration file = ClusterConfigurationFile.Read(config);
-        return file.Nodes.FirstOrDefault(node => node.Name == name) ?? file.With(NodesFile.Read(Path.Combine(file.DataFolder, name))).Find(name);
     }
 
     // The consequences are named in any case: a node does not know the groups of which it has no replica.

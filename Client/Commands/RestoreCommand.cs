@@ -89,7 +89,22 @@ internal sealed class RestoreCommand : ClusterCommand
         return ExitCode.Ok;
 
         ValueTask<string?> FindConflictAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
-            prefix.Length == 0 ? RestoredQueues.FindConflictAsync(clerk, key, value, cancellationToken) : default;
+            FindTooLarge(prefix.Length, key.Span, value.Length, cluster.MaxValueBytes) is { } problem ? new(problem)
+            : prefix.Length == 0 ? RestoredQueues.FindConflictAsync(clerk, key, value, cancellationToken)
+            : default;
+    }
+
+    private static string? FindTooLarge(int prefixBytes, ReadOnlySpan<byte> key, int valueBytes, int maxValueBytes)
+    {
+        const int shownBytes = 60;
+        int room = KeyValueLimits.Default.MaxKeyBytes - key.Length;
+        if ((prefixBytes <= room && valueBytes <= maxValueBytes) || key.StartsWith(TimesToLive.Prefix)) return null;
+        string name = key.Length > shownBytes ? $"{TextEscaper.Quote(key[..shownBytes])}…" : TextEscaper.Quote(key);
+        return valueBytes > maxValueBytes
+            ? $"the value of {name} has {valueBytes} bytes, but this store's limit is {maxValueBytes}. "
+                + "Restore the backup into a new cluster with a larger maxValueBytes"
+            : $"the key {name} has {key.Length + prefixBytes} bytes with the prefix, but the limit is {key.Length + room}. "
+                + $"{(room > 0 ? $"Use a prefix of at most {room} bytes, or restore" : "Restore")} the backup into a new cluster without one";
     }
 
     /// <summary>Reads the whole file, so that nothing is written if it is damaged or has a conflict with the store.</summary>

@@ -20,12 +20,10 @@ internal sealed class SecretCommand : Command
     internal static void CreateFile(string path, byte[] content)
     {
         RequireNew(path);
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            using FileStream file = new(path, options);
+            using FileStream file = PrivateFiles.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read);
             file.Write(content);
             file.Flush(flushToDisk: true);
         }

@@ -93,9 +93,9 @@ internal sealed class MoneyPart(IDemoCluster cluster, ICluster client, Narrator 
             {
                 return;
             }
-            catch (Exception e) when (e is TimeoutException or InvalidOperationException or ShardControllerException)
+            catch (ClientException)
             {
-                // The node that held the capture was stopped. Take another capture.
+                // The node that held the capture was stopped. The last check, with all nodes up, reports a lasting failure.
             }
         }
     }

@@ -48,9 +48,7 @@ internal sealed class CommandHistory
             Directory.CreateDirectory(Path.GetDirectoryName(_file)!);
 
             // It contains values, so only its owner may read it.
-            FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            using FileStream created = new(_file!, options);
+            using FileStream created = PrivateFiles.Open(_file!, FileMode.CreateNew, FileAccess.Write, FileShare.Read);
             return;
         }
 

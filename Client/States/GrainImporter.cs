@@ -37,6 +37,7 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
             };
         }
 
+        if (source.Remark is { } remark) context.Output.Error.WriteLine(remark);
         if (!onlyChecks) await WriteAsync(writer, spool, summary, cancellationToken);
         return summary;
     }

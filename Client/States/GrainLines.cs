@@ -8,7 +8,8 @@ using Quorleans.Providers.States;
 namespace Quorleans.Client.States;
 
 /// <summary>
-/// Writes states and reminders as JSON lines. <see cref="JsonLinesSource"/> reads them; <c>docs/grain-state.md</c> has the format.
+/// Writes states and reminders as JSON lines. <see cref="JsonLinesSource"/> reads them;
+/// <c>docs/internals/grain-states.md</c> has the format.
 /// </summary>
 /// <param name="isTerminal">Whether a terminal gets the lines, which must not interpret the text of a state.</param>
 internal sealed class GrainLines(bool isTerminal)

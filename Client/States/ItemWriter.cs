@@ -123,8 +123,9 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites, bool isOfFil
     private static ImportMark? NextMark(ImportOutcome outcome, ImportMark? mark, bool isOutdated, ImportMark ofCopy) => outcome switch
     {
         ImportOutcome.Written => ofCopy,
-        ImportOutcome.Equal when mark is null || isOutdated => ofCopy,
-        ImportOutcome.Kept when mark is null => ImportMark.Foreign,
+        ImportOutcome.Equal when isOutdated => ofCopy,
+        // An equal item may be a newer write of the application, too.
+        _ when mark is null => ImportMark.Foreign,
         _ => null,
     };
 }

@@ -54,7 +54,7 @@ internal sealed class HistoryWriter : IAsyncDisposable
     {
         try
         {
-            return new HistoryWriter(new FileStream(path, FileMode.Create, FileAccess.Write, FileShare.Read, bufferSize: 0));
+            return new HistoryWriter(PrivateFiles.Open(path, FileMode.Create, FileAccess.Write, FileShare.Read, bufferBytes: 0));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {

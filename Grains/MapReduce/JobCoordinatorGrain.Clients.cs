@@ -31,7 +31,8 @@ public sealed partial class JobCoordinatorGrain
 
         if (!IsAtWork) return AgainLater();
         if ((JobRules.Problem(job) ?? (_core.Find(job.Id, NowMs) is null ? await _files.CheckAsync(job) : null)) is { } problem) return Refuse(problem);
-        if (await WouldNeverRunAsync(job.Id))
+        if (await WouldNeverRunAsync(job.Id) is not { } wouldNeverRun) return AgainLater();
+        if (wouldNeverRun)
         {
             return Refuse("No node runs MapReduce tasks, because the application's silos lack the option MapReduce. "
                 + $"Set {TheOption} and restart them, or use mr run --local.");
@@ -81,9 +82,12 @@ public sealed partial class JobCoordinatorGrain
     private bool IsAtWork => _core.IsReady && !_core.HasResigned && _problem is null && !_ended.IsCancellationRequested;
 
     // A repeated submission must find its job, even if that is accepted during the survey.
-    private async Task<bool> WouldNeverRunAsync(string job) =>
-        _core.LiveTrackers().Count == 0 && ServiceProvider.GetService<TrackerSurvey>() is { } survey && await survey.AreAllWithoutAsync()
-        && !_core.IsLoading(job) && _core.Find(job, NowMs) is null;
+    private async Task<bool?> WouldNeverRunAsync(string job)
+    {
+        if (_core.LiveTrackers().Count > 0 || ServiceProvider.GetService<TrackerSurvey>() is not { } survey) return false;
+        bool? areAllWithout = await survey.AreAllWithoutAsync();
+        return _core.IsLoading(job) || _core.Find(job, NowMs) is not null ? false : areAllWithout;
+    }
 
     // Running trackers report to a new coordinator within one lease.
     private JobView ExplainWait(JobView job) => job.HasEnded || NowMs - _startMs <= _options.LeaseMs || _core.LiveTrackers().Count > 0

@@ -21,7 +21,7 @@ namespace Quorleans.Grains.MapReduce;
 /// </remarks>
 [KeepAlive, Reentrant]
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class JobCoordinatorGrain : Grain, IJobCoordinatorGrain, IDisposable
+public sealed partial class JobCoordinatorGrain : Grain, IJobCoordinatorGrain, IGuardedGrain, IDisposable
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
     private readonly string _node;

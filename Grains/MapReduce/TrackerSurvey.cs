@@ -11,8 +11,9 @@ internal sealed class TrackerSurvey(Func<string[]> nodes, SiloLocator silos, IGr
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Whether every node says that it has no tracker. A node that does not answer may have one.</summary>
-    public async Task<bool> AreAllWithoutAsync()
+    /// <summary>Whether every node says that it has no tracker. A node that is down may have one.</summary>
+    /// <returns>Null if a running node is late.</returns>
+    public async Task<bool?> AreAllWithoutAsync()
     {
         string[] all = nodes();
         if (all.Length == 0 || !all.All(node => silos.TryFind(node, out _))) return false;
@@ -21,6 +22,10 @@ internal sealed class TrackerSurvey(Func<string[]> nodes, SiloLocator silos, IGr
             NodeDetails[] answers =
                 await Task.WhenAll(all.Select(node => grains.GetGrain<INodeGrain>(node).GetDetails())).WaitAsync(Timeout);
             return answers.All(static node => node.LacksTracker);
+        }
+        catch (TimeoutException)
+        {
+            return null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -9,7 +9,7 @@ namespace Quorleans.Grains.Placement;
 /// <param name="silos">Finds the silos of nodes.</param>
 /// <param name="silo">This silo.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class NodeBoundGrain(SiloLocator silos, ILocalSiloDetails silo) : Grain
+public abstract class NodeBoundGrain(SiloLocator silos, ILocalSiloDetails silo) : Grain, IGuardedGrain
 {
     /// <summary>The grain's key: its group, if any, and its node.</summary>
     protected NodeGrainKey Key { get; private set; }

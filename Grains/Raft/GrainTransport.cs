@@ -50,7 +50,7 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
         {
             MessageKind.RequestVote => replica.RequestVote(request),
             MessageKind.AppendEntries => replica.AppendEntries(request),
-            MessageKind.InstallSnapshot => replica.InstallSnapshot(request),
+            MessageKind.InstallSnapshot or MessageKind.Repair => replica.InstallSnapshot(request),
             MessageKind.TimeoutNow => replica.TimeoutNow(request),
             MessageKind.ReadIndex => replica.ReadIndex(request),
             MessageKind.Join => replica.Join(request),

@@ -30,7 +30,7 @@ internal static class DamagedFiles
 
         // The ledger comes first. A member without a log and without this note would look like a new loss.
         foreach (LedgerEntry member in members) ledger.Note(member with { Removed = true });
-        Directory.CreateDirectory(aside);
+        PrivateFiles.CreateFolder(aside);
         foreach (string name in directory.Disk.List().Where(IsReplicaData))
             File.Move(Path.Combine(directory.Path, name), Path.Combine(aside, name), overwrite: true);
         directory.Disk.SyncDirectory();

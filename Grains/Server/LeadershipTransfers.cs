@@ -29,6 +29,7 @@ internal sealed class LeadershipTransfers(LocalReplicas replicas)
         using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(10));
         for (int i = 0; i < 300 && await poll.WaitForNextTickAsync().ConfigureAwait(false); i++)
             if ((await raft.GetStateAsync(group).ConfigureAwait(false))?.Leader == target) return null;
+        // The CLI recognizes "did not take over", and asks again.
         return $"{target} did not take over within 3 s; it may be down or far behind.";
     }
 

@@ -36,6 +36,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     /// <summary>Whether the directory had no log before this start.</summary>
     public bool IsNew { get; private set; }
 
+    /// <summary>Whether this is the first start of a disk that the cluster's description names.</summary>
+    public bool IsFounder { get; private set; }
+
     /// <summary>The replicas; null if the log is corrupt.</summary>
     public RaftNode? Raft { get; private set; }
 
@@ -66,9 +69,10 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     public async Task StartAsync(
         NodeServiceOptions options, IRaftTransport transport, Func<GroupId, StorageEngine, IStateMachine> createMachine)
     {
-        _start = () => StartAsync(options, transport, createMachine);
         // The directory's own flag does not tell: the bootstrap of a cluster creates the identity before the node opens.
         IsNew = !directory.Disk.List().Any(static name => LogSegmentNames.TryParse(name, out _));
+        IsFounder = IsNew && _start is null && cluster.Nodes.Concat(cluster.Members).Any(node => node.NodeId == DiskId);
+        _start = () => StartAsync(options, transport, createMachine);
         string[] knownGroups;
         try
         {
@@ -97,7 +101,8 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
 
         // A node that has lost its log is refused above. It needs its runs again when the log is back.
         Engine!.DeleteLeftovers();
-        if (IsNew) LogCreated(logger, Node, Path);
+        if (IsFounder) LogCreated(logger, Node, Path);
+        else if (IsNew) LogJoined(logger, Node, Path);
         else LogOpened(logger, Node, Path);
     }
 
@@ -264,6 +269,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
 
     [LoggerMessage(13, LogLevel.Information, "Node {Node} created a new store in {Path}")]
     private static partial void LogCreated(ILogger logger, string node, string path);
+
+    [LoggerMessage(9302, LogLevel.Information, "Node {Node} joined the existing store in {Path}, which has no data yet")]
+    private static partial void LogJoined(ILogger logger, string node, string path);
 
     [LoggerMessage(14, LogLevel.Information, "Node {Node} opened the existing store in {Path}")]
     private static partial void LogOpened(ILogger logger, string node, string path);

@@ -69,6 +69,7 @@ internal sealed class NodeMetrics : IDisposable
         OfEngine("quorleans.storage.merged_bytes", "By", "Bytes written by merges.", static work => work.MergedBytes);
         OfEngine("quorleans.storage.received_bytes", "By", "Bytes of runs received from leaders.", static work => work.ReceivedBytes);
         OfEngine("quorleans.storage.damaged_reads", null, "Reads that met a damaged block.", static work => work.DamagedReads);
+        OfEngine("quorleans.storage.repairs", null, "Damaged shards that were merged with good copies.", static work => work.Repairs);
         OfEngine("quorleans.scrub.bytes", "By", "Bytes checked by the scrub.", static work => work.ScrubbedBytes);
         OfEngine("quorleans.scrub.shards", null, "Shards that have passed the scrub.", static work => work.ScrubbedShards);
     }

@@ -19,7 +19,8 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
     /// <summary>Returns the node's status.</summary>
     /// <param name="security">See <see cref="NodeService.DescribeSecurity"/>.</param>
     /// <param name="findings">See <see cref="NodeService.Findings"/>.</param>
-    public async Task<NodeDetails> DescribeAsync((DateTimeOffset? Expiry, bool LacksUsers) security, IReadOnlyList<string> findings)
+    public async Task<NodeDetails> DescribeAsync(
+        (DateTimeOffset? Expiry, bool LacksUsers, bool HasWeakSecret) security, IReadOnlyList<string> findings)
     {
         RaftNode? raft = replicas.Raft;
         using Process process = Process.GetCurrentProcess();
@@ -48,6 +49,7 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             FileLimit = FileLimit(),
             CertificateExpiresMs = security.Expiry?.ToUnixTimeMilliseconds(),
             LacksUsers = security.LacksUsers,
+            HasWeakSecret = security.HasWeakSecret,
             Problem = replicas.Problem,
             Replicas = states,
             Findings = findings,

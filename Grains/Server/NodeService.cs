@@ -107,11 +107,14 @@ public sealed class NodeService : IAsyncDisposable
     public int ClusterVersion => Math.Max(_machines.HighestVersion, ClusterFormats.First);
 
     /// <summary>The memory of the cached indexes and filters of the node's runs, in bytes.</summary>
-    internal long IndexCacheBytes => _replicas.Engine?.Runs.Cache.Bytes ?? 0;
+    internal long IndexCacheBytes => _replicas.Engine?.Runs.Cache.IndexBytes ?? 0;
 
     /// <summary>The keys that were fetched from the disk since the start, and the bytes that were read from runs.</summary>
     internal (long Keys, long Bytes) ColdReads =>
         _replicas.Engine is { } engine ? (engine.Counters.ColdKeys.Value, engine.Runs.Handles.BytesRead) : default;
+
+    /// <summary>How often a block of a run was looked up in the cache, with or without success.</summary>
+    internal long BlockLookups => _replicas.Engine?.Runs.Cache is { } cache ? cache.Hits + cache.Misses : 0;
 
     /// <summary>Returns the delay for a client's write to a group in milliseconds. Null if writes are never delayed.</summary>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites
@@ -135,6 +138,15 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Whether the data directory had no log before this start.</summary>
     internal bool IsNew => _replicas.IsNew;
 
+    /// <summary>Whether this start created the store, alone or with the other initial nodes.</summary>
+    internal bool IsFounder => _replicas.IsFounder;
+
+    /// <summary>See <see cref="NodeDetails.SecondStoreRisk"/>.</summary>
+    internal string? SecondStoreRisk { get; set; }
+
+    /// <summary>See <see cref="NodeDetails.UnmetItems"/> and <see cref="NodeDetails.SharedSettings"/>.</summary>
+    internal (string[] Unmet, string[] Settings)? Checklist { get; set; }
+
     /// <summary>Whether the cluster has the group <c>members</c>.</summary>
     internal bool HasMembersGroup => _cluster.Members.Count > 0;
 
@@ -153,11 +165,14 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Says whether a node was removed from the cluster for good. The cluster's version does not wait for it.</summary>
     internal Func<string, bool>? IsRemoved { get; set; }
 
-    /// <summary>Returns the values for <see cref="NodeDetails.CertificateExpiresMs"/> and <see cref="NodeDetails.LacksUsers"/>.</summary>
-    internal Func<(DateTimeOffset? CertificateExpiry, bool LacksUsers)> DescribeSecurity { get; set; } = static () => default;
+    /// <summary>Returns the values about security in <see cref="NodeDetails"/>.</summary>
+    internal Func<(DateTimeOffset? Expiry, bool LacksUsers, bool HasWeakSecret)> DescribeSecurity { get; set; } = static () => default;
 
     /// <summary>Returns the value for <see cref="NodeDetails.Backup"/>.</summary>
     internal Func<BackupStatus?> DescribeBackups { get; set; } = static () => null;
+
+    /// <summary>Returns the value for <see cref="NodeDetails.StalledLoops"/>.</summary>
+    internal Func<string[]> DescribeLoops { get; set; } = static () => [];
 
     /// <summary>See <see cref="NodeDetails.Zone"/>.</summary>
     internal string? Zone { get; set; }
@@ -274,7 +289,12 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the node's status.</summary>
     public async Task<NodeDetails> DescribeNodeAsync() =>
         await _nodeReports.DescribeAsync(DescribeSecurity(), Findings).ConfigureAwait(false)
-            with { Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker };
+        with
+        {
+            Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker,
+            SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(),
+            UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings,
+        };
 
     /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>
     public void Kill() => Raft?.Kill($"Node {Node} was stopped abruptly.");
@@ -289,6 +309,15 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Handles the batches of a user, who alone may request the late replies. Even a single batch may get a ticket.</summary>
     internal async Task<SubmitReplies> SubmitBatchesAsync(SubmitRequests request, string? user) =>
         LateReplies.Pack(await Submissions.SubmitAsync(request, waitsForSingleBatch: false).ConfigureAwait(false), user);
+
+    /// <summary>Drops the keys that a group's only replica cannot read.</summary>
+    /// <returns>Their ranges; null while that is under way.</returns>
+    internal async Task<LostKeys[]?> AcceptLossAsync(string group)
+    {
+        RaftNode raft = Raft ?? throw new RaftRefusedException(_replicas.ExplainMissing(group));
+        (string? refusal, LostRange[]? dropped) = await raft.AcceptLossAsync(group).ConfigureAwait(false);
+        return refusal is not null ? throw new RaftRefusedException(refusal) : dropped is null ? null : ReplicaReports.Describe(dropped);
+    }
 
     /// <inheritdoc cref="LocalReplicas.ClearAsync"/>
     internal async Task<string?> ClearAsync(Guid damage)

@@ -17,6 +17,9 @@ internal sealed class ReplicaReports(LocalReplicas replicas, StateMachines machi
     public static ShardReport Describe(ShardStatus shard) =>
         new() { Shard = shard.Shard.Value, Phase = shard.Phase.ToString(), Epoch = shard.Epoch, Keys = shard.Keys, Bytes = shard.Bytes };
 
+    /// <summary>Describes lost keys.</summary>
+    public static LostKeys[] Describe(LostRange[] lost) => Array.ConvertAll(lost, static one => new LostKeys(one.Shard, one.From, one.To));
+
     /// <summary>The state of a local replica.</summary>
     /// <param name="group">The group's name.</param>
     public async Task<ReplicaStatus> DescribeAsync(string group)
@@ -38,6 +41,7 @@ internal sealed class ReplicaReports(LocalReplicas replicas, StateMachines machi
             MemberId = state.Self.Value,
             State = ConditionOf(state).ToString(),
             Detail = state.Failure ?? state.Damage,
+            Lost = state.Lost.Length == 0 ? null : Describe(state.Lost),
             Role = state.Membership.IsVoter(state.Self) ? state.Role.ToString() : ReplicaStatus.Learner,
             Term = state.Term.Value,
             Leader = state.Leader,

@@ -10,7 +10,7 @@ namespace Quorleans.Grains.Sharding;
 /// <summary>Implements <see cref="IShardControllerGrain"/>.</summary>
 /// <param name="link">The silo's connection to the controller's group.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardControllerGrain(ControllerLink link) : Grain, IShardControllerGrain
+public sealed class ShardControllerGrain(ControllerLink link) : Grain, IShardControllerGrain, IGuardedGrain
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5), Pause = TimeSpan.FromMilliseconds(50);
 

@@ -22,8 +22,7 @@ public sealed partial class ShardingService : IDisposable
     private readonly ConcurrentDictionary<string, GroupDriver> _drivers = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<GroupId, bool> _beginning = new();
     private readonly WriteDelays _delays;
-    private readonly SemaphoreSlim _again = new(0);
-    private readonly CancellationTokenSource _stopping = new();
+    private readonly BackgroundLoop _loop;
     private readonly NodeService _node;
     private readonly GroupCaller _caller;
     private readonly TimeProvider _time;
@@ -34,7 +33,6 @@ public sealed partial class ShardingService : IDisposable
     private long _controllersTimeMs;
     private uint _referrals;
     private volatile ControllerView? _view;
-    private Task _running = Task.CompletedTask;
 
     /// <summary>Creates the service. It starts when the silo is active.</summary>
     /// <param name="node">The node that the silo hosts.</param>
@@ -46,6 +44,10 @@ public sealed partial class ShardingService : IDisposable
     {
         (_node, _caller, _time, _logger) = (node, caller, time, logger);
         _delays = new WriteDelays(node.Shards);
+        _loop = new("the update of the shard map", StepAsync, time, logger)
+        {
+            RetryPause = RestAfterFailure, LogError = error => LogRoundFailed(logger, node.Node, error),
+        };
         _reconciler = new NodeReconciler(new ControllerNode(node.Node, node.NodeId));
         // Any running node may host the controller: it may have moved away from all its initial nodes, which may no longer exist.
         Link = new ControllerLink(caller, () => [.. node.ControllerNodes.Union(_map?.Nodes.Select(static known => known.Name) ?? [], StringComparer.Ordinal).Union(silos.Nodes, StringComparer.Ordinal)]);
@@ -75,39 +77,27 @@ public sealed partial class ShardingService : IDisposable
 
     /// <inheritdoc/>
     /// <remarks>A host may be disposed without being stopped. This method then ends the service in the background.</remarks>
-    public void Dispose()
-    {
-        _node.LocalMapChanged = null;
-        if (!_stopping.IsCancellationRequested) _stopping.Cancel();
-        _stopping.Dispose();
-        _again.Dispose();
-    }
+    public void Dispose() => _ = StopAsync();
 
     /// <summary>Starts the service when the silo is active.</summary>
-    internal Task StartAsync()
+    internal void Start(BackgroundLoops loops)
     {
         _node.DelayOfWrites = _delays.Of;
         _node.NodeOfShard = NodeOf;
         _node.LocalMapChanged = LookAgain;
-        // Runs outside of Orleans' schedulers, because it waits for the node's event loop and must not wait for grains.
-        CancellationToken stopping = _stopping.Token;
-        _running = Task.Run(() => RunAsync(stopping), CancellationToken.None);
-        return Task.CompletedTask;
+        _ = _loop.RunAsync(loops);
     }
 
     /// <summary>Stops the service before the silo leaves.</summary>
     internal async Task StopAsync()
     {
         _node.LocalMapChanged = null;
-        if (!_stopping.IsCancellationRequested) await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _loop.StopAsync().ConfigureAwait(false);
+        foreach (string name in _drivers.Keys) await StopDrivingAsync(name).ConfigureAwait(false);
     }
 
     /// <summary>Reads the map immediately, because it has probably changed.</summary>
-    internal void LookAgain()
-    {
-        if (_again.CurrentCount == 0) _again.Release();
-    }
+    internal void LookAgain() => _loop.Wake();
 
     /// <summary>Delays writes to a shard whose copy is slower than the writes.</summary>
     /// <param name="group">The group's name.</param>
@@ -119,31 +109,11 @@ public sealed partial class ShardingService : IDisposable
     private string? NodeOf(ShardId shard) =>
         _map is { } map && map.Find(map.Shards[shard.Value].Owner) is { Nodes.IsEmpty: false } owner ? owner.Nodes[(int)(Interlocked.Increment(ref _referrals) % (uint)owner.Nodes.Length)].Name : null;
 
-    private async Task RunAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
-        while (!cancellationToken.IsCancellationRequested)
-        {
-            try
-            {
-                await RoundAsync(cancellationToken).ConfigureAwait(false);
-                await RestAsync(cancellationToken).ConfigureAwait(false);
-            }
-            catch (Exception) when (cancellationToken.IsCancellationRequested)
-            {
-                // During a stop, the node may already be closed, which causes other exceptions.
-            }
-            catch (Exception e)
-            {
-                LogRoundFailed(_logger, _node.Node, e);
-                await Task.Delay(RestAfterFailure, _time, CancellationToken.None).ConfigureAwait(false);
-            }
-        }
-
-        foreach (GroupDriver driver in _drivers.Values) await driver.DisposeAsync().ConfigureAwait(false);
+        await RoundAsync(cancellationToken).ConfigureAwait(false);
+        return IsIdle ? IdleRest : TimeSpan.FromMilliseconds(_reconciler.PauseMs);
     }
-
-    private Task<bool> RestAsync(CancellationToken cancellationToken) =>
-        _again.WaitAsync(IsIdle ? IdleRest : TimeSpan.FromMilliseconds(_reconciler.PauseMs), cancellationToken);
 
     /// <summary>
     /// Finds the newest map. A query to the controller costs messages between all its nodes. An idle node with a replica of the controller therefore
@@ -200,7 +170,7 @@ public sealed partial class ShardingService : IDisposable
                 break;
             case NodeEffectKind.Begin:
                 // Not awaited: on a full disk the creation waits for space, which the deletion of another group may make.
-                if (_beginning.TryAdd(id, true)) _ = BeginAsync(id, place);
+                if (_beginning.TryAdd(id, true)) _ = BeginAsync(id, place, cancellationToken);
                 break;
             case NodeEffectKind.Drive:
                 GroupRef self = new(place.Gid, place.Incarnation);
@@ -216,14 +186,14 @@ public sealed partial class ShardingService : IDisposable
         }
     }
 
-    private async Task BeginAsync(GroupId id, GroupPlace place)
+    private async Task BeginAsync(GroupId id, GroupPlace place, CancellationToken stopping)
     {
         try
         {
             await _node.CreateGroupAsync(id, place.Nodes.Select(static node => (node.Name, node.NodeId))).ConfigureAwait(false);
             LookAgain();
         }
-        catch (Exception) when (_stopping.IsCancellationRequested)
+        catch (Exception) when (stopping.IsCancellationRequested)
         {
             // The next start creates the replica.
         }

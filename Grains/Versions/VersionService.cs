@@ -26,53 +26,30 @@ public sealed partial class VersionService(NodeService node, ShardingService sha
     : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2), AnswerTimeout = TimeSpan.FromSeconds(2);
-    private readonly CancellationTokenSource _stopping = new();
     private readonly VersionWatch _watch = new((long)node.VersionSettle.TotalMilliseconds);
-    private Task _running = Task.CompletedTask;
+    private BackgroundLoop? _loop;
 
     /// <inheritdoc/>
     /// <remarks>A host may be disposed without being stopped. This method then ends the service in the background.</remarks>
-    public void Dispose()
-    {
-        if (!_stopping.IsCancellationRequested) _stopping.Cancel();
-        _stopping.Dispose();
-    }
+    public void Dispose() => _ = StopAsync();
 
     /// <summary>Starts the service when the silo is active.</summary>
-    internal Task StartAsync()
+    internal void Start(BackgroundLoops loops)
     {
-        // Runs outside of Orleans' schedulers, because it waits for the node's event loop.
-        CancellationToken stopping = _stopping.Token;
-        _running = Task.Run(() => RunAsync(stopping), CancellationToken.None);
-        return Task.CompletedTask;
+        _loop = new("the comparison of versions", StepAsync, time, logger)
+        {
+            RetryPause = Pause, LogError = error => LogRoundFailed(logger, node.Node, error),
+        };
+        _ = _loop.RunAsync(loops);
     }
 
     /// <summary>Stops the service before the silo leaves.</summary>
-    internal async Task StopAsync()
-    {
-        if (!_stopping.IsCancellationRequested) await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-    }
+    internal Task StopAsync() => _loop?.StopAsync() ?? Task.CompletedTask;
 
-    private async Task RunAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
-        while (!cancellationToken.IsCancellationRequested)
-        {
-            try
-            {
-                await RoundAsync(cancellationToken).ConfigureAwait(false);
-                await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
-            }
-            catch (Exception) when (cancellationToken.IsCancellationRequested)
-            {
-                // During a stop, the node may already be closed, which causes other exceptions.
-            }
-            catch (Exception e)
-            {
-                LogRoundFailed(logger, node.Node, e);
-                await Task.Delay(Pause, time, CancellationToken.None).ConfigureAwait(false);
-            }
-        }
+        await RoundAsync(cancellationToken).ConfigureAwait(false);
+        return Pause;
     }
 
     private async Task RoundAsync(CancellationToken cancellationToken)

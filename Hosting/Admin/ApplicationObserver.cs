@@ -11,7 +11,7 @@ internal static class ApplicationObserver
 {
     /// <summary>Creates the observer. It resolves no service before its first overview.</summary>
     /// <param name="host">The host's root services.</param>
-    public static ClusterObserver Of(IServiceProvider host) => new(() => LookAsync(host), host.GetService<IClerk>, TimeProvider.System);
+    public static ClusterObserver Of(IServiceProvider host) => new(_ => LookAsync(host), host.GetService<IClerk>, TimeProvider.System);
 
     /// <summary>Refuses a host that has no store.</summary>
     /// <param name="host">The host's services.</param>
@@ -36,7 +36,7 @@ internal static class ApplicationObserver
         string self = own.Self?.Name ?? "";
         NodeState state = host.GetRequiredService<ReadinessMonitor>().State;
         NodeOverview[] expected = [.. own.Peers.Configuration.Nodes.Select(node => node.Name == self
-            ? new NodeOverview(self, state.ToString(), null, state == NodeState.Starting ? own.Waiting : null, null)
+            ? new NodeOverview(self, state.ToString(), null, state == NodeState.Starting ? own.Progress.Describe() : null, null)
             : new NodeOverview(node.Name, "", null, null, null))];
         return await ClusterObserver.AssessAsync(state == NodeState.Running ? host : null, expected, self, TimeProvider.System)
             .ConfigureAwait(false);
@@ -58,7 +58,7 @@ internal static class ApplicationObserver
     }
 
     private static async Task<ClusterOverview> AssessAsClientAsync(IServiceProvider client) =>
-        ClusterAssessment.Of(await ClientSurvey.CollectAsync(client, CancellationToken.None).ConfigureAwait(false));
+        ClusterAssessment.Of(await ClientSurvey.CollectAsync(client, NodeCalls.Timeout, CancellationToken.None).ConfigureAwait(false));
 
     private static ClusterOverview Unconnected() => new()
     {

@@ -5,7 +5,7 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
-/// <summary>A problem that an operator should look at. docs/operations.md explains each <paramref name="Kind"/>.</summary>
+/// <summary>A problem that an operator should look at. docs/monitoring.md explains each <paramref name="Kind"/>.</summary>
 /// <param name="Kind">The kind of problem, such as <c>disk-space</c>.</param>
 /// <param name="IsSerious">Whether requests fail or data may be lost now; otherwise this is about to happen.</param>
 /// <param name="Text">The problem and the affected part, in a sentence.</param>
@@ -53,9 +53,13 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         if (details.Problem is { } problem) alarms.Add(new ClusterAlarm("node-failed", true, $"Node {node.Name} serves nothing: {problem}", "Look at its disk, then start it again or replace it."));
         if (LacksDiskSpace(details) && details.DiskFreeBytes is var free)
             alarms.Add(new ClusterAlarm("disk-space", free < LeastFreeBytes / 10, Say($"Node {node.Name} has {free >> 20} MiB left on the disk of {details.DataDirectory}."), "Delete keys or other files, or give the node a larger disk."));
+        if (details.SecondStoreRisk is { } risk)
+            alarms.Add(new ClusterAlarm(SecondStoreRisk.Kind, false, risk, "Change the setting, and restart that process."));
         if (MemoryAlarm.Of(details) is { } memory) alarms.Add(memory);
         foreach (string finding in details.Findings)
             alarms.Add(new ClusterAlarm("replicas-differ", true, finding, "Keep the data directories for analysis. Then replace the replica that differs from the others: remove-replica GROUP NODE, then add-replica GROUP NODE"));
+        foreach (string loop in details.StalledLoops ?? [])
+            alarms.Add(new ClusterAlarm("loop-stalled", false, $"On node {node.Name}, {loop}.", "Read its log, then restart the process."));
         if (details.SyncP99Us > SlowSyncUs)
             alarms.Add(new ClusterAlarm("slow-disk", false, Say($"One of 100 syncs of the log takes {details.SyncP99Us / 1000:F0} ms or more on node {node.Name}; every write waits for one."), "Use a disk that is not shared, or a faster one."));
         alarms.AddRange(SecurityAlarms.Find(node, overview));

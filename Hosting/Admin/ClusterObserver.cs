@@ -11,13 +11,12 @@ namespace Quorleans.Hosting;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterObserver
 {
-    private const int MostJobs = 20;
+    private const int MostJobs = 20, MostSeconds = 30;
     private static readonly TimeSpan Freshness = TimeSpan.FromMilliseconds(300);
     private readonly Lock _lock = new();
-    private readonly Func<Task<ClusterOverview>> _make;
+    private readonly Func<TimeSpan, Task<ClusterOverview>> _make;
     private readonly TimeProvider _time;
-    private Task<ClusterOverview>? _look;
-    private long _lookedAt;
+    private readonly (Task<ClusterOverview>? Task, long At)[] _looks = new (Task<ClusterOverview>?, long)[MostSeconds + 1]; // by timeout
 
     /// <summary>Creates the observer of a process that runs nodes and no application.</summary>
     /// <param name="silo">The services of a running silo, or null while there is none.</param>
@@ -27,33 +26,38 @@ public sealed class ClusterObserver
     /// <param name="time">The clock.</param>
     public ClusterObserver(
         Func<IServiceProvider?> silo, Func<IReadOnlyList<NodeOverview>> known, Func<string> name, string? cluster, TimeProvider time)
-        : this(() => MakeAsync(known(), silo(), name(), cluster, time), () => silo()?.GetService<IClerk>(), time)
+        : this(timeout => MakeAsync(known(), silo(), name(), cluster, time, timeout), () => silo()?.GetService<IClerk>(), time)
     {
     }
 
     /// <summary>Creates an observer that shares the results of a function.</summary>
-    internal ClusterObserver(Func<Task<ClusterOverview>> make, Func<IClerk?> store, TimeProvider time) =>
+    internal ClusterObserver(Func<TimeSpan, Task<ClusterOverview>> make, Func<IClerk?> store, TimeProvider time) =>
         (_make, _time, Grains) = (make, time, new GrainCensus(store, time));
 
     /// <summary>The stored grain types.</summary>
     internal GrainCensus Grains { get; }
 
     /// <summary>The overview, at most 300 ms old.</summary>
-    public Task<ClusterOverview> LookAsync()
+    public Task<ClusterOverview> LookAsync() => LookAsync(seconds: 1);
+
+    /// <summary>The overview from a survey that waits 1 to 30 seconds for each answer.</summary>
+    internal Task<ClusterOverview> LookAsync(int seconds)
     {
+        seconds = Math.Clamp(seconds, 1, MostSeconds);
         lock (_lock)
         {
-            if (_look is { IsCompleted: false }) return _look;
-            if (_look is { IsCompletedSuccessfully: true } && _time.GetElapsedTime(_lookedAt) < Freshness) return _look;
-            _lookedAt = _time.GetTimestamp();
+            ref (Task<ClusterOverview>? Task, long At) look = ref _looks[seconds];
+            if (look.Task is { IsCompleted: false }) return look.Task;
+            if (look.Task is { IsCompletedSuccessfully: true } && _time.GetElapsedTime(look.At) < Freshness) return look.Task;
+            look.At = _time.GetTimestamp();
             // Several requests share the survey, so it belongs to the trace of none.
-            using (ExecutionContext.SuppressFlow()) return _look = Task.Run(_make);
+            using (ExecutionContext.SuppressFlow()) return look.Task = Task.Run(() => _make(TimeSpan.FromSeconds(seconds)));
         }
     }
 
     /// <summary>Assesses the cluster from a silo; without one, only from the expected nodes' states.</summary>
     internal static async Task<ClusterOverview> AssessAsync(
-        IServiceProvider? silo, IReadOnlyList<NodeOverview> expected, string name, TimeProvider time)
+        IServiceProvider? silo, IReadOnlyList<NodeOverview> expected, string name, TimeProvider time, TimeSpan? timeout = null)
     {
         if (silo is not { } services)
         {
@@ -65,28 +69,28 @@ public sealed class ClusterObserver
         IEnumerable<NodeOverview> unlisted = services.GetRequiredService<SiloLocator>().Nodes
             .Except(expected.Select(static node => node.Name)).Select(static node => new NodeOverview(node, "", null, null, null));
         ClusterSurvey survey = new(
-            node => NodeCalls.AskNodeAsync(services, node),
-            (group, node) => NodeCalls.AskReplicaAsync(services, group, node, CancellationToken.None), time);
+            node => NodeCalls.AskNodeAsync(services, node, timeout),
+            (group, node) => NodeCalls.AskReplicaAsync(services, group, node, CancellationToken.None, timeout), time);
         ClusterReports reports = await survey
-            .CollectAsync(name.Length > 0 ? name : null, [.. expected, .. unlisted], [], AskControllerAsync(services))
+            .CollectAsync(name.Length > 0 ? name : null, [.. expected, .. unlisted], [], AskControllerAsync(services, timeout))
             .ConfigureAwait(false);
         return ClusterAssessment.Of(reports);
     }
 
     private static async Task<ClusterOverview> MakeAsync(
-        IReadOnlyList<NodeOverview> expected, IServiceProvider? silo, string name, string? cluster, TimeProvider time)
+        IReadOnlyList<NodeOverview> expected, IServiceProvider? silo, string name, string? cluster, TimeProvider time, TimeSpan timeout)
     {
         Task<IReadOnlyList<JobView>?>? jobs = silo is null ? null : ListJobsAsync(silo);
-        ClusterOverview overview = await AssessAsync(silo, expected, name, time).ConfigureAwait(false);
+        ClusterOverview overview = await AssessAsync(silo, expected, name, time, timeout).ConfigureAwait(false);
         return overview with { Cluster = cluster, Jobs = jobs is null ? null : await jobs.ConfigureAwait(false) };
     }
 
-    private static async Task<ControllerReport> AskControllerAsync(IServiceProvider silo)
+    private static async Task<ControllerReport> AskControllerAsync(IServiceProvider silo, TimeSpan? timeout)
     {
         try
         {
             NodeService? node = silo.GetRequiredService<NodeHost>().Service;
-            return await NodeCalls.AskControllerAsync(silo, node, null, default).ConfigureAwait(false);
+            return await NodeCalls.AskControllerAsync(silo, node, null, default, timeout).ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
         {

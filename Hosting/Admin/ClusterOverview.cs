@@ -118,6 +118,10 @@ public sealed record ReplicaOverview(string Node, string State, string Role, lon
     [JsonInclude]
     internal bool HasLostVote { get; init; }
 
+    /// <summary>The keys and grains that no replica can read, or null.</summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? LostKeys { get; init; }
+
     /// <summary>Whether it knows no leader, although its group has one.</summary>
     [JsonInclude]
     internal bool IsCutOff { get; init; }

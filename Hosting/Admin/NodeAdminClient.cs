@@ -31,6 +31,9 @@ public sealed class NodeAdminClient : IDisposable
         if (certificates is not null && credentials is not null) _http.DefaultRequestHeaders.Authorization = credentials.ToHeader();
     }
 
+    /// <summary>The time for which a server waits for each answer of other nodes, when it makes an overview.</summary>
+    internal int SurveySeconds { get; set; } = 1;
+
     /// <summary>The nodes and their states.</summary>
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <exception cref="ClusterException">The other side refused.</exception>
@@ -47,7 +50,8 @@ public sealed class NodeAdminClient : IDisposable
     /// <exception cref="HttpRequestException">Nothing answers there.</exception>
     public async Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken = default)
     {
-        using HttpResponseMessage response = await _http.GetAsync(StatusPage.OverviewPath, cancellationToken);
+        string path = FormattableString.Invariant($"{StatusPage.OverviewPath}?wait={SurveySeconds}");
+        using HttpResponseMessage response = await _http.GetAsync(path, cancellationToken);
         if (!response.IsSuccessStatusCode) return await ReadAsync<ClusterOverview>(response, cancellationToken);
         try
         {

@@ -62,6 +62,9 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
     public Task<OperatorReply> RemoveNode(string node) => ReplyAsync(() => ChangeListAsync(list => list.RemoveAsync(node)));
 
     /// <inheritdoc/>
+    public Task<OperatorReply> AcceptLoss(string group) => AnswerAsync(() => host.RequireService().AcceptLossAsync(group));
+
+    /// <inheritdoc/>
     public Task<OperatorReply> ListUsers() => AnswerAsync(() => Task.FromResult(new UserAdministration(host).List()));
 
     /// <inheritdoc/>
@@ -105,8 +108,9 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
     // Reads the list afterwards, so that the next command finds the change on this node.
     private async Task ChangeListAsync(Func<NodeRegistry, Task> change)
     {
-        if (host.Plan.IsEmbedded) throw Wrong("An embedded cluster has a fixed list of nodes; it gets more with Silo --nodes N.");
-        if (!host.Plan.HasPeers) throw Wrong($"{host.Name} has no peer port, so its cluster has no list of nodes. See docs/hosting.md.");
+        if (host.Plan.IsEmbedded) throw Wrong("An embedded cluster has a fixed list of nodes; it gets more with Quorleans.Silo --nodes N.");
+        if (host.Self is { Peer: 0 })
+            throw Wrong($"{host.Name} has no peer port, so its cluster has no list of nodes. See docs/hosting.md.");
         using NodeRegistry list = new(host.Peers, host.Members);
         await change(list);
         await list.ReadAsync();

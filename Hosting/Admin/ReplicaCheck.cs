@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Raft;
 using Quorleans.Grains.Sharding;
@@ -9,25 +10,31 @@ using Quorleans.Raft;
 namespace Quorleans.Hosting;
 
 /// <summary>Compares the content of all replicas once a day, on the node that leads the shard controller, and raises an alarm if they differ. As long as they do, it looks every ten minutes.</summary>
-internal static class ReplicaCheck
+internal static partial class ReplicaCheck
 {
+    /// <summary>The name of its loop.</summary>
+    public const string Name = "the comparison of replicas";
+
     private const int Looks = 30;
     private static readonly TimeSpan First = TimeSpan.FromMinutes(10), Again = TimeSpan.FromHours(1), Interval = TimeSpan.FromDays(1), Pause = TimeSpan.FromSeconds(1), CallTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Runs until it is stopped.</summary>
+    /// <summary>Creates the loop of a silo with a node.</summary>
     /// <param name="silo">The services of a silo that is up.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    public static async Task RunAsync(IServiceProvider silo, TimeProvider time, CancellationToken cancellationToken)
+    /// <param name="logger">Receives the differences, because an application may have no status page.</param>
+    public static BackgroundLoop Create(IServiceProvider silo, TimeProvider time, ILogger logger)
     {
         NodeService node = silo.GetRequiredService<NodeService>();
-        for (TimeSpan pause = First; ;)
+        // A comparison waits for each replica that does not answer.
+        return new(Name, StepAsync, time, logger) { FirstPause = First, RetryPause = First, HasLongSteps = true };
+
+        async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
         {
-            await Task.Delay(pause, time, cancellationToken).ConfigureAwait(false);
             bool leads = node.Raft is { } raft && await raft.GetStateAsync(GroupNames.Controller).ConfigureAwait(false) is { Role: RaftRole.Leader };
             // Otherwise an earlier leader's alarm would never end.
             node.Findings = leads ? await CompareAsync(silo, time, cancellationToken).ConfigureAwait(false) : [];
-            pause = PauseAfter(leads, node.Findings.Count);
+            foreach (string finding in node.Findings) LogDifference(logger, finding);
+            return PauseAfter(leads, node.Findings.Count);
         }
     }
 
@@ -88,6 +95,9 @@ internal static class ReplicaCheck
             return null;
         }
     }
+
+    [LoggerMessage(9353, LogLevel.Error, "{Finding} Keep the data directories for analysis. 'quorleans doctor' names the repair.")]
+    private static partial void LogDifference(ILogger logger, string finding);
 }
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -38,7 +39,8 @@ public static class StatusPage
         endpoints.MapGet(OverviewPath, async http =>
         {
             http.Response.Headers.CacheControl = "no-store";
-            await http.Response.WriteAsJsonAsync(await observer.LookAsync(), Json, http.RequestAborted);
+            int seconds = int.TryParse(http.Request.Query["wait"], CultureInfo.InvariantCulture, out int asked) ? asked : 1;
+            await http.Response.WriteAsJsonAsync(await observer.LookAsync(seconds), Json, http.RequestAborted);
         });
         // Not a part of the overview, whose other readers must not cause a count.
         endpoints.MapGet("/grains.json", http =>

@@ -16,7 +16,7 @@ internal static class UserApi
     /// <summary>Requires a user for all pages except those of probes. A change needs the role operate.</summary>
     public static void UseUsers(this WebApplication app, Authenticator users) => app.Use(async (http, next) =>
     {
-        string? refusal = http.Request.Path.Value is "/healthz" or "/readyz" ? null
+        string? refusal = http.Request.Path.Value is "/healthz" or "/readyz" or "/may-stop" ? null
             : await users.RefuseAsync(ClusterCredentials.ReadHeader(http.Request.Headers.Authorization), RoleOf(http.Request));
         if (refusal is null)
         {

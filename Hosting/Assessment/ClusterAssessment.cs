@@ -126,6 +126,7 @@ internal static class ClusterAssessment
         long lag = exists && leader is not null ? Math.Max(0, leader.CommitIndex - answer.AppliedIndex) : 0;
         return new ReplicaOverview(node, state, role, lag, answer.Keys, answer.LogBytes, answer.Detail)
         {
+            LostKeys = answer.Lost is { } lost ? LostKeysText.Of(lost) : null,
             HasLostVote = isListedAsVoter && own is not { IsLearner: false },
             IsCutOff = exists && hasLeader && answer.Leader is null && !answer.IsLeader,
             LoadsSnapshot = own is { SnapshotBytes: >= 0 },

@@ -68,6 +68,9 @@ internal static class GroupAlarms
                 group.Replicas.Count == 1 ? "Look at the node's log, and restart the node. If its files are damaged, restore a backup."
                     : isPiloted ? $"Look at the node's log. {Piloted}"
                     : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"),
+            _ when replica.LostKeys is { } lost => new ClusterAlarm("keys-lost", true,
+                $"{name} has lost data of which no good copy exists: {lost}. {replica.Detail}",
+                $"accept-loss {group.Name}, with --from FILE if you have a backup"),
             ReplicaFault.None or ReplicaFault.Behind when replica.Detail is { } damage => new ClusterAlarm("replica-damaged", true,
                 $"{name} serves at most its undamaged keys: {damage}", "Check the node's disk, and follow the message."),
             ReplicaFault.Behind when replica.LoadsSnapshot => new ClusterAlarm("lag", false, $"{name} loads a snapshot.", "Wait for it."),

@@ -7,28 +7,30 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
-/// <summary>The questions that the surveys of a silo send. Each one ends within <see cref="Timeout"/>.</summary>
+/// <summary>The questions that the surveys of a silo send. Each one has a timeout.</summary>
 internal static class NodeCalls
 {
-    /// <summary>The time for an answer.</summary>
+    /// <summary>The default time for an answer.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Asks a node for its report.</summary>
-    public static Task<NodeDetails> AskNodeAsync(IServiceProvider silo, string node) =>
-        Reach<INodeGrain>(silo, node, node).GetDetails().WaitAsync(Timeout);
+    public static Task<NodeDetails> AskNodeAsync(IServiceProvider silo, string node, TimeSpan? timeout = null) =>
+        Reach<INodeGrain>(silo, node, node).GetDetails().WaitAsync(timeout ?? Timeout);
 
     /// <summary>Asks a node about its replica of a group.</summary>
     public static Task<ReplicaStatus> AskReplicaAsync(
-        IServiceProvider silo, string group, string node, CancellationToken cancellationToken) =>
-        Reach<IRaftReplicaGrain>(silo, node, $"{group}/{node}").GetState().WaitAsync(Timeout, cancellationToken);
+        IServiceProvider silo, string group, string node, CancellationToken cancellationToken, TimeSpan? timeout = null) =>
+        Reach<IRaftReplicaGrain>(silo, node, $"{group}/{node}").GetState().WaitAsync(timeout ?? Timeout, cancellationToken);
 
     /// <summary>Asks the shard controller for its map. Without an answer, the last known map still names the groups.</summary>
     /// <param name="silo">The silo's services.</param>
     /// <param name="node">The silo's node, or null.</param>
     /// <param name="asked">Receives each node that is asked with its last error, or with null after its answer.</param>
     /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="timeout">The time for the answer.</param>
     public static async Task<ControllerReport> AskControllerAsync(
-        IServiceProvider silo, NodeService? node, Action<string, string?>? asked, CancellationToken cancellationToken)
+        IServiceProvider silo, NodeService? node, Action<string, string?>? asked, CancellationToken cancellationToken,
+        TimeSpan? timeout = null)
     {
         // The controller omits the map from its answer if the caller already has it.
         ShardMap? known = node is null ? null : silo.GetRequiredService<ShardingService>().Map;
@@ -37,7 +39,7 @@ internal static class NodeCalls
             // The query continues after the timeout. It then gets past a silent node, and the next query begins at the leader.
             Task<(ShardMap Map, long TimeMs)?> query =
                 silo.GetRequiredService<ControllerLink>().GetMapAsync(known, asked, cancellationToken);
-            if (await query.WaitAsync(Timeout, cancellationToken).ConfigureAwait(false) is { } answer)
+            if (await query.WaitAsync(timeout ?? Timeout, cancellationToken).ConfigureAwait(false) is { } answer)
                 return new ControllerReport(answer.Map, true);
         }
         catch (TimeoutException)

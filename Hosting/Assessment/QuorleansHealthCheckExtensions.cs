@@ -3,7 +3,7 @@ using Quorleans.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the store's health checks to an application's silo or client. See <c>docs/operations.md</c>.</summary>
+/// <summary>Adds the store's health checks to an application's silo or client. See <c>docs/monitoring.md</c>.</summary>
 public static class QuorleansHealthCheckExtensions
 {
     /// <summary>

@@ -11,21 +11,20 @@ namespace Quorleans.Hosting;
 /// <param name="logger">Receives the messages.</param>
 internal sealed class ReadinessMonitor(
     IServiceProvider services, [FromKeyedServices(StoreClock.Key)] TimeProvider time, ILogger<ReadinessMonitor> logger)
-    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
-    private readonly CancellationTokenSource _stopping = new();
-    private Task _running = Task.CompletedTask;
-    private volatile bool _hasJoined;
+    private BackgroundLoop? _loop;
+    private volatile bool _hasJoined, _isStopping;
 
     /// <summary>Whether the silo starts, runs or stops.</summary>
-    public NodeState State => _stopping.IsCancellationRequested ? NodeState.Stopping : _hasJoined ? NodeState.Running : NodeState.Starting;
+    public NodeState State => _isStopping ? NodeState.Stopping : _hasJoined ? NodeState.Running : NodeState.Starting;
 
     /// <summary>Checks the silo now, in any state.</summary>
     public Task<Readiness> CheckAsync(CancellationToken cancellationToken) => State switch
     {
         NodeState.Running => ReadinessSurvey.CheckAsync(services, judgesNode: true, cancellationToken),
-        NodeState.Starting => ReadinessSurvey.CheckStartingAsync(services.GetRequiredService<NodeHost>().Service),
+        NodeState.Starting => ReadinessSurvey.CheckStartingAsync(services.GetRequiredService<NodeHost>()),
         _ => Task.FromResult(new Readiness([], ["the silo is stopping"])),
     };
 
@@ -38,37 +37,26 @@ internal sealed class ReadinessMonitor(
         lifecycle.Subscribe("Quorleans readiness", ServiceLifecycleStage.Last, _ => Task.FromResult(_hasJoined = true), _ => EndAsync());
     }
 
-    /// <inheritdoc/>
-    public void Dispose()
-    {
-        // A host may be disposed without being stopped.
-        if (!_stopping.IsCancellationRequested) _stopping.Cancel();
-        _stopping.Dispose();
-    }
-
     private Task BeginAsync()
     {
         NodeService? node = services.GetRequiredService<NodeHost>().Service;
-        CancellationToken stopping = _stopping.Token;
-        // Runs outside of Orleans' schedulers, because it waits for the node's event loop.
-        _running = Task.Run(() => RunAsync(node, stopping), CancellationToken.None);
-        return Task.CompletedTask;
-    }
-
-    private async Task EndAsync()
-    {
-        if (!_stopping.IsCancellationRequested) await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private async Task RunAsync(NodeService? node, CancellationToken stopping)
-    {
         ReadinessLog log = new(node is null ? "This silo" : $"Node {node.Node}", time, logger);
-        while (true)
+        _loop = new("the check of readiness", StepAsync, time, logger) { FirstPause = Pause };
+        _ = _loop.RunAsync(services.GetRequiredService<BackgroundLoops>());
+        return Task.CompletedTask;
+
+        async Task<TimeSpan> StepAsync(CancellationToken stopping)
         {
-            await Task.Delay(Pause, time, stopping).ConfigureAwait(false);
             log.Record(await TryCheckAsync(stopping).ConfigureAwait(false));
+            return Pause;
         }
+    }
+
+    private Task EndAsync()
+    {
+        Task ended = _loop?.StopAsync() ?? Task.CompletedTask;
+        _isStopping = true;
+        return ended;
     }
 
     private async Task<Readiness> TryCheckAsync(CancellationToken stopping)

@@ -33,9 +33,19 @@ internal sealed class ReadinessSurvey
             return await AskStoreAsync(store.Clerk, cancellationToken).ConfigureAwait(false);
         NodeHost? own = silo.GetService<NodeHost>();
         NodeService? node = own?.Service;
-        if (own is { Opened.IsCompletedSuccessfully: false }) return await CheckStartingAsync(node).ConfigureAwait(false);
+        if (own is { Opened.IsCompletedSuccessfully: false }) return await CheckStartingAsync(own).ConfigureAwait(false);
         ClusterReports reports = await new ReadinessSurvey(silo, node, cancellationToken).CollectAsync().ConfigureAwait(false);
-        return Readiness.Of(ClusterAssessment.Of(reports), judgesNode ? node?.Node : null) with { Failures = reports.Failures };
+        Readiness verdict = Readiness.Of(ClusterAssessment.Of(reports), judgesNode ? node?.Node : null)
+            with { Failures = reports.Failures };
+        // The node serves, so it stays in its load balancer.
+        return node?.SecondStoreRisk is { } risk ? verdict with { Good = [.. verdict.Good, risk] } : verdict;
+    }
+
+    /// <summary>Checks a silo that has not joined the cluster, and names the step of its start.</summary>
+    public static async Task<Readiness> CheckStartingAsync(NodeHost host)
+    {
+        Readiness verdict = await CheckStartingAsync(host.Service).ConfigureAwait(false);
+        return verdict with { Bad = [.. verdict.Bad, host.Progress.Describe()] };
     }
 
     /// <summary>Checks a node whose silo has not joined the cluster. It is not ready; its replicas may tell why.</summary>

@@ -23,12 +23,13 @@ internal sealed partial class AutopilotService(
         Glance = TimeSpan.FromSeconds(1), RemoteRead = TimeSpan.FromSeconds(10), SwitchTimeout = TimeSpan.FromSeconds(8);
     private readonly AutopilotOptions _options = host.Plan.Autopilot;
     private readonly PlannerSettings _settings = new(host.Plan.Autopilot.Voters, (long)host.Plan.Autopilot.TimeUntilDead.TotalMilliseconds);
-    private readonly RepeatedProblem _failures = new(leastGap: TimeSpan.FromSeconds(10), time);
     private readonly Dictionary<string, RepeatedProblem> _failedSteps = [];
     private volatile Plan? _plan;
     private volatile string[] _recent = [];
     private volatile bool _isPoked;
     private long? _readAt;
+    private string[] _plannedNodes = [];
+    private TimeSpan _rest;
 
     /// <summary>Whether the autopilot is on by its option or by default, so that nobody needs to be told to switch it on.</summary>
     public bool IsWanted => _options.Enabled ?? (IsOfNewCluster && !host.Plan.IsEmbedded);
@@ -43,28 +44,14 @@ internal sealed partial class AutopilotService(
     public AutopilotStatus Describe() => Describe(_plan);
 
     /// <summary>Runs until the silo stops.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stopping)
     {
-        if (_options.Enabled == false) return;
+        if (_options.Enabled == false) return Task.CompletedTask;
         Planner planner = new(_settings);
-        while (!stopping.IsCancellationRequested)
+        return new BackgroundLoop("the autopilot", stop => StepAsync(planner, stop), time, logger)
         {
-            TimeSpan pause = Glance;
-            string[] nodes = [.. silos.Nodes];
-            try
-            {
-                pause = await RoundAsync(planner, stopping).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                planner.Interrupt();
-                _plan = null;
-                // A missing majority has alarms of its own. During a stop, the node may already be closed.
-                if (e is not ClusterException && !stopping.IsCancellationRequested && _failures.IsDue(e.Message)) LogRoundFailed(logger, e);
-            }
-
-            await RestAsync(pause, nodes, stopping).ConfigureAwait(false);
-        }
+            RetryPause = Glance, LogError = error => LogRoundFailed(logger, error),
+        }.RunAsync(loops, stopping);
     }
 
     /// <inheritdoc cref="IAutopilotGrain.Plan"/>
@@ -197,6 +184,7 @@ internal sealed partial class AutopilotService(
         return AutopilotViews.Of(reports, cluster.Removed, founders) with
         {
             Record = record, FoundersBeforeRecord = IsOfNewCluster ? null : founders,
+            GrainsFollowLeaders = StateLeaderPlacement.IsUsed(silo),
         };
     }
 
@@ -224,17 +212,29 @@ internal sealed partial class AutopilotService(
         _recent = [.. _recent.TakeLast(RecentSteps - 1), $"{now} {step.Text}"];
     }
 
-    // The pause ends early when a silo comes or goes, which this silo knows without a message.
-    private async Task RestAsync(TimeSpan pause, string[] nodes, CancellationToken stopping)
+    // The rest between two rounds ends early when a silo comes or goes, which this silo knows without a message.
+    private async Task<TimeSpan> StepAsync(Planner planner, CancellationToken stopping)
     {
-        do
+        if (_rest <= TimeSpan.Zero || _isPoked || !silos.Nodes.SequenceEqual(_plannedNodes))
         {
-            TimeSpan part = pause < Glance ? pause : Glance;
-            await Task.Delay(part, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause -= part;
+            (_rest, _isPoked, _plannedNodes) = (TimeSpan.Zero, false, [.. silos.Nodes]);
+            try
+            {
+                _rest = await RoundAsync(planner, stopping).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                planner.Interrupt();
+                _plan = null;
+                // A missing majority has alarms of its own.
+                if (e is not ClusterException) throw;
+                _rest = Glance;
+            }
         }
-        while (pause > TimeSpan.Zero && !_isPoked && !stopping.IsCancellationRequested && silos.Nodes.SequenceEqual(nodes));
-        _isPoked = false;
+
+        TimeSpan pause = _rest < Glance ? _rest : Glance;
+        _rest -= pause;
+        return pause;
     }
 
     [LoggerMessage(200, LogLevel.Information, "Autopilot: {Step}")]

@@ -71,10 +71,10 @@ internal sealed partial class BackupSchedule
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Follows the schedule until it is cancelled.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stopping)
     {
         LogScheduled(Node, _options.Interval, _options.Folder!, _options.Keep);
-        while (true) await Task.Delay(await StepAsync(stopping), _time, stopping);
+        return new BackgroundLoop("the schedule of backups", StepAsync, _time, _logger) { HasLongSteps = true }.RunAsync(loops, stopping);
     }
 
     /// <summary>Reads the record, and takes a backup if one is due for this node.</summary>
@@ -125,7 +125,7 @@ internal sealed partial class BackupSchedule
         }
         catch (Exception) when (stopping.IsCancellationRequested)
         {
-            using CancellationTokenSource limit = new(ReleaseTimeout);
+            using CancellationTokenSource limit = new(ReleaseTimeout, _time);
             await ((Task)UpdateAsync(static record => record with { Taker = null }, limit.Token))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
@@ -152,7 +152,7 @@ internal sealed partial class BackupSchedule
         try
         {
             if (!Directory.Exists(_options.Folder))
-                FileSync.SyncName(Path.TrimEndingDirectorySeparator(Directory.CreateDirectory(_options.Folder!).FullName));
+                FileSync.SyncName(Path.TrimEndingDirectorySeparator(PrivateFiles.CreateFolder(_options.Folder!).FullName));
             Delete(_folder.FindUnfinished());
             BackupSummary? summary = null;
             // A restart within a second, or a clock that was set back, gives a name again. The replacement is atomic.

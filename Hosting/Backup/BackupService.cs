@@ -64,8 +64,7 @@ internal sealed partial class BackupService(
         if (host is not { Plan.Backup: { } options, Service: { } node, Description: { } cluster }) return Task.CompletedTask;
         BackupSchedule schedule = new(services.GetRequiredService<OrleansClerk>(), options, node.Node, cluster.ClusterId, time, logger);
         (_schedule, Schedules[schedule], node.DescribeBackups) = (schedule, true, () => schedule.Status);
-        CancellationToken stopping = _stopping.Token;
-        using (ExecutionContext.SuppressFlow()) _running = Task.Run(() => schedule.RunAsync(stopping), CancellationToken.None);
+        _running = schedule.RunAsync(services.GetRequiredService<BackgroundLoops>(), _stopping.Token);
         return Task.CompletedTask;
     }
 

@@ -1,6 +1,7 @@
 namespace Quorleans.Hosting;
 
 /// <summary>A file that is written under another name and then renamed, so that a file of its own name is always complete.</summary>
+/// <remarks>Only its owner may read it, unless it replaces a file with another mode.</remarks>
 internal sealed class DurableFile
 {
     /// <summary>The text after the name of an unfinished file.</summary>
@@ -13,8 +14,13 @@ internal sealed class DurableFile
 
     /// <summary>Creates the unfinished file. The caller must call <see cref="WriteAsync"/> next.</summary>
     /// <exception cref="IOException">It cannot be created, or another process writes it.</exception>
-    public static DurableFile Begin(string path) =>
-        new(path, new FileStream(path + PartEnding, FileMode.Create, FileAccess.Write, FileShare.None));
+    public static DurableFile Begin(string path)
+    {
+        FileStream part = PrivateFiles.Open(path + PartEnding, FileMode.Create, FileAccess.Write, FileShare.None);
+        // A killed process may have left the file, with another mode.
+        PrivateFiles.Restrict(part.Name);
+        return new DurableFile(path, part);
+    }
 
     /// <summary>Writes the content, and makes content and name durable. A failure removes the unfinished file.</summary>
     /// <param name="write">Writes the content.</param>
@@ -30,6 +36,7 @@ internal sealed class DurableFile
             {
                 await write(_part).ConfigureAwait(false);
                 await _part.FlushAsync().ConfigureAwait(false);
+                PrivateFiles.KeepMode(_path, part);
                 FileSync.Sync(_part.SafeFileHandle);
             }
 

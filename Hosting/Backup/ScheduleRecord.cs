@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorleans.Hosting;
 
-/// <summary>The value of <c>$backup/CLUSTER</c>, by which the nodes agree on the next backup. See docs/on-disk-backup.md.</summary>
+/// <summary>The value of <c>$backup/CLUSTER</c>, by which nodes agree on the next backup: docs/internals/on-disk-backup.md.</summary>
 internal sealed record ScheduleRecord
 {
     /// <summary>A node that takes a backup writes the record again at this interval.</summary>

@@ -49,7 +49,7 @@ internal static class ClusterFile
     {
         try
         {
-            Directory.CreateDirectory(directory);
+            PrivateFiles.CreateFolder(directory);
             RefuseOrphans(directory, nodes);
             return CreateOn(new LocalDisk(directory), version, nodes);
         }

@@ -9,13 +9,13 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal static class SeedList
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200), ReportAgain = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Gives the client the list of all nodes, and returns the name of this process's own.</summary>
     /// <returns>Null if the list lacks the process, but it has the secret and may register itself (<see cref="NodeFinder"/>).</returns>
     /// <param name="plan">Names the seeds.</param>
     /// <param name="peers">Asks them, and receives the list.</param>
-    /// <param name="waiting">Called from time to time with the reason why there is no list.</param>
+    /// <param name="waiting">Receives the reason why there is no list.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClusterException">The list has no node for this process, or several.</exception>
@@ -28,7 +28,6 @@ internal static class SeedList
         string way = plan.Configuration.Nodes.Count == 1
             ? $"If it is this process's own node, write an address or a name into {nameof(QuorleansOptions.Nodes)} by which this machine knows itself."
             : $"If it is one of them, set {nameof(QuorleansOptions.Node)} to its name.";
-        long reportedAt = time.GetTimestamp();
         while (true)
         {
             IReadOnlyList<string> problems = await peers.FindNodesAsync(cancellationToken).ConfigureAwait(false);
@@ -38,12 +37,8 @@ internal static class SeedList
             // The name of a new container appears in the DNS some seconds after the container has started.
             if (ApplicationPlan.HasOwnNode(plan.Configuration, plan.Wanted))
                 return Choose(plan, plan.Wanted, peers, plan.Configuration, "");
-            if (time.GetElapsedTime(reportedAt) > ReportAgain)
-            {
-                waiting($"It asks {seeds} for the list of nodes, because {nameof(QuorleansOptions.Nodes)} does not name this machine, and gets no answer ({string.Join("; ", problems)}). {way}");
-                reportedAt = time.GetTimestamp();
-            }
-
+            waiting($"It asks {seeds} for the list of nodes, because {nameof(QuorleansOptions.Nodes)} does not name this machine, and gets "
+                + $"no answer ({string.Join("; ", problems)}). {way}");
             await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
         }
     }

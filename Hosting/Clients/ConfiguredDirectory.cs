@@ -79,7 +79,7 @@ internal sealed class ConfiguredDirectory : ClusterDirectory
         client.UseCluster(
             provider => new ConfiguredDirectory(
                 provider.GetRequiredService<MembersClient>(), provider.GetRequiredService<PeerClient>(), TimeProvider.System, gatewayTls),
-            configuration.Credentials is not null);
+            configuration.Credentials is not null || configuration.Secret is not null);
         services.AddSingleton(static provider => new NodeGateways(provider.GetRequiredService<GatewayClients>()));
     }
 

@@ -24,12 +24,9 @@ internal static class ApplicationPlan
         {
             IsSilo = endpoints is not null, HasApplicationTls = hasOwnTls,
         };
+        if (!options.MayCreateStore) configuration = configuration with { MayCreateStore = false };
         if (options.RaftTransport != RaftTransport.GrainCalls) configuration = configuration with { RaftTransport = options.RaftTransport };
-        if (options.Secret is { } secret)
-        {
-            configuration = configuration.WithSecret(
-                ClusterSecret.Parse(secret, $"The option {QuorleansOptions.Section}:Secret"), options.TlsMode);
-        }
+        if (options.ReadSecret(root) is { } secret) configuration = configuration.WithSecret(secret, options.TlsMode);
         else if (options.TlsMode != TlsMode.Require)
             configuration = configuration with { TlsMode = options.TlsMode, Secret = null };
 
@@ -45,26 +42,27 @@ internal static class ApplicationPlan
 
         bool looksUp = endpoints.SiloListeningEndpoint is null;
         bool joins = !string.IsNullOrEmpty(options.Join);
-        if (joins && options.Secret is null)
+        if (joins && !options.HasSecret)
         {
             throw Wrong($"{nameof(options.Join)} needs the cluster's {nameof(options.Secret)}, because a node receives all data. "
                 + "Make one with `quorleans secret new`, and give it to all processes");
         }
 
         // A process that is told its address need not ask the DNS whether the list names it.
-        bool knowsAddress = options is { Address.Length: > 0, Node: null, Secret: not null, Nodes.Count: > 0 };
+        bool knowsAddress = options is { Address.Length: > 0, Node: null, HasSecret: true, Nodes.Count: > 0 };
         string? own = !knowsAddress ? options.Node : configuration.Nodes.FirstOrDefault(node => node.Peer == options.Port
             && node.ToMember().Address.Equals(options.Address, StringComparison.OrdinalIgnoreCase))?.Name;
         if (joins || (knowsAddress ? own is null : options.Nodes.Count > 0 && !HasOwnNode(configuration, own)))
         {
             return plan with
             {
-                HasSeeds = true, Wanted = options.Node, Listening = ListeningOf(endpoints), LooksUpOwnName = looksUp,
-                Join = options.Secret is null ? null : MakeJoin(options, endpoints, configuration, configuration.Nodes, folders),
+                Mode = joins || knowsAddress ? NodeMode.Joining : NodeMode.Seeded,
+                Wanted = options.Node, Listening = ListeningOf(endpoints), LooksUpOwnName = looksUp,
+                Join = !options.HasSecret ? null : MakeJoin(options, endpoints, configuration, configuration.Nodes, folders),
             };
         }
 
-        plan = plan with { Node = Choose(own, configuration, "") };
+        plan = plan with { Node = Choose(own, configuration, ""), Mode = options.NamesCluster ? NodeMode.Listed : NodeMode.Alone };
         if (options.ClusterFile is not null) return Place(options, plan, root);
         JoinPlan? join = options.Nodes.Count > 0 ? null : MakeJoin(options, endpoints, configuration, [], folders);
         return plan with { LooksUpOwnName = looksUp, Join = join };
@@ -98,7 +96,7 @@ internal static class ApplicationPlan
             throw Wrong($"{nameof(options.Address)} is '{host}', but {problem}");
         return new JoinPlan
         {
-            Folders = folders ?? new NodeFolders(configuration.DataFolder), Seeds = seeds, SeedsAreListed = options.Nodes.Count > 0,
+            Folders = folders ?? new NodeFolders(configuration.DataFolder), Seeds = seeds,
             IsOutsideList = options is { Address.Length: > 0, Node: null, Nodes.Count: > 0 },
             Name = options.Node, Host = address?.ToString() ?? host, Port = options.Port, SetsPort = options.Sets.Port,
             Listening = address is null || endpoints.SiloListeningEndpoint is not null ? ListeningOf(endpoints) : null,

@@ -39,6 +39,9 @@ public sealed record ClusterConfiguration
     /// <summary>How a node sends Raft's messages. Nodes may differ. Default: <see cref="RaftTransport.GrainCalls"/>.</summary>
     public RaftTransport RaftTransport { get; init; }
 
+    /// <summary>See <see cref="QuorleansOptions.MayCreateStore"/>.</summary>
+    internal bool MayCreateStore { get; init; } = true;
+
     /// <summary>The options of the autopilot.</summary>
     internal AutopilotOptions Autopilot { get; init; } = new();
 

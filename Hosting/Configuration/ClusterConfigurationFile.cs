@@ -20,6 +20,7 @@ namespace Quorleans.Hosting;
 ///   "tlsMode": "require",                // "allow" and "prefer" turn TLS on in a running cluster. Default: require
 ///   "users": true,                       // clients need a name and a password, too; with TLS only. Default: false
 ///   "raftTransport": "direct",           // Raft's messages use direct connections. Default: grainCalls
+///   "mayCreateStore": false,             // after the first start: a node with an empty folder waits for the others. Default: true
 ///   "autopilot": { "enabled": true, "voters": 3, "secondsUntilDead": 300 },   // a node may also name its "zone"
 ///   "nodes": [
 ///     { "name": "n1", "address": "127.0.0.1", "silo": 11111, "gateway": 30001, "http": 8081, "peer": 8091 },   // and "data", if it differs
@@ -45,7 +46,8 @@ public static class ClusterConfigurationFile
     public static ClusterConfiguration Read(string path) => Read(path, secret: null);
 
     /// <summary>Reads a file. A <paramref name="secret"/> replaces the one that the file names, which then need not exist.</summary>
-    internal static ClusterConfiguration Read(string path, ClusterSecret? secret)
+    /// <remarks>With <paramref name="isPartial"/>, the nodes' names suffice, as for work on their folders. A missing port is 0.</remarks>
+    internal static ClusterConfiguration Read(string path, ClusterSecret? secret, bool isPartial = false)
     {
         try
         {
@@ -53,7 +55,7 @@ public static class ClusterConfigurationFile
             FileInfo file = new(path);
             if (!file.Exists) throw Wrong(path, Directory.Exists(path) ? "is a directory, not a file" : "does not exist");
             if (file.Length > MaximumBytes) throw Wrong(path, $"has {file.Length} bytes; a configuration has at most {MaximumBytes}");
-            return Parse(File.ReadAllBytes(path), file.FullName, secret);
+            return Parse(File.ReadAllBytes(path), file.FullName, secret, isPartial);
         }
         catch (Exception cause) when (cause is UnauthorizedAccessException or IOException or ArgumentException or NotSupportedException)
         {
@@ -67,7 +69,7 @@ public static class ClusterConfigurationFile
     /// <exception cref="ClusterException">As for <see cref="Read(string)"/>.</exception>
     public static ClusterConfiguration Parse(ReadOnlySpan<byte> json, string source) => Parse(json, source, secret: null);
 
-    private static ClusterConfiguration Parse(ReadOnlySpan<byte> json, string source, ClusterSecret? secret)
+    private static ClusterConfiguration Parse(ReadOnlySpan<byte> json, string source, ClusterSecret? secret, bool isPartial = false)
     {
         ConfigurationText text;
         try
@@ -79,7 +81,7 @@ public static class ClusterConfigurationFile
             throw new ClusterException(ClusterError.Configuration, $"The configuration '{source}' is wrong in line {(cause.LineNumber ?? 0) + 1}: {Explain(cause)}", cause);
         }
 
-        return Check(text, source, secret);
+        return Check(isPartial ? text with { Cluster = text.Cluster ?? "quorleans" } : text, source, secret, isPartial);
     }
 
     // The serializer's messages name our types and repeat the line. Report only the error and its position.
@@ -101,7 +103,7 @@ public static class ClusterConfigurationFile
         : message.Contains(nameof(AutopilotText), StringComparison.Ordinal) ? NamesOf<AutopilotText>()
         : FileNames;
 
-    private static ClusterConfiguration Check(ConfigurationText text, string source, ClusterSecret? given)
+    private static ClusterConfiguration Check(ConfigurationText text, string source, ClusterSecret? given, bool isPartial)
     {
         if (text.Nodes is not { Count: > 0 } nodes) throw Wrong(source, "names no nodes; \"nodes\" must be a list of at least one");
         if (nodes.Count > ClusterConfiguration.MaximumNodes) throw Wrong(source, $"names {nodes.Count} nodes; at most {ClusterConfiguration.MaximumNodes} are possible");
@@ -113,7 +115,7 @@ public static class ClusterConfigurationFile
         bool hasTls = secret is not null || text.Tls is not null;
         ConfiguredNode[] configured =
         [
-            .. nodes.Select((node, i) => Check(node, i, data, folder, source) with
+            .. nodes.Select((node, i) => Check(node, i, data, folder, source, isPartial) with
             {
                 HasTls = hasTls && mode != TlsMode.Allow, NamesData = (node.Data ?? text.Data) is not null,
             }),
@@ -139,7 +141,7 @@ public static class ClusterConfigurationFile
             Cluster = cluster, Nodes = configured, Members = members, Replicas = replicas, DataFolder = data, MaxValueBytes = maxValue,
             Tls = tls, HasUsers = text.Users ?? false, Source = source, MemoryBudgetBytes = CheckBudget(text.MemoryBudgetBytes, source),
             Secret = secret, TlsMode = mode, RaftTransport = ReadTransport(text.RaftTransport, source),
-            Autopilot = ReadAutopilot(text.Autopilot, source),
+            Autopilot = ReadAutopilot(text.Autopilot, source), MayCreateStore = text.MayCreateStore ?? true,
         };
     }
 
@@ -189,7 +191,7 @@ public static class ClusterConfigurationFile
         ? throw Wrong(source, Say($"has {bytes} as \"memoryBudgetBytes\"; it must be {MemoryBudget.LeastBytes} or more"))
         : bytes;
 
-    private static ConfiguredNode Check(NodeText node, int index, string data, string folder, string source)
+    private static ConfiguredNode Check(NodeText node, int index, string data, string folder, string source, bool isPartial)
     {
         if (node is null) throw Wrong(source, Say($"has null as node number {index + 1}"));
         string name = node.Name ?? throw Wrong(source, Say($"does not name node number {index + 1}: \"name\" is missing"));
@@ -213,6 +215,7 @@ public static class ClusterConfigurationFile
 
         int Port(int? port, string what) => port switch
         {
+            null when isPartial => 0,
             null => throw Wrong(source, $"gives node '{name}' no port \"{what}\""),
             >= 1 and <= IPEndPoint.MaxPort => port.Value,
             _ => throw Wrong(source, Say($"gives node '{name}' the port {port} as \"{what}\"; it must be 1 to 65535")),
@@ -282,7 +285,8 @@ public static class ClusterConfigurationFile
     private sealed record ConfigurationText(
         string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes,
         TlsText? Tls, bool? Users, int? MaxValueBytes, long? MemoryBudgetBytes,
-        string? SecretFile, string? SecretVariable, string? TlsMode, string? RaftTransport, AutopilotText? Autopilot);
+        string? SecretFile, string? SecretVariable, string? TlsMode, string? RaftTransport, AutopilotText? Autopilot,
+        bool? MayCreateStore);
 
     private sealed record AutopilotText(bool? Enabled, int? Voters, int? SecondsUntilDead);
 

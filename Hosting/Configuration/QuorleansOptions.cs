@@ -62,6 +62,12 @@ public sealed class QuorleansOptions
     /// </summary>
     public string? Secret { get; set; }
 
+    /// <summary>
+    /// A file with the <see cref="Secret"/>, instead of that option; during a rotation it has one on each line. It is read once, at the
+    /// start. A relative path begins at the application's content root. A secret that is plainly not random is refused. Default: null.
+    /// </summary>
+    public string? SecretFile { get; set; }
+
     /// <summary>How strictly a process with a <see cref="Secret"/> uses TLS. Default: <see cref="TlsMode.Require"/>.</summary>
     public TlsMode TlsMode { get; set; }
 
@@ -76,6 +82,12 @@ public sealed class QuorleansOptions
     /// first one in <see cref="DataDirectory"/> that has no process, or a new one.
     /// </summary>
     public string? Node { get; set; }
+
+    /// <summary>
+    /// Whether this process may create a store if its folder is empty and it finds none. With false, it waits for a node that has the
+    /// store, or fails if none can reach it. Set it to false after the first start of a cluster. Default: true.
+    /// </summary>
+    public bool MayCreateStore { get; set; } = true;
 
     /// <summary>Whether this process hosts a node. False for silos that only compute. Default: true.</summary>
     public bool StoresData { get; set; } = true;
@@ -134,6 +146,9 @@ public sealed class QuorleansOptions
     /// <summary>Whether <see cref="DataDirectory"/> and <see cref="Port"/> are set.</summary>
     internal (bool Directory, bool Port) Sets => (_dataDirectory is not null, _port is not null);
 
+    /// <summary>Whether <see cref="Secret"/> or <see cref="SecretFile"/> is set.</summary>
+    internal bool HasSecret => Secret is not null || !string.IsNullOrEmpty(SecretFile);
+
     /// <summary>Whether an option says where other nodes are.</summary>
     internal bool NamesCluster => Nodes.Count > 0 || ClusterFile is not null || Connection is not null || !string.IsNullOrEmpty(Join);
 
@@ -148,4 +163,7 @@ public sealed class QuorleansOptions
         Connection ??= new ClerkConnectionOptions();
         foreach (string gateway in gateways) Connection.Gateways.Add(gateway);
     }
+
+    /// <inheritdoc cref="ClusterSecret.FromOptions"/>
+    internal ClusterSecret? ReadSecret(string root) => ClusterSecret.FromOptions(Secret, SecretFile, root, $"The option {Section}:");
 }

@@ -12,13 +12,13 @@ namespace Quorleans.Hosting;
 /// </summary>
 /// <param name="Configuration">The cluster's nodes.</param>
 /// <param name="Node">
-/// The node that this silo hosts; null when it hosts none, or if <see cref="HasSeeds"/>. With <see cref="Join"/> it is only the first
-/// choice, and <see cref="NodeHost.Self"/> has the result.
+/// The node that this silo hosts; null when it hosts none, or must ask other nodes. With <see cref="Join"/> it is only the
+/// first choice, and <see cref="NodeHost.Self"/> has the result.
 /// </param>
 internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node)
 {
-    /// <summary>Whether the silo hosts a node that the configuration does not name. <see cref="SeedList"/> finds it.</summary>
-    public bool HasSeeds { get; init; }
+    /// <summary>The path through the start. Default: the configuration lists <see cref="Node"/>, if there is one.</summary>
+    public NodeMode Mode { get; init; } = Node is null ? NodeMode.WithoutNode : NodeMode.Listed;
 
     /// <summary>The settings of a node that may register itself; null if the node must be in a list.</summary>
     public JoinPlan? Join { get; init; }
@@ -53,10 +53,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>The description that an embedded cluster gives its nodes; null: a node finds it on its disk or on other nodes.</summary>
     public ClusterDescription? Description { get; init; }
 
-    /// <summary>Whether the host opens and closes the node. Otherwise the program registers an open <see cref="NodeService"/>.</summary>
-    public bool OpensNode { get; init; } = true;
-
-    /// <summary>See <see cref="Founding.AllowsInsecure"/>.</summary>
+    /// <summary>Whether a new cluster may have ports without TLS that other machines reach. Default: it may.</summary>
     public bool AllowsInsecure { get; init; } = true;
 
     /// <summary>The resources for tasks of MapReduce jobs; null if the node runs none.</summary>
@@ -86,13 +83,10 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
     /// <summary>Whether the silo hosts a node.</summary>
-    public bool HostsNode => Node is not null || HasSeeds;
+    public bool HostsNode => Mode != NodeMode.WithoutNode;
 
     /// <summary>Whether all nodes are in this process.</summary>
-    public bool IsEmbedded => Description is not null;
-
-    /// <summary>Whether the silo uses peer ports.</summary>
-    public bool HasPeers => Join is not null || Node is null || Configuration.Find(Node).Peer > 0;
+    public bool IsEmbedded => Mode == NodeMode.Embedded;
 
     /// <summary>The exception for wrong settings.</summary>
     /// <param name="origin">The source of the settings, such as <c>EmbeddedClusterOptions</c>.</param>
@@ -118,12 +112,21 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     {
         { IsSilo: true, TlsMode: not TlsMode.Require } =>
             $"TlsMode is {Configuration.TlsMode}, so this process accepts connections without TLS. Go on to Require.",
-        { HasApplicationTls: true, Secret: null } when HostsNode && HasPeers && Join is null =>
+        { HasApplicationTls: true, Secret: null } when Mode is NodeMode.Listed or NodeMode.Seeded =>
             "The application uses Orleans' TLS, so keys and values travel only in grain calls. But the store's peer port has no TLS: "
             + "anyone who reaches it can read and change the list of silos and nodes. "
             + $"Set {QuorleansOptions.Section}:Secret to secure it.",
         _ => null,
     };
+
+    /// <summary>The problem of a cluster without TLS, with its remedy; null if only this machine reaches the nodes.</summary>
+    /// <param name="cluster">All nodes.</param>
+    public string? DescribeInsecurity(ClusterConfiguration cluster) =>
+        cluster.Nodes.FirstOrDefault(static node => !node.IsLocal) is not { } open ? null
+        : $"The ports of node '{open.Name}' at {open.Host ?? open.Address.ToString()} have no TLS, so anyone in its network can read and "
+            + "change the data. " + (HasApplication
+                ? $"Give all processes the same {QuorleansOptions.Section}:Secret (`quorleans secret new` makes one)."
+                : "Add \"secretFile\" (`quorleans secret new` makes one) or \"tls\" to the configuration.");
 
     private IEnumerable<string> FindProblems()
     {

@@ -32,6 +32,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         if (options.Nodes is < 1 or > MaximumNodes)
             throw new ClusterException(ClusterError.InvalidOption, $"The number of nodes is {options.Nodes}; it must be 1 to {MaximumNodes}.");
         Options = options;
+        DataFolder.RefuseNodeFolder(options.DataDirectory);
         _description = ClusterFile.Read(options.DataDirectory);
         if (options.Replicas is { } replicas && (replicas < 1 || replicas > (options.Nodes ?? MaximumNodes)))
             throw new ClusterException(ClusterError.InvalidOption, $"The number of replicas is {replicas}; it must be 1 to the number of nodes, {options.Nodes ?? MaximumNodes}.");
@@ -95,7 +96,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             Replicas = [.. names.Take(_description?.Nodes.Count ?? Options.Replicas ?? DefaultReplicas)],
             MemoryBudgetBytes = Options.MemoryBudgetBytes, RaftTransport = Options.RaftTransport, Autopilot = Options.Autopilot with { },
         };
-        if (Options.Secret is { } secret) cluster = cluster.WithSecret(ClusterSecret.Parse(secret, "The option Secret"), TlsMode.Require);
+        if (ClusterSecret.FromOptions(Options.Secret, Options.SecretFile, "", "The option ") is { } secret)
+            cluster = cluster.WithSecret(secret, TlsMode.Require);
         // The nodes open at the same time, but a program's callbacks need not be thread-safe.
         Lock callback = new();
         return new SiloPlan(cluster, null)
@@ -115,7 +117,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         bool IsAmong(int port, int first) => port >= first && port < first + count;
     }
 
-    private StandaloneSilo CreateSilo(string node, Action<NodeEnd> ended) => new(_plan with { Node = node, Description = Description },
+    private StandaloneSilo CreateSilo(string node, Action<NodeEnd> ended) => new(
+        _plan with { Mode = NodeMode.Embedded, Node = node, Description = Description },
         silo => Options.ConfigureSilo?.Invoke(node, silo), ended)
     {
         Control = new NodeControl(abrupt => StopNodeAsync(node, abrupt), other => StartNodeAsync(other)),

@@ -18,7 +18,7 @@ public static class EmbeddedClusterClientExtensions
         ConfiguredDirectory.SetOptions(client);
         ClusterCertificates? certificates = cluster.Configuration.OpenCertificates(TimeProvider.System);
         ClientSecurity security = new(certificates, certificates, Credentials: null);
-        client.UseCluster(_ => new LearnedDirectory(ListGateways(cluster.MembershipTable), security), hasUser: false);
+        client.UseCluster(_ => new LearnedDirectory(ListGateways(cluster.MembershipTable), security), needsLogin: false);
         return client;
     }
 

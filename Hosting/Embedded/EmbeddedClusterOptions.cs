@@ -29,6 +29,12 @@ public sealed record EmbeddedClusterOptions
     /// </summary>
     public string? Secret { get; init; }
 
+    /// <summary>
+    /// A file with the <see cref="Secret"/>, instead of that option; see <see cref="QuorleansOptions.SecretFile"/>. A relative path begins
+    /// at the current directory. Default: null.
+    /// </summary>
+    public string? SecretFile { get; init; }
+
     /// <summary>Whether a node that Orleans evicted, because it was paused or disconnected, is restarted automatically. Default: true.</summary>
     public bool RestartEvictedNodes { get; init; } = true;
 

@@ -5,7 +5,7 @@ using Quorleans.Grains.Raft;
 namespace Quorleans.Hosting;
 
 /// <summary>A node's message to the address of another node: this cluster exists, and expects its node there.</summary>
-/// <param name="To">The expected node.</param>
+/// <param name="To">The expected node; empty if the sender does not know which node is there.</param>
 /// <param name="From">The sender, with its current address.</param>
 /// <param name="Cluster">The cluster's description.</param>
 /// <param name="Nodes">All nodes, as the sender knows them.</param>
@@ -27,42 +27,49 @@ internal sealed partial class Greeter(NodeHost host, TimeProvider time, ILogger 
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500), Timeout = TimeSpan.FromSeconds(2);
     private readonly RepeatedProblem _conflicts = new(leastGap: TimeSpan.FromMinutes(1), time);
+    private readonly Dictionary<(string, Uri), Task> _sending = [];
 
     /// <summary>Sends greetings until it is cancelled. A silent node does not delay those to the others.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public async Task RunAsync(BackgroundLoops loops, CancellationToken cancellationToken)
     {
-        Dictionary<(string, Uri), Task> sending = [];
-        while (!cancellationToken.IsCancellationRequested)
-        {
-            foreach ((string, Uri) done in sending.Where(static one => one.Value.IsCompleted).Select(static one => one.Key).ToArray())
-                sending.Remove(done);
-            foreach ((ConfiguredNode node, bool isMember) in FindReceivers())
-            {
-                if (!sending.ContainsKey((node.Name, node.PeerUri)))
-                    sending[(node.Name, node.PeerUri)] = GreetAsync(node, isMember, cancellationToken);
-            }
+        await new BackgroundLoop("the search for nodes that are down", StepAsync, time, logger) { RetryPause = Pause }
+            .RunAsync(loops, cancellationToken).ConfigureAwait(false);
+        await Task.WhenAll(_sending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
-            await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
+    {
+        KeyValuePair<(string, Uri), Task>[] ended = [.. _sending.Where(static one => one.Value.IsCompleted)];
+        foreach (((string, Uri) receiver, _) in ended) _sending.Remove(receiver);
+        foreach ((ConfiguredNode node, bool isMember) in FindReceivers())
+        {
+            if (!_sending.ContainsKey((node.Name, node.PeerUri)))
+                _sending[(node.Name, node.PeerUri)] = GreetAsync(node, isMember, cancellationToken);
         }
 
-        await Task.WhenAll(sending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // Passes a greeting's unexpected exception to the loop.
+        await Task.WhenAll(ended.Select(static one => one.Value)).ConfigureAwait(false);
+        return Pause;
     }
 
     private IEnumerable<(ConfiguredNode Node, bool IsMember)> FindReceivers()
     {
         ClusterConfiguration cluster = host.Peers.Configuration;
         string self = host.Self!.Name;
-        // A process with a store of its own may have started while its seeds were down.
-        if (cluster.Nodes.Count == 1) return host.Plan.Join?.Seeds.Select(static seed => (seed with { Name = "" }, false)) ?? [];
         // The settings of a node that has created the store alone let it create another one. It may return before Orleans misses its
         // silo, so it is greeted even while it seems to be up.
-        string? creator = cluster.Secret is not null && host.Description!.Nodes is [{ } only] ? only.Name : null;
+        string? creator = cluster is { SendsTls: true, Nodes.Count: > 1 } && host.Description!.Nodes is [{ } only] ? only.Name : null;
+        ConfiguredNode[] others = [.. cluster.Nodes.Where(node => node.Name != self)];
+        foreach (ConfiguredNode node in others.Where(node => node.Name == creator || !host.IsUp(node.Name))) yield return (node, true);
 
-        // Its machine may be replaced by one with another address, to which a seed's name leads.
-        IEnumerable<ConfiguredNode> seeds = creator is null || creator == self ? []
-            : host.Plan.Join?.Seeds.Where(static seed => seed.Host is not null).Select(seed => seed with { Name = creator }) ?? [];
-        return cluster.Nodes.Where(node => node.Name != self && (node.Name == creator || !host.IsUp(node.Name)))
-            .Concat(seeds).Select(static node => (node, true));
+        // A node that is down may be at a seed's address. A process with a store of its own may have started while its seeds were down.
+        bool missesNodes = others.Length == 0 || others.Any(node => !host.IsUp(node.Name));
+        foreach (ConfiguredNode seed in host.Plan.Join?.Seeds ?? [])
+        {
+            // The creator's machine may be replaced by one with another address, to which a seed's name leads.
+            if (creator is not null && creator != self && seed.Host is not null) yield return (seed with { Name = creator }, true);
+            else if (missesNodes && cluster.Nodes.All(node => node.PeerUri != seed.PeerUri)) yield return (seed with { Name = "" }, false);
+        }
     }
 
     private async Task GreetAsync(ConfiguredNode node, bool isMember, CancellationToken cancellationToken)

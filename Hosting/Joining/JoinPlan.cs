@@ -11,9 +11,6 @@ internal sealed record JoinPlan
     /// <summary>Peer ports of the cluster to join. Without any, the process may create a store.</summary>
     public required IReadOnlyList<ConfiguredNode> Seeds { get; init; }
 
-    /// <summary>Whether the seeds are <see cref="QuorleansOptions.Nodes"/>. The cluster's list may then have this machine.</summary>
-    public bool SeedsAreListed { get; init; }
-
     /// <summary>Whether <see cref="QuorleansOptions.Address"/> shows that the process is none of the listed hosts.</summary>
     public bool IsOutsideList { get; init; }
 
@@ -31,6 +28,15 @@ internal sealed record JoinPlan
 
     /// <summary>Whether <see cref="Port"/> was set. A port that is in use is then an error.</summary>
     public bool SetsPort { get; init; }
+
+    /// <summary>The folders with data, in the order in which a start tries to claim them.</summary>
+    public IEnumerable<string> ListCandidates()
+    {
+        if (Name is not null) return Folders.HasData(Name) ? [Name] : [];
+        // Processes that differ in their ports keep their folders.
+        string? usual = SetsPort ? Folders.ListAddresses().FirstOrDefault(saved => saved.Peer == Port)?.Name : null;
+        return Folders.ListNodes().OrderBy(node => node != usual);
+    }
 
     /// <summary>Whether a seed is this process's own address, so that the same settings serve all hosts.</summary>
     public static bool IsOwn(ConfiguredNode seed, int port, bool setsPort) =>

@@ -1,29 +1,57 @@
 using Microsoft.Extensions.Logging;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
-/// <summary>Reports node folders in this process's data directory that no process hosts, as after a start with fewer copies.</summary>
-/// <param name="folders">The data directory.</param>
-/// <param name="peers">Has the nodes of the cluster.</param>
+/// <summary>
+/// Reports node folders in this process's data directory that no process hosts. After a restart that overlapped its predecessor, this
+/// process has a new node without a vote, and the store needs the predecessor's folder. The process then ends, and its next start takes
+/// that folder.
+/// </summary>
+/// <param name="host">This node, which is open and unlisted.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives the warning.</param>
-internal sealed partial class NeighbourWatch(NodeFolders folders, PeerClient peers, TimeProvider time, ILogger logger)
+internal sealed partial class NeighbourWatch(NodeHost host, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+    private readonly NodeFolders _folders = host.Plan.Join!.Folders;
+    private readonly RepeatedProblem _log = new(leastGap: TimeSpan.Zero, time);
 
     /// <summary>Watches until it is cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(BackgroundLoops loops, CancellationToken cancellationToken) =>
+        new BackgroundLoop("the check of the data directory", StepAsync, time, logger) { FirstPause = Pause }
+            .RunAsync(loops, cancellationToken);
+
+    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
-        RepeatedProblem log = new(leastGap: TimeSpan.Zero, time);
-        while (true)
+        if (host.Peers.Configuration.Nodes.Count == 1) return Pause;
+        string[] all = [.. _folders.ListNodes().Where(node => host.Peers.TryFind(node) is not null)];
+        string idle = string.Join(", ", all.Where(node => !_folders.IsClaimed(node)));
+        if (idle.Length == 0) _log.End();
+        else if (_log.IsDue(idle)) LogIdle(logger, _folders.Path, all.Length, idle);
+        if (idle.Length > 0) await GiveWayAsync(cancellationToken).ConfigureAwait(false);
+        return Pause;
+    }
+
+    private string? FindBetterFolder() => host.Plan.Join!.ListCandidates().TakeWhile(node => node != host.Self!.Name)
+        .FirstOrDefault(node => !_folders.IsClaimed(node));
+
+    private async Task GiveWayAsync(CancellationToken cancellationToken)
+    {
+        if (FindBetterFolder() is null) return;
+        GrainInterfaces.ReplicaStatus own = await host.RequireService().DescribeAsync(GroupNames.Members).ConfigureAwait(false);
+        if (own.Members.Any(member => member.NodeId == own.NodeId && !member.IsLearner)) return;
+        try
         {
-            await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (cancellationToken.IsCancellationRequested) return;
-            if (peers.Configuration.Nodes.Count == 1) continue;
-            string[] all = [.. folders.ListNodes().Where(node => peers.TryFind(node) is not null)];
-            string idle = string.Join(", ", all.Where(node => !folders.IsClaimed(node)));
-            if (idle.Length == 0) log.End();
-            else if (log.IsDue(idle)) LogIdle(logger, folders.Path, all.Length, idle);
+            await host.Members.ReadNodesAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (ClusterException failure) when (failure.Error == ClusterError.MembersUnavailable)
+        {
+            // The read has waited for its timeout, in which the folder's process may have returned.
+            if (host.Members.IsLeaving || FindBetterFolder() is not { } needed) return;
+            host.EndProcess($"The store has no majority, and this node has no vote. No process runs '{_folders.PathOf(needed)}', as "
+                + "after a restart that overlapped the old process. Start this process again; it then takes that folder. To avoid the "
+                + "outage, stop the old process first, or run three.");
         }
     }
 

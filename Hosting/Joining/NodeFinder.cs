@@ -5,11 +5,6 @@ using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
 
-/// <summary>The node that a process hosts.</summary>
-/// <param name="Node">Its name, address and folder.</param>
-/// <param name="MayCreate">Whether it may create a store, because nothing shows that one exists.</param>
-internal sealed record FoundNode(ConfiguredNode Node, bool MayCreate);
-
 /// <summary>
 /// Finds the node of a process that no configured list names, and gives the process the list of all nodes. The first case that applies
 /// decides:
@@ -17,7 +12,7 @@ internal sealed record FoundNode(ConfiguredNode Node, bool MayCreate);
 /// <item>A folder with data has no process: this process becomes that node.</item>
 /// <item>There are seeds, or another folder has a store: a node of that cluster names and registers this one (<see cref="Admission"/>).
 /// The process waits until one answers, and never creates a store.</item>
-/// <item>Otherwise one process of the directory becomes n1, and may create the store (<see cref="Founding"/>).</item>
+/// <item>Otherwise one process of the directory becomes n1, and may create the store (<see cref="StoreDecision"/>).</item>
 /// </list>
 /// </summary>
 /// <param name="plan">The settings.</param>
@@ -25,7 +20,7 @@ internal sealed record FoundNode(ConfiguredNode Node, bool MayCreate);
 /// <param name="time">The clock.</param>
 internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider time)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200), ReportAgain = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3), JoinTimeout = TimeSpan.FromSeconds(15);
     private readonly NodeFolders _folders = plan.Folders;
     private readonly List<string> _problems = [];
@@ -33,31 +28,25 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
     private int _port;
 
     /// <summary>Claims a folder and a port, and registers the node if it is new.</summary>
-    /// <param name="waiting">Called from time to time with the reason why there is no node yet.</param>
+    /// <param name="waiting">Receives the reason why there is no node yet.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClusterException">The named node is in use, the cluster refuses, or the data is of another cluster.</exception>
-    public async Task<FoundNode> FindAsync(Action<string> waiting, CancellationToken cancellationToken)
+    public async Task<ConfiguredNode> FindAsync(Action<string> waiting, CancellationToken cancellationToken)
     {
         if (plan.Name is { } name && !_folders.TryClaim(name)) throw _folders.InUse(name);
-        long reportedAt = time.GetTimestamp();
         while (true)
         {
             _problems.Clear();
-            _used ??= ClaimUsedFolder();
-            FoundNode? found = await (_used is null ? BeginAsync(cancellationToken) : ResumeAsync(_used, cancellationToken))
+            _used ??= plan.ListCandidates().FirstOrDefault(_folders.TryClaim);
+            ConfiguredNode? found = await (_used is null ? BeginAsync(cancellationToken) : ResumeAsync(_used, cancellationToken))
                 .ConfigureAwait(false);
             if (found is not null)
             {
-                _folders.SaveAddress(found.Node.ToMember());
+                _folders.SaveAddress(found.ToMember());
                 return found;
             }
 
-            if (time.GetElapsedTime(reportedAt) > ReportAgain)
-            {
-                waiting(DescribeWait());
-                reportedAt = time.GetTimestamp();
-            }
-
+            waiting(DescribeWait());
             await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -71,15 +60,7 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
                 + "A process that joins never creates a store."
             : $"'{_folders.Path}' has folders of that cluster, so this process creates no other store.");
 
-    private string? ClaimUsedFolder()
-    {
-        if (plan.Name is { } name) return _folders.HasData(name) ? name : null;
-        // Processes that differ in their ports keep their folders.
-        string? usual = plan.SetsPort ? _folders.ListAddresses().FirstOrDefault(saved => saved.Peer == plan.Port)?.Name : null;
-        return _folders.ListNodes().OrderBy(node => node != usual).FirstOrDefault(_folders.TryClaim);
-    }
-
-    private async Task<FoundNode?> ResumeAsync(string name, CancellationToken cancellationToken)
+    private async Task<ConfiguredNode?> ResumeAsync(string name, CancellationToken cancellationToken)
     {
         ClusterDescription? own = ClusterFile.Read(_folders.PathOf(name));
         IReadOnlyList<MemberNode> kept = NodesFile.Read(_folders.PathOf(name)).Nodes;
@@ -101,7 +82,7 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
             own?.Members.Select(static node => node.Name).ToArray() ?? [name],
             own?.Nodes.Select(static node => node.Name).ToArray() ?? [name],
             [.. saved.Concat(kept).DistinctBy(static node => node.Name).Select(AddressOf)]);
-        return Use(name, all, mayCreate: false);
+        return Use(name, all);
     }
 
     // Folders of another cluster may be left over, for example after a recovery. They matter only if a process uses them.
@@ -123,10 +104,10 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
         return [.. neighbours.Where(nodes.Contains)];
     }
 
-    private async Task<FoundNode?> BeginAsync(CancellationToken cancellationToken)
+    private async Task<ConfiguredNode?> BeginAsync(CancellationToken cancellationToken)
     {
         IReadOnlyList<(string Node, ClusterDescription Cluster)> stores = _folders.ListStores();
-        if (stores.Count == 0 && plan.Seeds.Count == 0) return BeginAsFirst(mayCreate: true);
+        if (stores.Count == 0 && plan.Seeds.Count == 0) return BeginAsFirst();
         IEnumerable<MemberNode> nearby = [];
         if (stores is [var (first, cluster), ..])
         {
@@ -145,20 +126,20 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
         // The only seed is this process itself. It listens until the other nodes call it.
         return stores.Count == 0 && plan.Seeds.All(seed => JoinPlan.IsOwn(seed, plan.Port, plan.SetsPort))
             && _folders.IsFirstProcess && _folders.Ports.TryClaim(Describe(NodeFolders.FirstName, []).Address, plan.Port)
-            ? BeginAsFirst(mayCreate: false)
+            ? BeginAsFirst()
             : null;
     }
 
-    private FoundNode? BeginAsFirst(bool mayCreate)
+    private ConfiguredNode? BeginAsFirst()
     {
         string name = plan.Name ?? NodeFolders.FirstName;
         // The previous holder of the right may have created the store and ended since the last look.
         if (!_folders.TryClaimCreation() || _folders.ListStores().Count > 0 || !_folders.TryClaim(name)) return null;
         if (_port == 0) _port = ClaimPort([], isFirst: true, []);
-        return Use(name, new NodeAddresses([name], [name], []), mayCreate);
+        return Use(name, new NodeAddresses([name], [name], []));
     }
 
-    private async Task<FoundNode?> JoinAsync(IReadOnlyList<ConfiguredNode> seeds, string? name, CancellationToken cancellationToken)
+    private async Task<ConfiguredNode?> JoinAsync(IReadOnlyList<ConfiguredNode> seeds, string? name, CancellationToken cancellationToken)
     {
         int foreign = 0;
         foreach (ConfiguredNode seed in seeds)
@@ -172,7 +153,7 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
                 JoinResponse response = await peers.AskAsync<JoinResponse>(
                     seed, PeerProtocol.JoinPath, new JoinRequest(name, own.Address, own.Peer), JoinTimeout, cancellationToken)
                     .ConfigureAwait(false);
-                if (_folders.TryClaim(response.Node)) return Use(response.Node, response.Nodes, mayCreate: false);
+                if (_folders.TryClaim(response.Node)) return Use(response.Node, response.Nodes);
                 throw _folders.InUse(response.Node);
             }
             catch (PeerException refusal) when (refusal.Code is "Refused" or "Forbidden")
@@ -247,11 +228,11 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
             : node with { Address = IPAddress.Parse(plan.Host) };
     }
 
-    private FoundNode Use(string name, NodeAddresses all, bool mayCreate)
+    private ConfiguredNode Use(string name, NodeAddresses all)
     {
         ConfiguredNode self = Describe(name, all.Nodes);
         ClusterConfiguration cluster = all.ApplyTo(peers.Configuration);
         peers.Use(cluster with { Nodes = [self, .. cluster.Nodes.Where(node => node.Name != name)] });
-        return new FoundNode(self, mayCreate);
+        return self;
     }
 }

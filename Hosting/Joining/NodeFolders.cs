@@ -112,7 +112,7 @@ internal sealed class NodeFolders(string path) : IDisposable
 
             string file = PathOf($".{node.Name}{AddressSuffix}");
             byte[] text = JsonSerializer.SerializeToUtf8Bytes(new SavedAddress(node.Address, node.Peer), PeerProtocol.Json);
-            File.WriteAllBytes(file + ".tmp", text);
+            PrivateFiles.Write(file + ".tmp", text);
             File.Move(file + ".tmp", file, overwrite: true);
         }
         catch (Exception cause) when (IsDisk(cause))

@@ -47,7 +47,7 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
             throw new PeerException("Invalid", "the greeting is malformed", null, null);
         ClusterDescription? own = founding.Description;
         bool isSame = own?.ClusterId == greeting.Cluster.ClusterId;
-        bool isInvited = own is null && sender.HasTls && founding.Invite(greeting.To, greeting.From, greeting.Cluster);
+        bool isInvited = own is null && sender.HasTls && founding.Invite(greeting);
         if (isInvited || (isSame && (FollowsSenders || sender.HasTls) && greeting.From.Name != self.Name))
             peers.Meet(greeting.Nodes, FollowsSenders ? greeting.From : null);
         if (own is null || isSame || !sender.HasTls) return new GreetingResponse(false);
@@ -72,7 +72,6 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
 
     private void Retire(string address)
     {
-        Stop(Explain(self));
         try
         {
             new LocalDisk(self.Data).Replace(MarkName, System.Text.Encoding.UTF8.GetBytes(address));
@@ -81,6 +80,9 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
         {
             // After a restart, the next greeting stops the node again.
         }
+
+        // The host may end the process at once, so the mark comes first.
+        Stop(Explain(self));
     }
 
     [LoggerMessage(231, LogLevel.Critical, "Node {Node} was called by a node at {Address} that has another store with the same secret and "

@@ -1,5 +1,9 @@
+using System.Diagnostics;
+using System.Net;
+using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -7,43 +11,98 @@ using Orleans.Configuration;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Gives each of Orleans' <c>InProcessTestCluster</c>s a data directory of its own, unless one is set. In the default directory, test
-/// clusters that run side by side would join each other, and each would wait for the nodes of earlier tests.
+/// Gives each of Orleans' <c>InProcessTestCluster</c>s and each application in a <c>WebApplicationFactory</c> a temporary data directory,
+/// unless one is set. In the default directory, tests would join each other and change the developer's store. A web test also gets free
+/// ports; Orleans' test cluster chooses its own.
 /// </summary>
-/// <param name="registered">The silo's registrations. The test cluster adds its own after the application's.</param>
-/// <param name="cluster">Has the service id, which is random for each test cluster.</param>
-internal sealed class TestClusterFolder(IServiceCollection registered, IOptions<ClusterOptions> cluster)
-    : IPostConfigureOptions<QuorleansOptions>
+/// <param name="registered">The silo's registrations. Tests add their own after the application's.</param>
+/// <param name="isInFactory">Whether a <c>WebApplicationFactory</c> has called the application's entry point.</param>
+/// <param name="services">The silo's services.</param>
+internal sealed class TestClusterFolder(IServiceCollection registered, bool isInFactory, IServiceProvider services)
+    : IPostConfigureOptions<QuorleansOptions>, IConfigureOptions<EndpointOptions>, IDisposable
 {
+    private const string FactoryAssembly = "Microsoft.AspNetCore.Mvc.Testing";
     private static readonly Lazy<string> Root = new(CreateRoot);
+    private readonly PortClaims _ports = new();
+    private string? _webFolder;
+    private int[]? _free;
+
+    // For the silo, the gateway and the peer port.
+    private int[] FreePorts => _free ??= LoopbackPorts.ClaimFree(_ports, 3);
+
+    // With UseKestrel, a factory registers no server of its own.
+    private bool IsWebTest => isInFactory || registered.Any(IsTestServer);
+
+    /// <summary>Registers the settings for tests.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        bool isInFactory = AppDomain.CurrentDomain.GetAssemblies().Any(IsFactory)
+            && new StackTrace().GetFrames().Any(static frame => IsFactory(frame.GetMethod()?.Module.Assembly));
+        services.AddSingleton(provider => new TestClusterFolder(services, isInFactory, provider));
+        services.AddSingleton<IPostConfigureOptions<QuorleansOptions>>(static provider => provider.GetRequiredService<TestClusterFolder>());
+        services.AddSingleton<IConfigureOptions<EndpointOptions>>(static provider => provider.GetRequiredService<TestClusterFolder>());
+    }
 
     /// <inheritdoc/>
     public void PostConfigure(string? name, QuorleansOptions options)
     {
-        if (options is not { Sets.Directory: false, NamesCluster: false } || !registered.Any(IsTestMembership)) return;
-        string folder = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(cluster.Value.ServiceId)), 0, 8);
-        options.DataDirectory = Path.Combine(Root.Value, folder);
+        if (options is not { Sets.Directory: false, NamesCluster: false }) return;
+        if (registered.Any(IsTestMembership))
+        {
+            // The service id is random for each test cluster.
+            string id = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+            options.DataDirectory = Path.Combine(Root.Value, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, 8));
+        }
+        else if (IsWebTest)
+        {
+            options.DataDirectory = _webFolder ??= Path.Combine(Root.Value, Guid.NewGuid().ToString("n"));
+            if (!options.Sets.Port) options.Port = FreePorts[2];
+        }
     }
+
+    /// <inheritdoc/>
+    public void Configure(EndpointOptions options)
+    {
+        if (!IsWebTest || services.GetRequiredService<IOptions<QuorleansOptions>>().Value.NamesCluster) return;
+        options.AdvertisedIPAddress ??= IPAddress.Loopback;
+        if (options is { SiloPort: EndpointOptions.DEFAULT_SILO_PORT, SiloListeningEndpoint: null }) options.SiloPort = FreePorts[0];
+        if (options is { GatewayPort: EndpointOptions.DEFAULT_GATEWAY_PORT, GatewayListeningEndpoint: null })
+            options.GatewayPort = FreePorts[1];
+    }
+
+    /// <summary>Deletes the store of a web test. The node was created after this object, so it is closed already.</summary>
+    public void Dispose()
+    {
+        _ports.Dispose();
+        if (Interlocked.Exchange(ref _webFolder, null) is { } folder) Delete(folder);
+    }
+
+    private static bool IsFactory(Assembly? assembly) => assembly?.GetName().Name == FactoryAssembly;
+
+    private static bool IsTestServer(ServiceDescriptor service) => service.ServiceType == typeof(IServer) && !service.IsKeyedService
+        && service.ImplementationType?.Assembly.GetName().Name == "Microsoft.AspNetCore.TestHost";
 
     private static bool IsTestMembership(ServiceDescriptor service) =>
         service.ServiceType == typeof(IMembershipTable) && !service.IsKeyedService
         && service.ImplementationInstance?.GetType().Assembly.GetName().Name == "Orleans.TestingHost";
 
-    // The data outlives the silos, because a test may restart all of them.
+    // The data of a test cluster outlives its silos, because a test may restart all of them.
     private static string CreateRoot()
     {
-        DirectoryInfo root = Directory.CreateTempSubdirectory("quorleans-tests-");
-        AppDomain.CurrentDomain.ProcessExit += (_, _) =>
+        string root = Directory.CreateTempSubdirectory("quorleans-tests-").FullName;
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => Delete(root);
+        return root;
+    }
+
+    private static void Delete(string folder)
+    {
+        try
         {
-            try
-            {
-                root.Delete(recursive: true);
-            }
-            catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
-            {
-                // A silo was not stopped, and still writes there.
-            }
-        };
-        return root.FullName;
+            Directory.Delete(folder, recursive: true);
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            // A silo was not stopped and still writes there, or has never started.
+        }
     }
 }

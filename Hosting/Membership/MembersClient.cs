@@ -73,23 +73,32 @@ public sealed class MembersClient(PeerClient peers, TimeProvider time)
     /// <param name="node">The node.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ClusterException">No node answered for the group in time.</exception>
-    internal async Task RetireSilosAsync(string node, CancellationToken cancellationToken)
+    internal Task RetireSilosAsync(string node, CancellationToken cancellationToken) =>
+        RetireAsync(row => row.Node == node, cancellationToken);
+
+    /// <summary>Declares the silos dead whose rows meet a condition, each by compare-and-set.</summary>
+    /// <exception cref="ClusterException">No node answered for the group in time.</exception>
+    internal async Task RetireAsync(Func<MembersRow, bool> condition, CancellationToken cancellationToken)
     {
         while (true)
         {
             (MembersAnswer table, long now) = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
             // After a conflict, the table is read again.
-            if (Retirement(node, table, now) is not { } retirement) return;
+            if (Retirement(condition, table, now) is not { } retirement) return;
             await ExecuteAsync(retirement, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>The command that declares a node's first living silo dead; null if it has none.</summary>
-    internal static UpdateRow? Retirement(string node, MembersAnswer table, long now) => table.Rows.FirstOrDefault(row => row.Node == node && row.Status != MembersRow.Dead) is not { } silo ? null : new UpdateRow
-    {
-        Request = Guid.NewGuid(), TableEtag = table.Etag, TableVersion = table.Version + 1, RowEtag = silo.Etag, Silo = silo.Silo, Node = node,
-        Status = MembersRow.Dead, AliveAgeMs = Math.Max(0, now - silo.AliveMs), SignAgeMs = Math.Max(0, now - silo.SignMs), Entry = silo.Entry,
-    };
+    internal static UpdateRow? Retirement(string node, MembersAnswer table, long now) => Retirement(row => row.Node == node, table, now);
+
+    private static UpdateRow? Retirement(Func<MembersRow, bool> condition, MembersAnswer table, long now) =>
+        table.Rows.FirstOrDefault(row => condition(row) && row.Status != MembersRow.Dead) is not { } silo ? null : new UpdateRow
+        {
+            Request = Guid.NewGuid(), TableEtag = table.Etag, TableVersion = table.Version + 1, RowEtag = silo.Etag, Silo = silo.Silo,
+            Node = silo.Node, Status = MembersRow.Dead, AliveAgeMs = Math.Max(0, now - silo.AliveMs),
+            SignAgeMs = Math.Max(0, now - silo.SignMs), Entry = silo.Entry,
+        };
 
     /// <summary>Records that this silo is stopping. Requests then have a timeout of half a second.</summary>
     public void Leave() => (IsLeaving, Timeout) = (true, FarewellTimeout);

@@ -18,7 +18,7 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
     // A linearizable read costs messages between the group's nodes, so it is not done in every round.
     private const int RoundsPerQuery = 5;
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
-    private long _kept;
+    private long _kept, _rounds;
 
     /// <summary>Whether the file contains all nodes, and not only changes. The configuration of a node that starts from seeds lacks the others.</summary>
     public bool KeepsAll { get; init; }
@@ -77,26 +77,10 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
         }
     }
 
-    /// <summary>Updates the list until the node is removed.</summary>
-    /// <param name="cancellationToken">Ends the updates.</param>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        for (int round = 0; !peers.Configuration.Removed.Contains(self.Name); round++)
-        {
-            await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
-            try
-            {
-                // Read the local replica first. Its leader may know nodes that this node cannot reach yet.
-                if (local() is { } known) await LearnAsync(known).ConfigureAwait(false);
-                if (local() is null || round % RoundsPerQuery == 0) await LearnAsync(await members.ReadNodesAsync(cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
-                await LearnUsersAsync(cancellationToken).ConfigureAwait(false);
-            }
-            catch (ClusterException)
-            {
-                // The group has no majority. Keep the known list.
-            }
-        }
-    }
+    /// <summary>Creates the loop that updates the list until the node is removed.</summary>
+    /// <param name="removed">Called once, after the node's removal.</param>
+    public BackgroundLoop CreateLoop(Action removed) =>
+        new("the update of the list of nodes", stop => StepAsync(removed, stop), time, logger) { FirstPause = Pause };
 
     /// <summary>Reads the users immediately after a change on this node. The other nodes read them within a second.</summary>
     public async Task LearnUsersAsync(CancellationToken cancellationToken)
@@ -107,6 +91,26 @@ internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers
         // All nodes must have the secret before the first user exists, which makes it necessary.
         await members.ExecuteAsync(new KeepSecret(RandomNumberGenerator.GetBytes(32)), cancellationToken).ConfigureAwait(false);
         users.Learn(await members.ReadUsersAsync(cancellationToken).ConfigureAwait(false));
+    }
+
+    private async Task<TimeSpan> StepAsync(Action removed, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // Read the local replica first. Its leader may know nodes that this node cannot reach yet.
+            if (local() is { } known) await LearnAsync(known).ConfigureAwait(false);
+            if (_rounds++ % RoundsPerQuery == 0 || local() is null)
+                await LearnAsync(await members.ReadNodesAsync(cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+            await LearnUsersAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (ClusterException)
+        {
+            // The group has no majority. Keep the known list.
+        }
+
+        if (!peers.Configuration.Removed.Contains(self.Name)) return Pause;
+        removed();
+        return Timeout.InfiniteTimeSpan;
     }
 
     private async Task LearnAsync(NodesAnswer nodes)

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Quorleans.Hosting;
 
 /// <summary>
@@ -7,12 +9,13 @@ namespace Quorleans.Hosting;
 /// <param name="plan">Says whether the process needs it.</param>
 /// <param name="peers">Receives the list.</param>
 /// <param name="members">Reads the list.</param>
-internal sealed class NodeListReader(SiloPlan plan, PeerClient peers, MembersClient members)
-    : ILifecycleParticipant<ISiloLifecycle>, ILifecycleParticipant<IClusterClientLifecycle>, IDisposable
+/// <param name="loops">The host's loops.</param>
+/// <param name="logger">Receives errors.</param>
+internal sealed class NodeListReader(
+    SiloPlan plan, PeerClient peers, MembersClient members, BackgroundLoops loops, ILogger<NodeListReader> logger)
+    : ILifecycleParticipant<ISiloLifecycle>, ILifecycleParticipant<IClusterClientLifecycle>
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
-    private readonly CancellationTokenSource _stopping = new();
-    private Task _reading = Task.CompletedTask;
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle) => Subscribe(lifecycle);
@@ -20,46 +23,30 @@ internal sealed class NodeListReader(SiloPlan plan, PeerClient peers, MembersCli
     /// <inheritdoc/>
     public void Participate(IClusterClientLifecycle lifecycle) => Subscribe(lifecycle);
 
-    /// <inheritdoc/>
-    public void Dispose()
-    {
-        // A host may be disposed without being stopped.
-        if (!_stopping.IsCancellationRequested) _stopping.Cancel();
-        _stopping.Dispose();
-    }
-
     private void Subscribe(ILifecycleObservable lifecycle)
     {
         if (plan.HostsNode || plan.Connection is not null) return;
-        lifecycle.Subscribe(nameof(NodeListReader), ServiceLifecycleStage.Active, _ => BeginAsync(), _ => EndAsync());
-    }
+        BackgroundLoop loop = new("the update of the list of nodes", StepAsync, TimeProvider.System, logger) { FirstPause = Pause };
+        lifecycle.Subscribe(nameof(NodeListReader), ServiceLifecycleStage.Active, _ => StartAsync(), _ => loop.StopAsync());
 
-    private Task BeginAsync()
-    {
-        CancellationToken stopping = _stopping.Token;
-        _reading = Task.Run(() => ReadAsync(stopping), CancellationToken.None);
-        return Task.CompletedTask;
-    }
-
-    private async Task EndAsync()
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private async Task ReadAsync(CancellationToken cancellationToken)
-    {
-        while (true)
+        Task StartAsync()
         {
-            await Task.Delay(Pause, TimeProvider.System, cancellationToken).ConfigureAwait(false);
-            try
-            {
-                peers.Learn(await members.ReadNodesAsync(cancellationToken).ConfigureAwait(false));
-            }
-            catch (ClusterException)
-            {
-                // The group has no majority. Keep the known list.
-            }
+            _ = loop.RunAsync(loops);
+            return Task.CompletedTask;
         }
+    }
+
+    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            peers.Learn(await members.ReadNodesAsync(cancellationToken).ConfigureAwait(false));
+        }
+        catch (ClusterException)
+        {
+            // The group has no majority. Keep the known list.
+        }
+
+        return Pause;
     }
 }

@@ -10,12 +10,11 @@ namespace Quorleans.Hosting;
 
 // The node's part in the life cycle of its silo:
 //
-//   start   the node opens, unless the caller has done that; grain calls carry its messages
-//           the silo joins                                                                     Orleans
-//           shard migrations, the cluster version, the list of nodes, the autopilot and tasks of jobs run
+//   start   see NodeHost.Start.cs
 //   stop    leaderships move to other nodes
 //           these services and clients' watches end
 //           the silo leaves                                                                    Orleans
+//           an application's node serves the silos that stop with it                           GracefulStop
 //           the log closes
 internal sealed partial class NodeHost
 {
@@ -23,11 +22,14 @@ internal sealed partial class NodeHost
     public const int OpenStage = ServiceLifecycleStage.RuntimeInitialize - 2;
 
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly List<Task> _loops = [];
     private volatile SiloLocator? _silos;
-    private Task _following = Task.CompletedTask, _piloting = Task.CompletedTask;
 
     /// <summary>Completes when the silo has begun to start, and can use the store.</summary>
     public Task Opened => _opened.Task;
+
+    /// <summary>The silos that have told this node that they stop.</summary>
+    public StopNotices StopNotices { get; } = new(TimeProvider.System);
 
     private IEnumerable<string> InitialNodes => Description?.Nodes.Select(static node => node.Name) ?? [];
 
@@ -72,7 +74,7 @@ internal sealed partial class NodeHost
 
     private void Participate(ISiloLifecycle lifecycle, IServiceProvider silo)
     {
-        lifecycle.Subscribe("Quorleans store", OpenStage, start => AttachAsync(silo, start), _ => CloseAsync());
+        lifecycle.Subscribe("Quorleans store", OpenStage, start => JoinSiloAsync(silo, start), _ => CloseAsync());
         if (!Plan.HostsNode) return;
         const int active = ServiceLifecycleStage.Active;
         lifecycle.Subscribe("Quorleans services", active, start => StartServicesAsync(silo, start), stop => StopServicesAsync(silo, stop));
@@ -80,67 +82,21 @@ internal sealed partial class NodeHost
             stop => stop.IsCancellationRequested ? Task.CompletedTask : RequireService().HandOverAsync(IsUp));
     }
 
-    private async Task AttachAsync(IServiceProvider silo, CancellationToken cancellationToken)
-    {
-        if (Plan.OpensNode) await PrepareToJoinAsync(cancellationToken).ConfigureAwait(false);
-        else _service = silo.GetRequiredService<NodeService>();
-        // Orleans reads the membership table only once, and ends the silo if that fails.
-        if (Plan.Connection is not null && silo.GetRequiredService<ClerkConnection>().Clerk is { } store)
-            await StoreReader.WaitAsync(store, OnWaiting, cancellationToken).ConfigureAwait(false);
-        // Orleans has fixed the silo's start time before the wait, and a clock that was corrected makes it older still.
-        int generation = silo.GetRequiredService<ILocalSiloDetails>().SiloAddress.Generation;
-        bool hasOthers = Plan.HasPeers && !Plan.IsEmbedded && !(IsUnlisted && Peers.Configuration.Nodes.Count == 1);
-        if (hasOthers && SiloAddress.AllocateNewGeneration() - generation is > SiloClock.Tolerance and int age)
-        {
-            throw new ClusterException(ClusterError.WrongState, $"{Name} could join only now, {age / 60} minutes after the start of this "
-                + "silo. Orleans would take it for dead. Start the process again.");
-        }
-
-        SiloLocator silos = _silos = silo.GetRequiredService<SiloLocator>();
-        _transport.ConnectGrains(silo.GetRequiredService<IGrainFactory>(), silos);
-        _opened.TrySetResult();
-    }
-
-    private async Task StartServicesAsync(IServiceProvider silo, CancellationToken cancellationToken)
-    {
-        if (Plan.HasPeers && _follower is { } follower) _following = FollowAsync(follower);
-        await silo.GetRequiredService<ShardingService>().StartAsync().ConfigureAwait(false);
-        await silo.GetRequiredService<VersionService>().StartAsync().ConfigureAwait(false);
-        if (HasTable) StartAutopilot(silo.GetRequiredService<AutopilotService>());
-        if (Plan.MapReduce is not null) await silo.GetRequiredService<TrackerService>().StartAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    private void StartAutopilot(AutopilotService autopilot)
-    {
-        RequireService().DescribeAutopilot = autopilot.Describe;
-        // Runs outside of Orleans' schedulers, because it waits for the node's event loop.
-        _piloting = Task.Run(() => autopilot.RunAsync(_stopping.Token), CancellationToken.None);
-    }
+    // Orleans delivers no grain call to a stopping silo. A node whose silo is still starting sends nothing, and so cannot be elected.
+    private bool LacksGrainCalls(string node) => Members.IsLeaving || (!IsUp(node) && Self is { } self && IsUp(self.Name));
 
     private async Task StopServicesAsync(IServiceProvider silo, CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         // A node that the caller has opened may outlive this silo.
-        if (Plan.OpensNode) Service?.EndWatches();
+        if (Mode != NodeMode.CallerOpened) Service?.EndWatches();
         if (Plan.MapReduce is not null) await silo.GetRequiredService<TrackerService>().StopAsync(cancellationToken).ConfigureAwait(false);
         await silo.GetRequiredService<VersionService>().StopAsync().ConfigureAwait(false);
         await silo.GetRequiredService<ShardingService>().StopAsync().ConfigureAwait(false);
-        await _following.ConfigureAwait(false);
-        await _piloting.ConfigureAwait(false);
+        await Task.WhenAll(_loops).ConfigureAwait(false);
     }
 
-    private async Task FollowAsync(NodeFollower follower)
-    {
-        try
-        {
-            await follower.RunAsync(_stopping.Token).ConfigureAwait(false);
-            Ended?.Invoke(new NodeEnd(NodeState.Removed, NodeRegistry.WasRemoved(Self!.Name).Message));
-        }
-        catch (OperationCanceledException)
-        {
-            // The silo stops.
-        }
-    }
+    private void OnRemoved() => Ended?.Invoke(new NodeEnd(NodeState.Removed, NodeRegistry.WasRemoved(Self!.Name).Message));
 
     // The host may be older than the silo's services, so it cannot take them in its constructor.
     private sealed class SiloParticipant(NodeHost host, IServiceProvider silo) : ILifecycleParticipant<ISiloLifecycle>

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using Quorleans.Grains.Raft;
-using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
 
@@ -55,7 +54,8 @@ public sealed class NodeProcess : IAsyncDisposable
     internal UserAdministration UserAdministration => new(_silo.Node);
 
     /// <summary>Its current activity.</summary>
-    public NodeStatus Status => _status is { State: NodeState.Starting } status ? status with { Detail = _silo.Node.Waiting } : _status;
+    public NodeStatus Status =>
+        _status is { State: NodeState.Starting } status ? status with { Detail = _silo.Node.Progress.Describe() } : _status;
 
     /// <summary>The services of its silo; waits until that is built.</summary>
     public IServiceProvider Services => _silo.Services;
@@ -84,7 +84,6 @@ public sealed class NodeProcess : IAsyncDisposable
             await _silo.Node.PrepareToJoinAsync(either.Token).ConfigureAwait(false);
             await JoinAsync(either.Token).ConfigureAwait(false);
             SetState(NodeState.Running);
-            _ = ReplicaCheck.RunAsync(Services, TimeProvider.System, _stopping.Token);
         }
         catch (Exception cause)
         {
@@ -92,11 +91,6 @@ public sealed class NodeProcess : IAsyncDisposable
             throw;
         }
     }
-
-    /// <summary>Changes the users, and follows the change.</summary>
-    /// <exception cref="ClusterException">The maximum number of users is reached, or no node answers for the group.</exception>
-    internal Task ChangeUsersAsync(MembersCommand change, CancellationToken cancellationToken) =>
-        UserAdministration.ChangeAsync(change, cancellationToken);
 
     /// <summary>Stops it.</summary>
     /// <param name="cancellationToken">Makes a graceful stop abrupt.</param>
@@ -161,4 +155,8 @@ public sealed class NodeProcess : IAsyncDisposable
 /// <param name="State"><see cref="NodeState.Stopped"/>, <see cref="NodeState.Evicted"/>, <see cref="NodeState.Removed"/>, or <see cref="NodeState.Failed"/> if its disk failed.</param>
 /// <param name="Reason">The reason, for messages.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeEnd(NodeState State, string Reason);
+public sealed record NodeEnd(NodeState State, string Reason)
+{
+    /// <summary>Whether the disk works, but the process must not continue with this node.</summary>
+    internal bool EndsProcess { get; init; }
+}

@@ -106,6 +106,20 @@ internal static class SurvivorRecovery
         if (offline.Recovery is { Corruption: null, Groups.Count: 0 }) (identity with { ClusterId = description.ClusterId }).Write(directory.Disk);
     }
 
+    /// <summary>The name of the node whose data a folder has; null if it has none.</summary>
+    /// <exception cref="ClusterException">The node's identity is unreadable or damaged.</exception>
+    public static string? NodeOf(string folder)
+    {
+        try
+        {
+            return NodeDirectory.Peek(folder)?.Node;
+        }
+        catch (Exception cause) when (cause is NodeDirectoryException or DiskException)
+        {
+            throw new ClusterException(ClusterError.DataDirectory, cause.Message, cause);
+        }
+    }
+
     private static Membership MembersOf(RecoveredGroup group)
     {
         LogEntry last = group.Entries.LastOrDefault(static entry => entry.Kind == EntryKind.Configuration);

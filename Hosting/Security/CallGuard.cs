@@ -51,8 +51,8 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
     /// <summary>The response to a batch that the user may not submit.</summary>
     internal static SubmitReply Forbid(string reason) => new(OutcomeStatus.Invalid, default) { Error = reason, IsForbidden = true };
 
-    // Clients repeat calls that end with an exception. So the refusal is an answer if the answer's type can contain one.
-    private static object Refuse(IIncomingGrainCallContext context, string refusal)
+    /// <summary>Makes the response to a refused call, or throws if it cannot hold a refusal. Clients repeat calls that throw.</summary>
+    internal static object Refuse(IIncomingGrainCallContext context, string refusal)
     {
         Type answer = context.InterfaceMethod.ReturnType;
         SubmitReply reply = Forbid(refusal);

@@ -2,11 +2,12 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Quorleans.Grains;
 
 namespace Quorleans.Hosting;
 
 /// <summary>TLS on the connections of a silo: to and from other silos, and from clients.</summary>
-internal static class OrleansTls
+internal static partial class OrleansTls
 {
     /// <summary>Whether the application has called Orleans' <c>UseTls</c> for its silo or client.</summary>
     public static bool IsApplications(IServiceProvider services) =>
@@ -18,6 +19,7 @@ internal static class OrleansTls
     /// </summary>
     public static void AddOrleansTls(this IServiceCollection services)
     {
+        services.AddSingleton<SecretGuard>().AddSingleton<IClientGuard>(static provider => provider.GetRequiredService<SecretGuard>());
         services.AddOptions<SiloConnectionOptions>().Configure<IServiceProvider>(static (options, provider) =>
         {
             if (Find(provider) is not { } certificates) return;
@@ -30,10 +32,15 @@ internal static class OrleansTls
     private static ClusterCertificates? Find(IServiceProvider services)
     {
         if (services.GetRequiredService<PeerClient>().Certificates is not { } certificates) return null;
-        certificates.Refusals.Logger ??= services.GetRequiredService<ILogger<ClusterCertificates>>();
+        ILogger logger = services.GetRequiredService<ILogger<ClusterCertificates>>();
+        certificates.ReportTo(logger);
+        if (services.GetRequiredService<SecretGuard>().Warning is { } warning) LogOpenTls(logger, warning);
         return IsApplications(services) ? null : certificates;
     }
 
     private static void Accept(IConnectionBuilder port, ClusterCertificates certificates, bool isForClients) =>
         port.UseTlsGate(certificates, () => port.UseServerTls(ClientTls.MakeOptions(certificates, isForClients)));
+
+    [LoggerMessage(9201, LogLevel.Warning, "{Problem}")]
+    private static partial void LogOpenTls(ILogger logger, string problem);
 }

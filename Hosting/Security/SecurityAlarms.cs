@@ -1,6 +1,6 @@
 namespace Quorleans.Hosting;
 
-/// <summary>The alarms about certificates and users.</summary>
+/// <summary>The alarms about certificates, secrets and users.</summary>
 internal static class SecurityAlarms
 {
     // Tools that renew certificates usually do so 30 days before the end.
@@ -12,6 +12,15 @@ internal static class SecurityAlarms
         if (node.Details is { CertificateExpiresMs: { } expires, ClockMs: var now }
             && FindExpiry($"The certificate of node {node.Name}", FromMs(expires), FromMs(now)) is { } alarm)
             yield return alarm;
+
+        string[] weak = [.. overview.Nodes.Where(static other => other.Details is { HasWeakSecret: true }).Select(static one => one.Name)];
+        if (weak.FirstOrDefault() == node.Name)
+        {
+            yield return new ClusterAlarm(
+                "weak-secret", false,
+                $"The secret of {string.Join(", ", weak)} is not random. Anyone who guesses it can read and change all data.",
+                ClusterSecret.HowToRotate);
+        }
 
         // All nodes have the same users, so only the first one reports.
         if (overview.Nodes.FirstOrDefault(static other => other.Details is { LacksUsers: true })?.Name == node.Name)

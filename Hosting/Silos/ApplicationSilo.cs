@@ -6,27 +6,22 @@ using Quorleans.Grains.Placement;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Calls <see cref="NodeHost"/> in an application's silo. That silo has a name of its own, so the membership table says which node it
-/// hosts. It may have no status page, and outlives its node, so problems go to the log.
+/// Connects a node to an application's silo. That silo has a name of its own, so the membership table says which node it
+/// hosts. It may have no status page, so problems go to the log.
 /// </summary>
 internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IServiceProvider services, ILogger<NodeHost> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan MinReadPause = TimeSpan.FromMilliseconds(50), MaxReadPause = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan GrowthPause = TimeSpan.FromSeconds(2);
     private readonly CancellationTokenSource _stopping = new();
-    private Task _watching = Task.CompletedTask;
-    private volatile bool _isSuperseded;
     private int _isReading;
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (host.Plan.Connection is null) nodes.Missing = ReadTable;
-        if (!host.Plan.HostsNode) return;
-        (host.Ended, host.Superseded) = (OnEnded, OnSuperseded);
-        lifecycle.Subscribe("Quorleans store", NodeHost.OpenStage - 1, OpenAsync);
-        lifecycle.Subscribe("Quorleans checks", NodeHost.OpenStage + 1, CheckAsync, _ => StopWatchingAsync());
+        host.Ended = OnEnded;
+        lifecycle.Subscribe("Quorleans nodes", NodeHost.OpenStage + 1, static _ => Task.CompletedTask, _ => _stopping.CancelAsync());
     }
 
     /// <inheritdoc/>
@@ -36,54 +31,12 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         _stopping.Dispose();
     }
 
-    private async Task OpenAsync(CancellationToken cancellationToken)
+    /// <summary>Records which node this silo hosts.</summary>
+    public async Task RegisterAsync(CancellationToken cancellationToken)
     {
-        SiloPlan plan = host.Plan;
-        foreach (string ignored in plan.Ignored) LogProblem(logger, ignored);
-        if (plan.HasPeers && plan.Join is not { Seeds.Count: 0 }) KeepThreadsReady(plan.SpareThreads);
-        if (plan.Configuration.Source.Length == 0) DataFolder.Create(plan.Configuration.DataFolder);
-        await host.OpenAsync(cancellationToken).ConfigureAwait(false);
-        // Without other nodes, the membership table would never answer.
-        if (host.Peers.Configuration.Nodes.Count == 1 && host.Service?.Problem is { } problem)
-            throw new ClusterException(ClusterError.DataDirectory, problem);
-        if (plan.Configuration.Source.Length > 0) return;
-        CancellationToken stopping = _stopping.Token;
-        _watching = Task.Run(() => WatchAsync(stopping), CancellationToken.None);
-        if (!host.IsUnlisted || plan.Join!.Seeds.Count > 0 || host.Peers.Configuration.Nodes.Count > 1) return;
-        if (plan.Configuration.SendsTls) LogJoinAddress(logger, host.Self!.Name, host.Self.PeerUri.Authority);
-        if (host.Service!.IsNew && Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null) LogLonePod(logger);
-    }
-
-    private async Task WatchAsync(CancellationToken cancellationToken)
-    {
-        TimeProvider time = TimeProvider.System;
-        List<Task> watches = [new Greeter(host, time, logger).RunAsync(cancellationToken)];
-        if (host.IsUnlisted) watches.Add(new NeighbourWatch(host.Plan.Join!.Folders, host.Peers, time, logger).RunAsync(cancellationToken));
-        while (host.Peers.Configuration.Nodes.Count == 1 && !cancellationToken.IsCancellationRequested)
-            await Task.Delay(GrowthPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!cancellationToken.IsCancellationRequested) KeepThreadsReady(host.Plan.SpareThreads);
-        await Task.WhenAll(watches).ConfigureAwait(false);
-    }
-
-    private async Task StopWatchingAsync()
-    {
-        if (!_stopping.IsCancellationRequested) await _stopping.CancelAsync().ConfigureAwait(false);
-        await _watching.ConfigureAwait(false);
-    }
-
-    private async Task CheckAsync(CancellationToken cancellationToken)
-    {
-        ConfiguredNode self = host.Self!;
-        SiloAddress silo = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        nodes.Learn([new(silo, self.Name)]);
+        nodes.Learn([new(services.GetRequiredService<ILocalSiloDetails>().SiloAddress, host.Self!.Name)]);
         if (services.GetRequiredService<IMembershipTable>() is not RaftMembershipTable)
             await PublishNodeAsync(cancellationToken).ConfigureAwait(false);
-        if (!services.GetRequiredService<AutopilotService>().IsWanted
-            && await SingleCopies.DescribeAsync(host.RequireService(), host.Peers.Configuration).ConfigureAwait(false) is { } copies)
-            LogProblem(logger, copies);
-        if (!host.Plan.HasPeers) return;
-        if (await AnnouncedAddress.FindProblemAsync(self, silo.Endpoint.Address, cancellationToken).ConfigureAwait(false) is { } address)
-            LogProblem(logger, address);
     }
 
     // Orleans uses another provider's table, as in its test clusters. The store's own table must still say which node this silo hosts.
@@ -106,28 +59,18 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         }
     }
 
-    private static void KeepThreadsReady(int spare)
-    {
-        ThreadPool.GetMinThreads(out int workers, out int completions);
-        int wanted = Environment.ProcessorCount + spare;
-        if (spare > 0 && workers < wanted) ThreadPool.SetMinThreads(wanted, completions);
-    }
-
-    // The application must end, too: its grains would go on serving the states that they have read from this store.
-    private void OnSuperseded(string reason)
-    {
-        _isSuperseded = true;
-        host.Kill();
-        LogSecondStore(logger, host.Name, reason);
-        Environment.ExitCode = 1;
-        _ = Task.Run(() => services.GetService<IHostApplicationLifetime>()?.StopApplication());
-    }
-
     private void OnEnded(NodeEnd end)
     {
-        if (_isSuperseded) return;
         if (end.State == NodeState.Removed) LogRemoved(logger, host.Self!.Name);
-        else LogDiskFailed(logger, host.Name, end.Reason);
+        else
+        {
+            // The grains of a second store would go on serving its states. After a failed write or sync, only a restart brings the node
+            // back.
+            if (end.EndsProcess) LogEndsApplication(logger, host.Name, end.Reason);
+            else LogDiskFailed(logger, host.Name, end.Reason);
+            Environment.ExitCode = 1;
+            _ = Task.Run(() => services.GetService<IHostApplicationLifetime>()?.StopApplication());
+        }
     }
 
     // Silos tell each other about a new one by gossip, which does not say what node it hosts. The table does.
@@ -169,21 +112,10 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         + "its data directory can be deleted after the process has ended.")]
     private static partial void LogRemoved(ILogger logger, string node);
 
-    [LoggerMessage(53, LogLevel.Critical, "{Node} stopped, and its silo continues without it: {Reason} "
+    [LoggerMessage(53, LogLevel.Critical, "{Node} has failed, and stops the application: {Reason} "
         + "Check the disk, then start the process again.")]
     private static partial void LogDiskFailed(ILogger logger, string node, string reason);
 
     [LoggerMessage(233, LogLevel.Critical, "{Node} stops the application: {Reason}")]
-    private static partial void LogSecondStore(ILogger logger, string node, string reason);
-
-    [LoggerMessage(234, LogLevel.Information, "Node {Node} has the only copy of the data. Further processes join it with the same secret "
-        + "and Orleans:Quorleans:Join={Address}")]
-    private static partial void LogJoinAddress(ILogger logger, string node, string address);
-
-    [LoggerMessage(235, LogLevel.Warning, "This pod has created a store of its own, because its settings name no other node. Further "
-        + "replicas would each create another one. Use a StatefulSet, and list its first three pods in Orleans:Quorleans:Nodes.")]
-    private static partial void LogLonePod(ILogger logger);
-
-    [LoggerMessage(54, LogLevel.Warning, "{Problem}")]
-    private static partial void LogProblem(ILogger logger, string problem);
+    private static partial void LogEndsApplication(ILogger logger, string node, string reason);
 }

@@ -9,6 +9,7 @@ using Orleans.LeaseProviders;
 using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Storage;
+using Quorleans;
 using Quorleans.Clerk;
 using Quorleans.Grains.Placement;
 using Quorleans.Hosting;
@@ -64,16 +65,34 @@ public static class QuorleansHostingExtensions
         services.AddSingleton(static provider => ApplicationPlan.MakeFolders(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetService<IHostEnvironment>()));
         services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
-        services.AddSingleton<IPostConfigureOptions<QuorleansOptions>>(
-            provider => new TestClusterFolder(services, provider.GetRequiredService<IOptions<ClusterOptions>>()));
+        TestClusterFolder.AddTo(services);
         services.AddSingleton<NodeHost>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
+        services.AddSingleton<ApplicationSilo>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ApplicationSilo>());
         AddNode(silo);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SplitStoreWarning>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeListReader>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GracefulStop>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OutageSweep>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, MessageLimitWarning>();
+        return silo;
+    }
+
+    /// <summary>
+    /// Lets Orleans evict a frozen or disconnected silo after four seconds of silence, instead of a minute, so that its grains come back on
+    /// the other silos. Call it on all silos. An evicted process ends, so each needs a supervisor that restarts it.
+    /// </summary>
+    /// <remarks>
+    /// It sets the probes and heartbeats in <see cref="ClusterMembershipOptions"/>, and the pause before a reconnection.
+    /// Later settings take precedence. A longer pause, as at a breakpoint, evicts the silo, too.
+    /// </remarks>
+    public static ISiloBuilder UseQuorleansFailureDetection(this ISiloBuilder silo)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        silo.SetFailureDetection(longestProbe: TimeSpan.FromSeconds(2));
         return silo;
     }
 
@@ -86,8 +105,8 @@ public static class QuorleansHostingExtensions
         if (!AddStore(services, client.Configuration, configure, isSilo: false)) return client;
         services.AddSingleton<SiloNodes>();
         services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, NodeListReader>();
-        client.UseCluster(
-            static provider => new ApplicationDirectory(FindTable(provider), provider), ClusterCredentials.FromEnvironment() is not null);
+        // The secret and UseTls are not known yet.
+        client.UseCluster(static provider => new ApplicationDirectory(FindTable(provider), provider), needsLogin: true);
         services.TryAddSingleton<IClerk>(static provider => provider.GetService<ClerkConnection>()?.Clerk ?? provider.GetRequiredService<OrleansClerk>());
         services.AddStoreClients(static provider => provider.GetRequiredService<IOptions<ClerkOptions>>().Value);
         return client;
@@ -140,6 +159,7 @@ public static class QuorleansHostingExtensions
     internal static void AddPlannedServices(IServiceCollection services)
     {
         HostStore.Mark(services);
+        services.TryAddSingleton<BackgroundLoops>();
         services.AddOptions<ClerkOptions>().PostConfigure<SiloPlan>(static (clerk, plan) =>
         {
             if (plan.Configuration.Source.Length > 0) clerk.Limits = plan.Configuration.Limits;

@@ -35,7 +35,7 @@ public static class QuorleansSiloExtensions
         };
         SiloPlan plan = new SiloPlan(new ClusterConfiguration { Cluster = "", Nodes = [self], Members = [], Replicas = [] }, node.Name)
         {
-            OpensNode = false, MapReduce = node.MapReduce ?? new MapReduceShare(new MapReduceOptions()),
+            Mode = NodeMode.CallerOpened, MapReduce = node.MapReduce ?? new MapReduceShare(new MapReduceOptions()),
         }.Validate(nameof(NodeOptions));
         silo.SetStoreOptions(node);
         silo.Services.AddSingleton(node).AddSingleton(services =>
@@ -66,14 +66,9 @@ public static class QuorleansSiloExtensions
             options.GatewayPort = node.GatewayPort;
             if (node.GatewayListeningAddress is { } address) options.GatewayListeningEndpoint = new(address, node.GatewayPort);
         });
-        silo.Configure<ClusterMembershipOptions>(SetLiveness);
+        silo.SetFailureDetection(longestProbe: null);
+        silo.Configure<ClusterMembershipOptions>(static options => options.MaxJoinAttemptTime = TimeSpan.FromSeconds(60));
         silo.Configure<SiloMessagingOptions>(SetMessaging);
-        silo.Configure<ConnectionOptions>(options =>
-        {
-            // Reconnect to a restarted peer soon.
-            options.ConnectionRetryDelay = TimeSpan.FromMilliseconds(200);
-            options.OpenConnectionTimeout = TimeSpan.FromSeconds(2);
-        });
         SetIdlePace(silo);
     }
 
@@ -82,6 +77,7 @@ public static class QuorleansSiloExtensions
     {
         silo.Services.TryAddSingleton(TimeProvider.System);
         silo.Services.TryAddKeyedSingleton(StoreClock.Key, TimeProvider.System);
+        silo.Services.AddSingleton(static services => services.GetRequiredService<NodeHost>().Loops);
         silo.Services.AddSingleton(NodeHost.Participant);
         silo.Services.AddSingleton<IHomeNode, HomeNode>();
         silo.Services.AddSingleton(static services => services.GetRequiredService<NodeHost>().ConnectToController(services));
@@ -96,22 +92,33 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static services => services.GetRequiredService<ReadinessMonitor>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupService>();
+        RefusedClients.AddTo(silo.Services);
         silo.Services.AddJobs();
         silo.AddNodePlacement();
+        StateLeaderPlacement.AddTo(silo.Services);
+        silo.Services.AddSingleton<Providers.Streams.Appending.IAppenderDirectory, AppenderDirectory>();
     }
 
-    // Raft's own timers detect a dead leader. These settings decide how long the addresses of a dead silo remain in use: about 8 s for a paused process. Two votes are
-    // needed, so that a single silo with a problem cannot evict the others.
-    private static void SetLiveness(ClusterMembershipOptions options)
+    /// <summary>Decides how long the addresses of a dead silo remain in use. Raft's own timers detect a dead leader.</summary>
+    /// <param name="silo">The silo's builder.</param>
+    /// <param name="longestProbe">
+    /// The longest timeout of a probe; null for Orleans' 4 s. Orleans evicts no silo that has sent a message within twice this time.
+    /// </param>
+    internal static void SetFailureDetection(this ISiloBuilder silo, TimeSpan? longestProbe)
     {
-        options.ProbeTimeout = TimeSpan.FromSeconds(1);
-        // Orleans adapts the interval to the round trips. Its lower limit would double the number of probes.
-        options.MinProbeTimeout = options.ProbeTimeout;
-        options.NumMissedProbesLimit = 2;
-        options.NumVotesForDeathDeclaration = 2;
-        options.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-        options.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(2);
-        options.MaxJoinAttemptTime = TimeSpan.FromSeconds(60);
+        silo.Configure<ClusterMembershipOptions>(options =>
+        {
+            // Orleans adapts the interval to the round trips. Its lower limit would double the number of probes.
+            options.MinProbeTimeout = options.ProbeTimeout = TimeSpan.FromSeconds(1);
+            if (longestProbe is { } longest) options.MaxProbeTimeout = longest;
+            options.NumMissedProbesLimit = 2;
+            // A single silo with a problem must not evict the others.
+            options.NumVotesForDeathDeclaration = 2;
+            options.TableRefreshTimeout = TimeSpan.FromSeconds(5);
+            options.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(2);
+        });
+        // Reconnect to a restarted peer soon.
+        silo.Configure<ConnectionOptions>(static options => options.ConnectionRetryDelay = TimeSpan.FromMilliseconds(200));
     }
 
     // Periodic work of Orleans that a store does not need every second: each round wakes threads on all silos.

@@ -65,11 +65,12 @@ internal sealed class StandaloneSilo : IAsyncDisposable
     {
         await Node.PrepareToJoinAsync(cancellationToken).ConfigureAwait(false);
         IHost host = await _host.Value.ConfigureAwait(false);
-        // The first release runs only in such silos, and only until the cluster version rises.
+        // The first release has no cluster versions. It runs only in such silos, and only until the cluster version rises.
         if (Node.Service is { ClusterVersion: KeyValue.ClusterFormats.First })
         {
-            host.Services.GetRequiredService<PlacementName>().IsOfFirstRelease =
-                await FirstRelease.RunsElsewhereAsync(_options.Name, Node.Peers, cancellationToken).ConfigureAwait(false);
+            StoreSurvey nodes = await FoundingReport.CollectAsync(Node.Peers, Node.Peers.Configuration.Nodes, cancellationToken)
+                .ConfigureAwait(false);
+            host.Services.GetRequiredService<PlacementName>().IsOfFirstRelease = nodes.Reports.Any(static node => node.Version == 0);
         }
 
         (Table, _tracker) = (host.Services.GetRequiredService<RaftMembershipTable>(), host.Services.GetRequiredService<TrackerService>());

@@ -12,7 +12,7 @@ namespace Quorleans.Hosting;
 /// Sends a node's Raft messages. Snapshots and joins are rare and large, so they never use a direct connection.
 /// <code>
 /// members        a direct connection, else HTTP/2. Orleans sends no message before it has this group's table
-/// other groups   grain calls. With RaftTransport.Direct a direct connection, else grain calls
+/// other groups   grain calls. With RaftTransport.Direct, and for a node that outlives its silo, a direct connection, else grain calls
 /// </code>
 /// </summary>
 /// <param name="peers">Has the addresses of the nodes, the certificates and the <see cref="RaftTransport"/>.</param>
@@ -26,6 +26,9 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
         peers, peers.Refusals, mostDoublings: 0, (target, cancellation) => ConnectAsync(target, peers.ClusterId!.Value, cancellation));
 
     private volatile Silo? _silo;
+
+    /// <summary>Returns whether a node may serve although grain calls between it and this node fail; null if none does.</summary>
+    public Func<string, bool>? LacksGrainCalls { get; init; }
 
     /// <summary>Opens a direct connection for Raft's messages.</summary>
     /// <param name="target">The node.</param>
@@ -57,7 +60,8 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame)
     {
         bool isMembers = group.Name == GroupNames.Members;
-        bool fits = kind is not (MessageKind.InstallSnapshot or MessageKind.Join) && frame.Length < DirectConnection.MaximumBytes;
+        bool fits = kind is not (MessageKind.InstallSnapshot or MessageKind.Join or MessageKind.Repair)
+            && frame.Length < DirectConnection.MaximumBytes;
         if (fits && (isMembers || IsDirect(to.Node)) && Find(to.Node) is { } connection) return connection.SendAsync(frame);
         if (isMembers) return PostAsync(to.Node, frame);
         return _silo?.Grains.SendAsync(group, to, kind, frame) ?? NotUp<byte[]>(to.Node);
@@ -74,7 +78,7 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     private static Task<T> NotUp<T>(string node) => Task.FromException<T>(NodeUnavailableException.NodeIsNotUp(node, node));
 
     // A node without an active silo must not lead another group than members, because clients could not reach it by grain calls.
-    private bool IsDirect(string node) => _isDirect && _silo?.AreSilosUp(node) == true;
+    private bool IsDirect(string node) => (_isDirect && _silo?.AreSilosUp(node) == true) || LacksGrainCalls?.Invoke(node) == true;
 
     private OutgoingConnection? Find(string node) => peers.ClusterId is null ? null : _connections.Find(node);
 

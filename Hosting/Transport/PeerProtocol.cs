@@ -35,6 +35,9 @@ internal static class PeerProtocol
     public const string JoinPath = "/cluster/join";
     public const string GreetingPath = "/cluster/greeting";
 
+    /// <summary>POST: a <see cref="StopNotice"/>. The response is <c>true</c>.</summary>
+    public const string StoppingPath = "/cluster/stopping";
+
     /// <summary>The maximum size of a request or an answer in bytes. An AppendEntries or a snapshot's chunk has slightly more than 1 MiB.</summary>
     public const int MaximumBytes = 4 << 20;
 

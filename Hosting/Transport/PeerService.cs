@@ -27,6 +27,9 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
     /// <summary>Checks the users; null if the cluster has none.</summary>
     public Authenticator? Users { get; init; }
 
+    /// <summary>Receives the notices of stopping silos; null if this node takes none.</summary>
+    public StopNotices? StopNotices { get; init; }
+
     /// <summary>Registers nodes that join; null if this node does not.</summary>
     public Admission? Admission { get; init; }
 
@@ -53,6 +56,7 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
             PeerProtocol.AddressesPath when !isPost => Answer(NodeAddresses.Of(peers.Configuration)),
             PeerProtocol.FoundingPath when !isPost => Answer(founding.Report()),
             PeerProtocol.FoundingPath => await PrepareAsync(query).ConfigureAwait(false),
+            PeerProtocol.StoppingPath when isPost && StopNotices is { } notices => Answer(notices.Receive(Read<StopNotice>(body))),
             PeerProtocol.JoinPath when isPost && Admission is { } admission =>
                 Answer(await admission.AdmitAsync(Read<JoinRequest>(body), sender).ConfigureAwait(false)),
             PeerProtocol.GreetingPath when isPost && Reception is { } reception =>

@@ -15,6 +15,9 @@ internal sealed record ClusterView
     /// <summary>The replicated record.</summary>
     public AutopilotRecord Record { get; init; } = AutopilotRecord.Empty;
 
+    /// <summary>Whether grains are placed beside their leaders, so that a node that leads no data would get none of them.</summary>
+    public bool GrainsFollowLeaders { get; init; }
+
     /// <summary>The group whose leader runs the planner.</summary>
     public string HomeGroup { get; init; } = "";
 

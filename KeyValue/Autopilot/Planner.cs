@@ -1,7 +1,8 @@
 namespace Quorleans.KeyValue.Autopilot;
 
 /// <summary>
-/// Maps views of a cluster to the next steps; docs/autopilot.md has the rules. It is deterministic, and remembers only durations. A new
+/// Maps views of a cluster to the next steps; docs/internals/autopilot.md has the rules.
+/// It is deterministic, and remembers only durations. A new
 /// planner begins them at zero, which delays steps and never causes one. Not thread-safe.
 /// </summary>
 /// <param name="settings">The target and the times.</param>

@@ -24,14 +24,14 @@ internal sealed partial class Round
     }
 
     // With as many groups as nodes, each node holds a like share of the data and leads one group. Several groups on the same nodes are
-    // slower than one, so a cluster without spare nodes keeps its single group.
+    // slower than one, so a cluster without spare nodes keeps its single group, unless that would put all grains on one silo.
     private CreateGroups? PlanGroups()
     {
         if (_view.Shards is not { } shards || Record.Has(MarkKind.Shards)) return null;
         NodeView[] nodes = [.. _view.Nodes.Where(node => TakesLoad(node) && shards.Nodes.Contains((node.Name, node.Disk)))];
         int[] gids = [.. _view.Groups.Where(static group => group.HoldsData).Select(static group => group.Gid)];
         int lacking = Math.Min(nodes.Length, shards.Count / LeastShardsPerGroup) - gids.Length;
-        if (nodes.Length <= _settings.Voters || lacking <= 0) return null;
+        if (nodes.Length < _settings.Voters + (_view.GrainsFollowLeaders ? 0 : 1) || lacking <= 0) return null;
         Dictionary<string, int> load = nodes.ToDictionary(static node => node.Name, node => LoadOf(node.Name));
         List<(int, IReadOnlyList<string>)> groups = [];
         for (int gid = Math.Max(PlannerSettings.FirstGid, gids.DefaultIfEmpty().Max() + 1); groups.Count < lacking; gid++)

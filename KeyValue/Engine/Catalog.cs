@@ -11,7 +11,7 @@ internal sealed class Catalog : ISnapshotFiles
 {
     private readonly StoreFiles _files;
     private volatile Run? _verified;
-    private int _references = 1;
+    private int _references = 1, _repeats;
     private long? _mergeReserve;
 
     /// <summary>Creates a catalog with one reference, and adds a reference to each run.</summary>
@@ -51,6 +51,9 @@ internal sealed class Catalog : ISnapshotFiles
 
     /// <inheritdoc/>
     public long Length { get; }
+
+    /// <inheritdoc/>
+    public bool IsDamaged => Array.Exists(Sets, static set => set.Damage is not null);
 
     /// <summary>The log index as of which a shard's runs have its items; -1 if they mean nothing.</summary>
     public long IndexOf(int shard) => Indexes?[shard] ?? Index;
@@ -97,7 +100,8 @@ internal sealed class Catalog : ISnapshotFiles
         try
         {
             // The follower would refuse a damaged run again and again. This replica must notice that the damage is its own.
-            if (offset == 0 && _verified != run) RunScrub.Verify(run);
+            // A long check outlasts the first chunk's timeout, so only some repetitions of that chunk cause another.
+            if (offset == 0 && (_verified != run || ++_repeats % 4 == 0)) RunScrub.Verify(run);
             byte[] bytes = new byte[Math.Min(mostBytes, run.Info.Length - offset)];
             run.ReadBytes(offset, bytes);
             _verified = offset + bytes.Length < run.Info.Length ? run : null;

@@ -13,6 +13,7 @@ internal sealed class Checkpoint : ICheckpoint
 {
     private readonly StoreFiles _files;
     private readonly long _index;
+    private readonly RunFormat _format;
     private readonly Part[] _parts;
     private readonly Catalog? _before;
     private readonly StatePin _pin;
@@ -26,7 +27,7 @@ internal sealed class Checkpoint : ICheckpoint
         StoreState state = files.Store.State;
         (_files, _index, _clone, _pin) = (files, index, state.Clone(), files.Store.Pin());
         _before = (Catalog?)files.Current?.Retain();
-        _backlogs = new BacklogFiles(files);
+        (_backlogs, _format) = (new BacklogFiles(files), files.Format);
         _parts = new Part[state.Shards.Length];
         for (int i = 0; i < _parts.Length; i++)
         {
@@ -34,6 +35,7 @@ internal sealed class Checkpoint : ICheckpoint
             Shard shard = state.DataOf(i);
             bool continues = shard.Keys > 0 && _before is not null && shard.Stored == _before.Sets[i];
             if (mayRewrite && IsMostlyChanged(shard)) continues = false;
+            if (!shard.IsPartial && shard.Stored?.Damage is not null) continues = false;
             _parts[i] = new Part(shard, shard.BeginCheckpoint(), continues);
         }
     }
@@ -43,7 +45,7 @@ internal sealed class Checkpoint : ICheckpoint
     {
         StoreState state = _clone ?? throw new ObjectDisposedException(nameof(Checkpoint));
         _backlogs.Write(cancellationToken);
-        using (var output = new RunOutput(_files, _files.Engine.FileBytes))
+        using (var output = new RunOutput(_files, _files.Engine.FileBytes, _format))
         {
             var lastKeys = new byte[]?[_parts.Length];
             for (int i = 0; i < _parts.Length; i++) lastKeys[i] = Write(i, state.DataOf(i), output, cancellationToken);
@@ -91,8 +93,10 @@ internal sealed class Checkpoint : ICheckpoint
         {
             if (_parts[i].Continues && current!.Sets[i] is var merged && merged != _before!.Sets[i])
             {
-                Run[] runs = _parts[i].Run is { } run ? [run, .. merged.Runs] : merged.Runs;
-                sets[i] = new RunSet(_files, runs, merged.BaseIndex, sets[i].LiveBytes, sets[i].HighestKey) { Sums = sets[i].Sums };
+                RunSet own = sets[i];
+                sets[i] = _parts[i].Run is { } run
+                    ? new RunSet(_files, [run, .. merged.Runs], merged.BaseIndex, own.LiveBytes, own.HighestKey) { Sums = own.Sums }
+                    : merged;
             }
 
             _parts[i].Shard.CompleteCheckpoint(sets[i]);

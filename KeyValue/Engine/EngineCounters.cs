@@ -30,6 +30,9 @@ internal sealed class EngineCounters
     /// <summary>The reads that met damage.</summary>
     public Counter DamagedReads { get; } = new();
 
+    /// <summary>The damaged shards that were written again from good copies.</summary>
+    public Counter Repairs { get; } = new();
+
     internal sealed class Counter
     {
         private long _value;

@@ -7,7 +7,8 @@ namespace Quorleans.KeyValue.Engine;
 
 /// <summary>
 /// Receives the runs of a leader's manifest that this replica lacks. If its own runs of a shard are as of an index from the leader's
-/// <see cref="RunSet.BaseIndex"/> on, it takes only the runs that end later, and puts them on top. Otherwise it takes all of them.
+/// <see cref="RunSet.BaseIndex"/> on, it takes only the runs that end later, and puts them on top. Otherwise it takes all of them,
+/// and also if its own are damaged.
 /// </summary>
 internal sealed class IncomingRuns : IIncomingFiles
 {
@@ -16,6 +17,7 @@ internal sealed class IncomingRuns : IIncomingFiles
     private readonly long _index;
     private readonly ShardRuns[] _shards;
     private readonly Catalog? _own;
+    private readonly bool[] _isIntact; // by shard, as of the beginning
     private readonly RunOutput _output;
     private readonly List<(long Offset, RunInfo Info)> _wanted = [];
     private readonly int[] _firstWanted; // by shard, and one more for the end
@@ -27,6 +29,7 @@ internal sealed class IncomingRuns : IIncomingFiles
     public IncomingRuns(StoreFiles files, StoreState state, (long Index, ShardRuns[] Shards) leader, Catalog? own)
     {
         (_files, _state, _index, _shards, _own) = (files, state, leader.Index, leader.Shards, own);
+        _isIntact = Array.ConvertAll(own?.Sets ?? [], static set => set.Damage is null);
         _firstWanted = new int[_shards.Length + 1];
         for (int i = 0; i < _shards.Length; i++)
         {
@@ -112,7 +115,8 @@ internal sealed class IncomingRuns : IIncomingFiles
         _own?.Dispose();
     }
 
-    private bool Keeps(int shard) => _own is not null && _own.IndexOf(shard) >= _shards[shard].BaseIndex && _own.IndexOf(shard) <= _index;
+    private bool Keeps(int shard) =>
+        _own is not null && _isIntact[shard] && _own.IndexOf(shard) >= _shards[shard].BaseIndex && _own.IndexOf(shard) <= _index;
 
     private RunSet Assemble(int shard)
     {

@@ -8,7 +8,8 @@ namespace Quorleans.KeyValue.Engine;
 /// </summary>
 /// <param name="files">The store's files.</param>
 /// <param name="fileBytes">The size at which a file is full.</param>
-internal sealed class RunOutput(StoreFiles files, long fileBytes) : IDisposable
+/// <param name="format">The format of the runs, except for copies.</param>
+internal sealed class RunOutput(StoreFiles files, long fileBytes, RunFormat format = RunFormat.Plain) : IDisposable
 {
     private readonly List<Run> _durable = [];
     private RunFileWriter? _writer;
@@ -21,7 +22,7 @@ internal sealed class RunOutput(StoreFiles files, long fileBytes) : IDisposable
     public RunFileWriter Next(long bytes)
     {
         if (_writer?.Length + bytes > fileBytes) Commit();
-        return _writer ??= files.Engine.Runs.Create(files.Owner);
+        return _writer ??= files.Engine.Runs.Create(files.Owner, format);
     }
 
     /// <summary>Makes all runs so far durable.</summary>

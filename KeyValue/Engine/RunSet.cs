@@ -12,7 +12,9 @@ namespace Quorleans.KeyValue.Engine;
 internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long liveBytes, byte[] highestKey) : StoredItems
 {
     // Skipping a mark takes about as long as merging this many bytes. A few skipped marks are not worth a merge of any size.
-    private const int BytesPerMark = 64, LeastSkippedMarks = 100_000;
+    private const int BytesPerMark = 64, LeastSkippedMarks = 10_000;
+
+    private readonly KeyGaps _gaps = new();
 
     /// <summary>Creates the set that a manifest describes.</summary>
     public RunSet(StoreFiles files, ShardRuns shard, Run[] runs)
@@ -35,10 +37,13 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
     /// <inheritdoc/>
     public override byte[] HighestKey => highestKey;
 
-    /// <summary>Whether scans have spent more time on the marks of removed keys than a whole merge needs to drop them.</summary>
+    /// <inheritdoc/>
+    public override RunDamagedException? Damage => Array.Find(runs, static run => run.Damage is not null)?.Damage;
+
+    /// <summary>Whether the scans so far, and one more, spend more time on removed keys than a whole merge needs to drop them.</summary>
     public bool HasCostlyMarks =>
-        runs is [.., { SkippedMarks: >= LeastSkippedMarks and var skipped }] && Array.Exists(runs, static run => run.Info.Marks > 0)
-        && skipped * BytesPerMark >= runs.Sum(static run => run.Info.Length);
+        runs.Sum(static run => run.Info.Marks) is > 0 and var marks
+        && marks + runs[^1].SkippedMarks >= Math.Max(LeastSkippedMarks, liveBytes / BytesPerMark);
 
     /// <summary>Estimates the length of a run with only the live items.</summary>
     public long EstimateLiveLength()
@@ -46,6 +51,9 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
         double length = runs.Sum(static run => run.Info.Length), bytes = runs.Sum(static run => run.Info.Bytes);
         return (long)(1.25 * liveBytes * length / Math.Max(1, bytes));
     }
+
+    /// <inheritdoc/>
+    public override bool IsDamage(Exception failure) => files.Repairs.IsDamage(failure);
 
     /// <inheritdoc/>
     public override Item Find(ReadOnlySpan<byte> key, int mostValueBytes)
@@ -66,19 +74,21 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
     }
 
     /// <inheritdoc/>
-    public override StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default) =>
-        Start(RunCursor.Forward(runs, key, inclusive), range);
+    public override StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default, Shard? reader = null) =>
+        Start(range.Intersect(new KeyRange(inclusive ? key.ToArray() : After(key), default)), isReverse: false, reader);
 
     /// <inheritdoc/>
-    public override StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default) =>
-        Start(RunCursor.Backward(runs, bound), range);
+    public override StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default, Shard? reader = null) =>
+        Start(range.Intersect(new KeyRange(default, bound.ToArray())), isReverse: true, reader);
 
     /// <inheritdoc/>
     public override IDisposable Retain() => new Catalog(files, [this], 0);
 
-    private Cursor Start(RunCursor source, KeyRange range)
+    private static byte[] After(ReadOnlySpan<byte> key) => [.. key, 0];
+
+    private Cursor Start(KeyRange range, bool isReverse, Shard? reader)
     {
-        var cursor = new Cursor(files, runs, source, range);
+        var cursor = new Cursor(files, this, range, isReverse, reader);
         try
         {
             cursor.Move();
@@ -91,30 +101,31 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
         }
     }
 
-    private sealed class Cursor(StoreFiles files, Run[] runs, RunCursor source, KeyRange range) : StoredCursor
+    private sealed class Cursor(StoreFiles files, RunSet set, KeyRange range, bool isReverse, Shard? reader) : StoredCursor
     {
+        // A jump costs more than skipping fewer entries.
+        private const int LeastGapEntries = 8;
+
+        private readonly long _revision = reader?.CommonRevision ?? 0;
+        private RunCursor? _source;
         private byte[]? _key, _value;
 
         public override bool IsEnd => _key is null;
 
         public override Slice Key => Slice.Of(_key!);
 
-        public override int Length => source.Length;
+        public override int Length => _source!.Length;
 
-        public override long Version => source.Version;
+        public override long Version => _source!.Version;
 
-        public override Item Item => new() { Buffer = _value ??= ReadValue(), Length = source.Length, Version = source.Version };
+        public override Item Item => new() { Buffer = _value ??= ReadValue(), Length = Length, Version = Version };
 
         public override void Move()
         {
             EventLoop.RequireOutside();
             try
             {
-                long marks = 0;
-                bool exists;
-                while ((exists = source.MoveNext()) && source.IsMark && range.Contains(source.Key)) marks++;
-                if (marks > 0) runs[^1].CountSkipped(marks);
-                (_key, _value) = (exists && !source.IsMark ? source.Key.ToArray() : null, null);
+                (_key, _value) = (FindNext(), null);
             }
             catch (RunDamagedException e)
             {
@@ -123,13 +134,54 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
             }
         }
 
-        public override void Dispose() => source.Dispose();
+        public override void Dispose() => _source?.Dispose();
+
+        /// <summary>Finds the next key that is not removed, and records the gap before it.</summary>
+        private byte[]? FindNext()
+        {
+            long skipped = 0, revision = 0;
+            byte[]? next = null;
+            if (_source is null) OpenBeyond(set._gaps.Find((isReverse ? range.To : range.From).Span, isReverse, _revision), ref revision);
+            while (_source is not null && _source.MoveNext())
+            {
+                if ((_source.IsMark ? 0 : reader?.RemovalOf(_source.Key)) is not { } removal)
+                {
+                    next = _source.Key.ToArray();
+                    break;
+                }
+
+                if (set._gaps.Find(_source.Key, isBound: false, _revision) is { } gap) OpenBeyond(gap, ref revision);
+                else (skipped, revision) = (skipped + 1, Math.Max(revision, removal));
+            }
+
+            if (skipped > 0) set.Runs[^1].CountSkipped(skipped);
+            if (skipped < LeastGapEntries || revision > _revision) return next;
+            (byte[]? low, byte[]? high) = isReverse ? (next, _key) : (_key, next);
+            set._gaps.Add(new KeyGap(new KeyRange(low is null ? range.From : After(low), high ?? range.To), revision, skipped));
+            return next;
+        }
+
+        /// <summary>Opens the part of the range beyond a gap, if any is left.</summary>
+        private void OpenBeyond(KeyGap? gap, ref long revision)
+        {
+            _source?.Dispose();
+            _source = null;
+            KeyRange rest = range;
+            if (gap is not null)
+            {
+                revision = Math.Max(revision, gap.Revision);
+                if ((isReverse ? gap.Range.From : gap.Range.To).IsEmpty) return;
+                rest = isReverse ? new KeyRange(range.From, gap.Range.From) : new KeyRange(gap.Range.To, range.To);
+            }
+
+            if (!rest.IsEmpty) _source = RunCursor.Within(set.Runs, rest.From, rest.To, isReverse);
+        }
 
         private byte[] ReadValue()
         {
             try
             {
-                return source.ReadValue().ToArray();
+                return _source!.ReadValue().ToArray();
             }
             catch (RunDamagedException e)
             {

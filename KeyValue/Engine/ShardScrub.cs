@@ -76,9 +76,6 @@ internal sealed class ShardScrub(StoreFiles files, int shard, RunSet set) : IScr
         }
 
         if (_sums == set.Sums) return true;
-        RunInfo newest = set.Runs[0].Info;
-        throw new RunDamagedException(
-            files.Engine.Runs.Disk.Path, newest.File, newest.Offset,
-            $"this run and the older ones of shard {shard} have {_sums}, but the manifest has {set.Sums}");
+        throw set.Runs[0].Damaged(0, $"this run and the older ones of shard {shard} have {_sums}, but the manifest has {set.Sums}");
     }
 }

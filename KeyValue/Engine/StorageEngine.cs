@@ -27,10 +27,16 @@ internal sealed class StorageEngine(IDisk disk, RunOptions options, ulong seed) 
     /// <summary>The input in bytes above which a merge is long. Only one of these runs at a time, so that short ones continue.</summary>
     public long LongMergeBytes { get; init; } = 64 << 20;
 
+    /// <summary>The size in bytes of the parts in which a repair reads a shard, and asks other replicas for it.</summary>
+    public int CopyBytes { get; init; } = 1 << 20;
+
+    /// <summary>The number of stores whose manifest is damaged. Their files look like leftovers.</summary>
+    internal int StoresWithOrphans { get; set; }
+
     /// <summary>Whether a long merge is in progress. Only the node's loop uses it.</summary>
     internal bool HasLongMerge { get; set; }
 
-    /// <summary>The options for a node's memory budget, of which indexes and filters get a sixth.</summary>
+    /// <summary>The options for a node's memory budget, of which indexes, filters and cached blocks get a sixth.</summary>
     public static RunOptions OptionsFor(long budgetBytes) => new() { CacheBytes = Math.Min(budgetBytes / 6, MostIndexBytes) };
 
     /// <summary>Gives a new store its files.</summary>
@@ -46,7 +52,7 @@ internal sealed class StorageEngine(IDisk disk, RunOptions options, ulong seed) 
     {
         try
         {
-            Runs.DeleteUnknown();
+            if (StoresWithOrphans == 0) Runs.DeleteUnknown();
         }
         catch (DiskException)
         {

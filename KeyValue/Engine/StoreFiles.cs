@@ -1,8 +1,6 @@
-using System.Collections.Concurrent;
 using Quorleans.KeyValue.Runs;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
-using Quorleans.Raft.Storage;
 
 namespace Quorleans.KeyValue.Engine;
 
@@ -10,7 +8,6 @@ namespace Quorleans.KeyValue.Engine;
 internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine store) : IStoreFiles
 {
     private readonly List<ShardMerge> _merges = [];
-    private readonly ConcurrentDictionary<string, bool> _damagedFiles = new(StringComparer.Ordinal);
     private readonly HashSet<Run> _pinned = [];
     private volatile IDiskHost? _host;
     private int _isDeleting;
@@ -30,6 +27,14 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     /// <summary>The runs of the current state; null before its first checkpoint.</summary>
     public Catalog? Current => (Catalog?)store.State.Files;
 
+    /// <summary>The format of new runs. Only the loop may ask, so that no manifest of an earlier version names a later format.</summary>
+    public RunFormat Format => store.MayCompress ? RunFormat.Compressed : RunFormat.Plain;
+
+    /// <inheritdoc cref="IDiskState.Repairs"/>
+    public StoreRepairs Repairs => field ??= new StoreRepairs(this);
+
+    IDiskRepairs IDiskState.Repairs => Repairs;
+
     /// <summary>The number of completed checkpoints.</summary>
     public long Checkpoints { get; internal set; }
 
@@ -46,10 +51,17 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     public bool IsActive => store.UsesFiles;
 
     /// <inheritdoc/>
+    public long IndexBytes => IsActive ? engine.Runs.Cache.Bytes : 0;
+
+    /// <inheritdoc/>
     public int ScrubParts => store.State.Shards.Length;
 
     /// <inheritdoc/>
-    public void Start(IDiskHost host) => _host = host;
+    public void Start(IDiskHost host)
+    {
+        _host = host;
+        if (Repairs.FindDamaged() is [var first, ..]) host.OnDamaged(first.Reason);
+    }
 
     /// <inheritdoc/>
     public DiskUse Measure()
@@ -72,7 +84,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         Catalog? files = Current;
         long obsolete = files is null ? 0 : files.MergedBytes + Math.Max(0, files.LiveBytes - live);
         return new DiskUse(
-            cached, unwritten, changed, keys, engine.Runs.Cache.Bytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
+            cached, unwritten, changed, keys, IndexBytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
         {
             BufferFill = store.BacklogFill,
             MergeReserve = files?.MergeReserve ?? 0,
@@ -98,9 +110,6 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
 
         return fetch;
     }
-
-    /// <inheritdoc/>
-    public IDisposable Hold(ReadOnlyMemory<byte> payload) => Cache.Hold(store.State, payload.Span);
 
     /// <inheritdoc/>
     public (long Least, long Most) WeighValues(ReadOnlyMemory<byte> payload) => Cache.WeighValues(store.State, payload.Span);
@@ -151,6 +160,9 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     {
         var before = (Catalog)last;
         if (Current is not { MergedBytes: > 0 } current || current.Index != before.Index) return false;
+
+        // An accepted loss has changed the state, too.
+        if (!current.Sets.Select(static set => set.Sums).SequenceEqual(before.Sets.Select(static set => set.Sums))) return false;
         for (int i = 0; i < current.Sets.Length; i++)
         {
             Shard shard = store.State.DataOf(i);
@@ -179,15 +191,14 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     public void Open(StoreState state, byte[] catalog)
     {
         (long index, ShardRuns[] shards) = CatalogCodec.Decode(catalog, state.Shards.Length);
-        foreach (string file in shards.SelectMany(static shard => shard.Runs).Select(static run => run.File).Distinct())
-        {
-            if (!engine.Runs.Disk.Exists(file))
-                throw new SnapshotCorruptException($"The file '{file}' is missing, which the last snapshot of {Owner} names.");
-        }
-
         RunSet[] sets = Array.ConvertAll(shards, shard => new RunSet(this, shard, Array.ConvertAll(shard.Runs, engine.Runs.Open)));
         Open(state, new Catalog(this, sets, index));
-        foreach (Run run in sets.SelectMany(static set => set.Runs)) run.Release();
+        HashSet<string> present = [.. engine.Runs.Disk.List()];
+        foreach (Run run in sets.SelectMany(static set => set.Runs))
+        {
+            if (!present.Contains(run.Info.File)) run.Damage = run.Damaged(0, "the file is missing");
+            run.Release();
+        }
     }
 
     /// <inheritdoc/>
@@ -217,6 +228,28 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         old?.Dispose();
     }
 
+    /// <summary>Replaces adjacent runs of a shard by their merge. <paramref name="left"/> has the sums after a loss.</summary>
+    /// <returns>False if a move or a snapshot has replaced the shard meanwhile. Otherwise it has only got newer runs on top.</returns>
+    internal bool ReplaceRuns(int number, Run[] inputs, Run output, bool isWhole, ItemSums? left = null)
+    {
+        if (Current is not { } current) return false;
+        RunSet old = current.Sets[number];
+        int start = Array.IndexOf(old.Runs, inputs[0]);
+        if (start < 0 || !old.Runs.Skip(start).Take(inputs.Length).SequenceEqual(inputs)) return false;
+
+        Run[] merged = output.Info.Length > 0 ? [output] : [];
+        Run[] runs = [.. old.Runs[..start], .. merged, .. old.Runs[(start + inputs.Length)..]];
+        long baseIndex = isWhole ? Math.Max(old.BaseIndex, output.Info.LastRevision) : old.BaseIndex;
+        RunSet[] sets = [.. current.Sets];
+        sets[number] = new RunSet(this, runs, baseIndex, left?.Bytes ?? old.LiveBytes, old.HighestKey) { Sums = left ?? old.Sums };
+        Shard shard = store.State.DataOf(number);
+        if (shard.Stored == old) shard.Stored = sets[number];
+        Replace(new Catalog(this, sets, current.Index) { MergedBytes = current.MergedBytes + inputs.Sum(static run => run.Info.Length) });
+        return true;
+    }
+
+    internal void DeleteAside(Action delete) => _host!.DeleteAside(delete);
+
     internal void OnEnded(ShardMerge merge) => _merges.Remove(merge);
 
     /// <summary>Deletes the files without references on another thread. Thread-safe.</summary>
@@ -233,13 +266,13 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     /// <summary>Tells the replica about damage, whichever thread has found it.</summary>
     internal void OnDamaged(RunDamagedException reason)
     {
-        _damagedFiles[reason.File] = true;
+        if (reason.Run is { } run) run.Damage ??= reason;
         engine.Counters.DamagedReads.Add(1);
         _host?.OnDamaged(reason);
     }
 
     private bool CannotMerge(Run run) =>
-        _damagedFiles.ContainsKey(run.Info.File) || _pinned.Contains(run) || _merges.Exists(merge => merge.Uses(run));
+        run.Damage is not null || Repairs.Uses(run) || _pinned.Contains(run) || _merges.Exists(merge => merge.Uses(run));
 
     /// <summary>Chooses the whole merge that frees the most space.</summary>
     private (int Shard, MergePlan Plan)? PlanForSpace(Catalog catalog, long roomBytes)

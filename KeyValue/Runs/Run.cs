@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Quorleans.KeyValue.Runs;
 
 /// <summary>
@@ -8,6 +6,8 @@ namespace Quorleans.KeyValue.Runs;
 /// </summary>
 internal sealed class Run
 {
+    private const int ReadAttempts = 3;
+
     private readonly RunFile _file;
     private int _references = 1;
     private long _skippedMarks;
@@ -17,6 +17,12 @@ internal sealed class Run
     public RunInfo Info { get; }
 
     public RunStore Store { get; }
+
+    /// <summary>The first error of a read that has failed for good, or null.</summary>
+    public RunDamagedException? Damage { get; set; }
+
+    /// <summary>The error text for clients once it is known that no replica can make up for the damage; otherwise null.</summary>
+    public string? Loss { get; set; }
 
     /// <summary>The run's sizes for <see cref="MergePolicy"/>. A file's dead bytes are divided among its open runs.</summary>
     public RunShape Shape
@@ -28,7 +34,7 @@ internal sealed class Run
         }
     }
 
-    /// <summary>In a shard's oldest run: how often scans have skipped a mark of the shard. A whole merge replaces the run.</summary>
+    /// <summary>In a shard's oldest run: how often scans have skipped a removed key of the shard. A whole merge replaces the run.</summary>
     public long SkippedMarks => Volatile.Read(ref _skippedMarks);
 
     /// <summary>The cached blocks by their offsets. The cache's lock guards it.</summary>
@@ -86,7 +92,22 @@ internal sealed class Run
         ThrowIfReleased();
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(offset, Info.Length - destination.Length);
-        Store.Handles.Read(_file, Info.Offset + offset, destination);
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                Store.Handles.Read(_file, Info.Offset + offset, destination);
+                return;
+            }
+            catch (RunDamagedException e)
+            {
+                e.Run = this;
+                if (attempt == ReadAttempts) throw;
+
+                // The handle itself may be stale.
+                Store.Handles.Close(_file);
+            }
+        }
     }
 
     internal Block ReadIndex(BlockPointer at, CacheUse use)
@@ -94,11 +115,11 @@ internal sealed class Run
         byte[]? bytes = use == CacheUse.Bypass ? null : Store.Cache.Find(this, at.Offset);
         if (bytes is null)
         {
-            bytes = ReadBlock(at, BlockKind.Index, GC.AllocateUninitializedArray<byte>(at.Length));
-            if (use == CacheUse.Fill) Store.Cache.Add(this, at.Offset, bytes);
+            bytes = ReadAlone(at, BlockKind.Index);
+            if (use == CacheUse.Fill) Store.Cache.Add(this, at.Offset, BlockKind.Index, bytes);
         }
 
-        return new Block(bytes, 0, at.Length, BlockKind.Index);
+        return new Block(bytes, BlockKind.Index);
     }
 
     internal void Check(BlockPointer at, BlockKind kind, ReadOnlySpan<byte> block)
@@ -106,12 +127,14 @@ internal sealed class Run
         if (!BlockFrame.IsIntact(block, kind, Info.Salt, at.Offset)) throw Damaged(at.Offset, "the block's checksum is wrong");
     }
 
-    internal RunDamagedException Damaged(long offset, string reason) => new(Store.Disk.Path, Info.File, Info.Offset + offset, reason);
+    internal RunDamagedException Damaged(long offset, string reason) =>
+        new(Store.Disk.Path, Info.File, Info.Offset + offset, reason) { Run = this };
 
     private bool TryLocate(ReadOnlySpan<byte> key, uint hash, out BlockPointer at)
     {
         ThrowIfReleased();
         at = Root;
+        if (!Info.Bounds.MayContain(key)) return false;
         for (int level = Info.Height - 1; level >= 0; level--)
         {
             Block page = ReadIndex(at, CacheUse.Fill);
@@ -126,47 +149,25 @@ internal sealed class Run
 
     private RunItem? FindIn(BlockPointer at, ReadOnlySpan<byte> key, int mostValueBytes)
     {
-        byte[]? bytes = Store.Cache.Find(this, at.Offset);
-        if (bytes is null && Store.Cache.Admits(Info.Salt, at.Offset))
-        {
-            bytes = ReadBlock(at, BlockKind.Data, GC.AllocateUninitializedArray<byte>(at.Length));
-            Store.Cache.Add(this, at.Offset, bytes);
-        }
-
-        byte[]? rented = null;
-        try
-        {
-            bytes ??= ReadBlock(at, BlockKind.Data, rented = ArrayPool<byte>.Shared.Rent(at.Length));
-            var block = new Block(bytes, 0, at.Length, BlockKind.Data);
-            int index = block.Search(key);
-            if (index < 0) return null;
-            var head = new EntryHead(bytes, block.BodyAt(index));
-            var item = new RunItem(head.IsMark, head.Version, head.Expires, head.Length, null, null);
-            if (head.IsMark) return item;
-            bool withValue = head.Length <= mostValueBytes;
-            if (head.IsLarge) return withValue ? item with { Value = ReadLarge(head.ValueBlock) } : item with { Hash = head.HashIn(bytes) };
-            ReadOnlySpan<byte> value = bytes.AsSpan(head.RestAt, head.Length);
-            return withValue ? item with { Value = value.ToArray() } : item with { Hash = Store.Hash(key, value, head.Version) };
-        }
-        finally
-        {
-            if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
-        }
+        using var window = new ReadWindow(this, maxBytes: 0, backward: false);
+        CacheUse use = Store.Cache.Admits(Info.Salt, at.Offset) ? CacheUse.Fill : CacheUse.Peek;
+        var block = new Block(window.Read(at, BlockKind.Data, use), BlockKind.Data);
+        int index = block.Search(key);
+        if (index < 0) return null;
+        var head = new EntryHead(block.Bytes, block.BodyAt(index));
+        var item = new RunItem(head.IsMark, head.Version, head.Expires, head.Length, null, null);
+        if (head.IsMark) return item;
+        bool withValue = head.Length <= mostValueBytes;
+        if (head.IsLarge && !withValue) return item with { Hash = head.HashIn(block.Bytes) };
+        if (head.IsLarge) return item with { Value = ReadAlone(head.ValueBlock, BlockKind.Value) };
+        ReadOnlySpan<byte> value = block.Bytes.AsSpan(head.RestAt, head.Length);
+        return withValue ? item with { Value = value.ToArray() } : item with { Hash = Store.Hash(key, value, head.Version) };
     }
 
-    private byte[] ReadLarge(BlockPointer at)
+    private byte[] ReadAlone(BlockPointer at, BlockKind kind)
     {
         using var window = new ReadWindow(this, maxBytes: 0, backward: false);
-        int start = window.Read(at, BlockKind.Value);
-        return window.Bytes.AsSpan(start + BlockFrame.HeaderBytes, at.Length - BlockFrame.Overhead).ToArray();
-    }
-
-    private byte[] ReadBlock(BlockPointer at, BlockKind kind, byte[] buffer)
-    {
-        Span<byte> block = buffer.AsSpan(0, at.Length);
-        ReadBytes(at.Offset, block);
-        Check(at, kind, block);
-        return buffer;
+        return window.Read(at, kind).ToArray();
     }
 
     private int Count(int change)

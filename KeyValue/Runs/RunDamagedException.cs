@@ -9,4 +9,7 @@ internal sealed class RunDamagedException(string directory, string file, long of
 
     /// <summary>The position in the file at which the block or the failed read begins.</summary>
     public long Offset { get; } = offset;
+
+    /// <summary>The run; null if it is being received.</summary>
+    public Run? Run { get; set; }
 }

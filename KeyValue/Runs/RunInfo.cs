@@ -3,12 +3,23 @@ using System.Text;
 
 namespace Quorleans.KeyValue.Runs;
 
-/// <summary>All that is needed to open a run. A manifest stores it, under the manifest's own checksum (docs/on-disk-runs.md).</summary>
+/// <summary>The format of a run and of its description. The numbers are stored.</summary>
+internal enum RunFormat
+{
+    Plain = 1,
+
+    /// <summary>Blocks may be compressed, and the description has the bounds of the keys.</summary>
+    Compressed = 2,
+}
+
+/// <summary>All that is needed to open a run. A manifest stores it, under its own checksum (docs/internals/on-disk-runs.md).</summary>
 internal sealed record RunInfo
 {
-    private const byte Format = 1;
-    private const int Numbers = 11;
     private const int MaxHeight = 64;
+
+    public RunFormat Format { get; init; } = RunFormat.Plain;
+
+    public KeyBounds Bounds { get; init; } = KeyBounds.Unknown;
 
     /// <summary>The name of the file.</summary>
     public required string File { get; init; }
@@ -56,15 +67,16 @@ internal sealed record RunInfo
     public static RunInfo Read(ReadOnlySpan<byte> from, ref int at)
     {
         if (from.Length - at < 1 + sizeof(ulong)) throw Malformed();
-        if (from[at] != Format) throw new InvalidDataException($"A run has format {from[at]}, but this program reads only {Format}.");
+        var format = (RunFormat)from[at];
+        if (!Enum.IsDefined(format))
+            throw new InvalidDataException($"A run has format {format:d}, but this program reads only up to {RunFormat.Compressed:d}.");
         ulong salt = BinaryPrimitives.ReadUInt64LittleEndian(from[(at + 1)..]);
         at += 1 + sizeof(ulong);
-        int nameBytes = (int)Number(from, ref at, int.MaxValue);
-        if (nameBytes == 0 || nameBytes > from.Length - at) throw Malformed();
-        string file = Encoding.UTF8.GetString(from.Slice(at, nameBytes));
-        at += nameBytes;
+        string file = Encoding.UTF8.GetString(Field(from, ref at));
+        if (file.Length == 0) throw Malformed();
         var info = new RunInfo
         {
+            Format = format,
             File = file,
             Salt = salt,
             FileBytes = Number(from, ref at),
@@ -78,25 +90,42 @@ internal sealed record RunInfo
             Items = Number(from, ref at),
             Marks = Number(from, ref at),
             Bytes = Number(from, ref at),
+            Bounds = format == RunFormat.Plain ? KeyBounds.Unknown : new(Field(from, ref at), Field(from, ref at)),
         };
         return info.RootBytes > info.Length || (info.Height == 0) != (info.Length == 0) ? throw Malformed() : info;
     }
 
-    /// <summary>Encodes the description, in about 70 bytes.</summary>
+    /// <summary>Encodes the description, in about 70 bytes and the bounds.</summary>
     public byte[] ToBytes()
     {
-        byte[] name = Encoding.UTF8.GetBytes(File);
-        byte[] to = new byte[1 + sizeof(ulong) + name.Length + ((1 + Numbers) * Leb128.MaxBytes)];
-        to[0] = Format;
-        BinaryPrimitives.WriteUInt64LittleEndian(to.AsSpan(1), Salt);
-        int at = 1 + sizeof(ulong);
-        at += Leb128.Write(to.AsSpan(at), (ulong)name.Length);
-        name.CopyTo(to, at);
-        at += name.Length;
+        var to = new ByteBuffer();
+        to.Add([(byte)Format]);
+        BinaryPrimitives.WriteUInt64LittleEndian(to.Extend(sizeof(ulong)), Salt);
+        AddField(Encoding.UTF8.GetBytes(File));
         ReadOnlySpan<long> numbers =
             [FileBytes, Offset, Length, RootBytes, Height, AfterRevision, LastRevision, MaxVersion, Items, Marks, Bytes];
-        foreach (long number in numbers) at += Leb128.Write(to.AsSpan(at), (ulong)number);
-        return to[..at];
+        foreach (long number in numbers) to.AddNumber(number);
+        if (Format != RunFormat.Plain)
+        {
+            AddField(Bounds.First);
+            AddField(Bounds.Last);
+        }
+
+        return to.Span.ToArray();
+
+        void AddField(byte[] bytes)
+        {
+            to.AddNumber(bytes.Length);
+            to.Add(bytes);
+        }
+    }
+
+    private static byte[] Field(ReadOnlySpan<byte> from, ref int at)
+    {
+        int length = (int)Number(from, ref at, int.MaxValue);
+        if (length > from.Length - at) throw Malformed();
+        at += length;
+        return from[(at - length)..at].ToArray();
     }
 
     private static long Number(ReadOnlySpan<byte> from, ref int at, long max = long.MaxValue) =>

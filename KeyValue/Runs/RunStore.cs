@@ -64,8 +64,9 @@ internal sealed class RunStore : IDisposable
 
     /// <summary>Creates a file for one or more runs, named <c>run-OWNER-NUMBER</c>.</summary>
     /// <param name="owner">A part of a file name that tells whose runs these are, such as a group's name.</param>
+    /// <param name="format">The format of the runs. Copies keep their own.</param>
     /// <exception cref="DiskException">The file cannot be created.</exception>
-    public RunFileWriter Create(string owner)
+    public RunFileWriter Create(string owner, RunFormat format = RunFormat.Plain)
     {
         long highest = Volatile.Read(ref _lastNumber) < 0 ? Disk.List().Select(NumberOf).Append(0).Max() : 0;
         RunFile file;
@@ -80,7 +81,7 @@ internal sealed class RunStore : IDisposable
 
         try
         {
-            return new RunFileWriter(this, file, Disk.Create(file.Name), KeyFilter.Mix(KeyFilter.Mix(_seed) + (ulong)number));
+            return new RunFileWriter(this, file, Disk.Create(file.Name), KeyFilter.Mix(KeyFilter.Mix(_seed) + (ulong)number), format);
         }
         catch
         {

@@ -16,6 +16,9 @@ public sealed partial class KeyValueStateMachine
     /// <summary>Whether checkpoints write the items to files.</summary>
     internal bool UsesFiles => Files is not null && _state.Version >= ClusterFormats.Runs;
 
+    /// <summary>Whether all nodes can read compressed runs.</summary>
+    internal bool MayCompress => _state.Version >= ClusterFormats.Compression;
+
     /// <summary>The current state, for the storage engine.</summary>
     internal StoreState State => _state;
 
@@ -29,6 +32,9 @@ public sealed partial class KeyValueStateMachine
 
     /// <summary>Drops the clone that scans share, because it names replaced files or keeps evicted items in memory.</summary>
     internal void DropView() => _view = null;
+
+    /// <summary>Drops the images of shards that move away, as a restart does. Their copies begin again.</summary>
+    internal void RestartExports() => _handoff.Reset();
 
     /// <summary>Releases the files of the state and of its exports.</summary>
     internal void ReleaseFiles()

@@ -49,6 +49,13 @@ internal sealed partial class Shard
         return ref !Unsafe.IsNullRef(in item) && item.IsMark ? ref Unsafe.NullRef<Item>() : ref item;
     }
 
+    /// <summary>A revision at or after a key's removal, if the tree has its mark.</summary>
+    public long? RemovalOf(ReadOnlySpan<byte> key)
+    {
+        ref readonly Item item = ref _data.Find(key);
+        return !Unsafe.IsNullRef(in item) && item.IsMark ? item.Version : null;
+    }
+
     /// <summary>Whether the tree knows if a key has a value.</summary>
     public bool IsKnown(ReadOnlySpan<byte> key) => !IsPartial || !Unsafe.IsNullRef(in _data.Find(key));
 
@@ -64,13 +71,13 @@ internal sealed partial class Shard
     public bool MayBeStored(ReadOnlySpan<byte> key) => IsPartial && key.SequenceCompareTo(Stored!.HighestKey) <= 0;
 
     /// <summary>Starts reading the items in key order; see <see cref="CowTree{TValue}.Seek"/>.</summary>
-    /// <remarks>The cursor ends at a mark outside <paramref name="range"/>. The caller must stop at the first key outside it.</remarks>
+    /// <remarks>The disk is read only within <paramref name="range"/>. The caller must stop at the first key outside it.</remarks>
     public ItemCursor Seek(ReadOnlySpan<byte> key, bool inclusive, CursorScope scope, KeyRange range = default) =>
-        new(_data.Seek(key, inclusive), MayBeStored(key) ? scope.Add(Stored!.Seek(key, inclusive, range)) : null, isReverse: false, range);
+        new(_data.Seek(key, inclusive), MayBeStored(key) ? scope.Add(Stored!.Seek(key, inclusive, range, this)) : null, isReverse: false);
 
     /// <summary>Starts reading the items backwards; see <see cref="CowTree{TValue}.SeekBelow"/> and <see cref="Seek"/>.</summary>
     public ItemCursor SeekBelow(ReadOnlySpan<byte> bound, CursorScope scope, KeyRange range = default) =>
-        new(_data.SeekBelow(bound), IsPartial ? scope.Add(Stored!.SeekBelow(bound, range)) : null, isReverse: true, range);
+        new(_data.SeekBelow(bound), IsPartial ? scope.Add(Stored!.SeekBelow(bound, range, this)) : null, isReverse: true);
 
     /// <summary>Caches an item, head or mark from the disk. Whatever the tree has is at least as new, so only a head is replaced.</summary>
     public void Accept(ReadOnlySpan<byte> key, in Item fetched)

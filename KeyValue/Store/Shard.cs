@@ -19,6 +19,8 @@ internal sealed partial class Shard : IStoredKeys
     /// </summary>
     private long _removedAt;
 
+    private long? _clonedAt;
+
     /// <summary>Creates an empty shard.</summary>
     public Shard(ShardId id)
         : this(id, new CowTree<Item>(ItemPages.Tidy), new SessionTable())
@@ -37,6 +39,9 @@ internal sealed partial class Shard : IStoredKeys
 
     /// <summary>The number of the shard's writes, which gives the versions. It never decreases.</summary>
     public long Revision { get; private set; }
+
+    /// <summary>The last revision that the live shard has, too. A capture commits transactions in its clone after it.</summary>
+    public long CommonRevision => _clonedAt ?? Revision;
 
     /// <summary>The number of keys with a value.</summary>
     public int Keys { get; private set; }
@@ -63,6 +68,7 @@ internal sealed partial class Shard : IStoredKeys
         {
             Revision = Revision, Bytes = Bytes, Digest = Digest, Results = Results, _sharedRevision = Revision, _removedAt = _removedAt, _expiry = _expiry?.Clone(), Transactions = Transactions?.Clone(),
             _valueBytes = _valueBytes, _bodyBytes = _bodyBytes, Keys = Keys, IsPartial = IsPartial, Stored = IsPartial ? Stored : null,
+            _clonedAt = CommonRevision,
         };
     }
 

@@ -85,7 +85,7 @@ internal sealed class ShardScan(KeyValueLimits limits)
         ReadOnlySpan<byte> start = scan.From.SequenceCompareTo(scan.Key) > 0 ? scan.From : scan.Key;
         bool inclusive = scan.After.IsEmpty || scan.After.SequenceCompareTo(start) < 0;
         if (!inclusive) start = scan.After;
-        // Only partial shards have marks.
+        // Only the cursors on disk need it.
         KeyRange range = state.IsPartial ? KeyRange.OfPrefix(scan.Key).Intersect(new KeyRange(default, scan.To.ToArray())) : KeyRange.All;
         foreach (Shard shard in state.Shards)
         {

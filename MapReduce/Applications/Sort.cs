@@ -7,7 +7,8 @@ namespace Quorleans.MapReduce.Applications;
 /// <summary>
 /// Sorts lines by their bytes. <c>--arg record=BYTES</c> sorts records of one size instead, and <c>--arg key=OFFSET:LENGTH</c> compares only a part of each.
 /// <c>--arg by=COLUMN[:number][:reverse][:ignore-case],…</c> sorts by columns. A column is a name in the header, or a number from 1; 0 is the whole record.
-/// docs/mapreduce.md has the other arguments. The output files continue each other, and the first one begins with the header of CSV and TSV.
+/// docs/mapreduce-inputs.md has the other arguments.
+/// The output files continue each other, and the first one begins with the header of CSV and TSV.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Sort : IMapReduceApplication

@@ -65,6 +65,7 @@ public sealed unsafe class RecordMark : IRecordWatch, IDisposable
     public static RecordMark Create(string path)
     {
         RecordMark mark = new(path, FileMode.CreateNew);
+        PrivateFiles.Restrict(path);
         mark.Close();
         return mark;
     }

@@ -63,13 +63,14 @@ internal sealed class IndexFunctions(
             string[] values = ValuesOf(index, state, ref room);
 
             // A state with more entries than a write may have could not be cleared in one transaction.
+            int used = 0;
             foreach ((IndexDefinition definition, GrainIndex other) in declared.TakeWhile(earlier => earlier.Value.Name != index.Name
                 || !earlier.Key.Covers(key)))
             {
-                if (definition.Covers(key)) ValuesOf(other, state, ref room);
+                if (definition.Covers(key)) used += WeightOf(other, state);
             }
 
-            return values;
+            return used <= room ? values : throw TooManyValues();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -80,16 +81,30 @@ internal sealed class IndexFunctions(
 
     private static string Describe(Exception e) => $"{e.GetType().Name}: {e.Message.TrimEnd('.')}.";
 
+    // An index that fails for a state gets no entries of it.
+    private int WeightOf(GrainIndex index, object? state)
+    {
+        int room = MaxWeight;
+        try
+        {
+            ValuesOf(index, state, ref room);
+            return MaxWeight - room;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return 0;
+        }
+    }
+
+    private InvalidOperationException TooManyValues() => new($"A state has at most {MaxWeight} values in all of its indexes, "
+        + $"and a unique value counts as {UniqueOperations}. Index fewer values, or split the state.");
+
     private string[] ValuesOf(GrainIndex index, object? state, ref int room)
     {
         SortedSet<string> values = new(StringComparer.Ordinal);
         foreach (string value in state is null ? [] : index.ValuesOf(state))
         {
-            if (values.Add(value) && (room -= index.IsUnique ? UniqueOperations : 1) < 0)
-            {
-                throw new InvalidOperationException($"A state has at most {MaxWeight} values in all of its indexes, "
-                    + $"and a unique value counts as {UniqueOperations}. Index fewer values, or split the state.");
-            }
+            if (values.Add(value) && (room -= index.IsUnique ? UniqueOperations : 1) < 0) throw TooManyValues();
         }
 
         return [.. values];

@@ -168,7 +168,7 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
             Evaluation? now = await indexes.Rewriter.EvaluateAsync(function, state.Key.ToString(), cancellationToken).ConfigureAwait(false);
             if (now is not { Values: { } values } || now.Basis.Sections?.ByIndex.GetValueOrDefault(id) is not { IsPending: false } stored)
                 continue;
-            if (values.SequenceEqual(stored.Values)) continue;
+            if (Comparable(values).SequenceEqual(Comparable(stored.Values))) continue;
 
             // The sections were read after the record, and may belong to a later one.
             if ((await indexes.Clerk.GetAsync(state.Key.Record, cancellationToken).ConfigureAwait(false)).Version != now.Basis.Version)
@@ -179,6 +179,9 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
         }
 
         _sampled = id;
+
+        IEnumerable<string> Comparable(string[] values) =>
+            definition.ValueType == nameof(DateTime) ? values.Select(IndexValue.WithoutZoneOfExtremes).Distinct() : values;
     }
 
     private async Task SettlePendingAsync(CatalogIndex index, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Indexes;
@@ -178,4 +179,8 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
 /// <param name="Write">Its id; null if it deletes the record.</param>
 /// <param name="Exists">Whether a state exists afterwards.</param>
 /// <param name="Values">The state's values in the indexes that the writer declares.</param>
-internal readonly record struct StateChange(WriteId? Write, bool Exists, IReadOnlyDictionary<IndexDefinition, string[]>? Values);
+internal readonly record struct StateChange(WriteId? Write, bool Exists, IReadOnlyDictionary<IndexDefinition, string[]>? Values)
+{
+    /// <summary>The events that are committed with it; null for none.</summary>
+    public Mail? Mail { get; init; }
+}

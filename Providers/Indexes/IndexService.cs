@@ -17,7 +17,7 @@ internal sealed record IndexRegistration(string Provider, GrainIndex Index);
 internal sealed class IndexService(IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan KeepEvery = TimeSpan.FromSeconds(2), CleanEvery = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(3), WarnEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(3);
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _loops = [];
 
@@ -53,29 +53,30 @@ internal sealed class IndexService(IServiceProvider services) : ILifecyclePartic
     private Task Repeat(Func<CancellationToken, Task> step, TimeSpan pause, object subject, ILogger logger)
     {
         TaskCompletionSource first = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        CancellationToken stop = _stop.Token;
-        _loops.Add(Task.Run(async () =>
+        BackgroundLoop loop = new($"the upkeep of {subject}", StepAsync, TimeProvider.System, logger)
         {
-            for (long warnedAt = 0; !stop.IsCancellationRequested;)
-            {
-                try
-                {
-                    await step(stop).ConfigureAwait(false);
-                }
-                catch (Exception e)
-                {
-                    // A cancellation is the silo's stop, or the loss of a lock.
-                    if (e is not OperationCanceledException && (warnedAt == 0 || TimeProvider.System.GetElapsedTime(warnedAt) >= WarnEvery))
-                    {
-                        logger.LogFailed(subject, e.Message, e is ClerkException or QuorleansStorageException ? null : e);
-                        warnedAt = TimeProvider.System.GetTimestamp();
-                    }
-                }
-
-                first.TrySetResult();
-                await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }, CancellationToken.None));
+            RetryPause = pause, HasLongSteps = true,
+            LogError = e => logger.LogFailed(subject, e.Message, e is ClerkException or QuorleansStorageException ? null : e),
+        };
+        _loops.Add(loop.RunAsync(services.GetService<BackgroundLoops>(), _stop.Token));
         return first.Task;
+
+        async Task<TimeSpan> StepAsync(CancellationToken stop)
+        {
+            try
+            {
+                await step(stop).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                // The silo stops, or the step has lost its lock.
+            }
+            finally
+            {
+                first.TrySetResult();
+            }
+
+            return pause;
+        }
     }
 }

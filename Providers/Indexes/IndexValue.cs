@@ -42,7 +42,7 @@ internal static class IndexValue
         float number => Real(number),
         double number => Real(number),
         decimal number => Exact(number),
-        DateTime time => Whole((time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks),
+        DateTime time => Whole((IsInZone(time) ? time.ToUniversalTime() : time).Ticks),
         DateTimeOffset time => Whole(time.UtcTicks),
         DateOnly day => Whole(day.DayNumber),
         TimeOnly time => Whole(time.Ticks),
@@ -56,6 +56,16 @@ internal static class IndexValue
         value is string or GrainId && Encoding.UTF8.GetByteCount(value.ToString()!) > MaxTextBytes
             ? throw new ArgumentException($"A bound of a range has at most {MaxTextBytes} bytes in UTF-8. Shorten it.", nameof(value))
             : Encode(value);
+
+    /// <summary>Rounds an encoded time near the first or the last one. Earlier versions shifted these by the local zone.</summary>
+    public static string WithoutZoneOfExtremes(string time) =>
+        string.CompareOrdinal(time, Whole(TimeSpan.TicksPerDay)) < 0 ? Whole(0)
+        : string.CompareOrdinal(time, Whole(DateTime.MaxValue.Ticks - TimeSpan.TicksPerDay)) > 0 ? Whole(DateTime.MaxValue.Ticks)
+        : time;
+
+    // The first and the last time are the same in all zones.
+    private static bool IsInZone(DateTime time) =>
+        time.Kind == DateTimeKind.Local && time != DateTime.MinValue && time != DateTime.MaxValue;
 
     private static string Text(string text)
     {

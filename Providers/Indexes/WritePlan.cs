@@ -17,7 +17,7 @@ internal readonly record struct RecordBasis(long Version, IndexSections? Section
 internal readonly record struct WritePlan(long Version, IndexSections? Sections, TransactionCompare[] Compares, TransactionStep[] Steps)
 {
     /// <summary>Whether a compare-and-set of the record is enough.</summary>
-    public bool IsPlain => Compares.Length == 0;
+    public bool IsPlain => Compares.Length == 0 && Steps.Length == 0;
 
     /// <summary>The flag for the new record.</summary>
     public StateFlags Flags => Sections is null ? StateFlags.None : StateFlags.Indexed;

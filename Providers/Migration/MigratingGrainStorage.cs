@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
@@ -22,6 +23,9 @@ internal sealed partial class MigratingGrainStorage(
 {
     /// <summary>How often a state is sent to the old provider while other writers change it, at most.</summary>
     private const int MaxAttempts = 10;
+
+    /// <summary>The states in the store.</summary>
+    public QuorleansGrainStorage Own => own;
 
     /// <inheritdoc/>
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
@@ -56,6 +60,7 @@ internal sealed partial class MigratingGrainStorage(
             ? (await MirrorAsync<T>(stateName, grainId, isChanged: false, cancellationToken)).State
             : await ReadOwnAsync<T>(stateName, grainId, cancellationToken);
         (grainState.State, grainState.RecordExists, grainState.ETag) = (found.State, found.RecordExists, found.ETag);
+        Mailbox.Find(grainState)?.Reset();
     }
 
     /// <inheritdoc/>

@@ -20,7 +20,10 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     /// </remarks>
     private static readonly TimeSpan MaxRangeTime = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan RangePause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RangePause = TimeSpan.FromSeconds(1), WarningPause = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _lock = new();
+    private long? _warnedAt;
 
     /// <inheritdoc/>
     public Task<ReminderTableData> ReadRows(GrainId grainId) => ReadRows(grainId, CancellationToken.None);
@@ -173,13 +176,24 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
             catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy && time.GetElapsedTime(start) < MaxRangeTime)
             {
                 rows.RemoveRange(before, rows.Count - before);
-                LogWaiting(e.Message);
+                if (IsWarningDue()) LogWaiting(e.Message);
                 await Task.Delay(RangePause, time, cancellationToken).ConfigureAwait(false);
             }
             catch (ClerkException e)
             {
                 throw Failed(e, isOpen: false, $"Cannot read the reminders of this silo: {e.Message}");
             }
+        }
+    }
+
+    // Orleans reads dozens of ranges at once, and all fail for the same reason.
+    private bool IsWarningDue()
+    {
+        lock (_lock)
+        {
+            if (_warnedAt is { } last && time.GetElapsedTime(last) < WarningPause) return false;
+            _warnedAt = time.GetTimestamp();
+            return true;
         }
     }
 

@@ -8,13 +8,14 @@ namespace Quorleans.Providers.States;
 
 /// <summary>Turns the JSON of Orleans' and the provider's serializer into the JSON that people and reports expect.</summary>
 /// <remarks>
-/// Ids and the types of .NET's collections are removed, lists become arrays, and a reference becomes a copy of its object. The
+/// Ids, aliases and the types of .NET's collections are removed, lists become arrays, and a reference becomes a copy of its object. The
 /// application's classes keep their <c>$type</c> without the assembly, because it tells derived classes apart. A reference stays a
 /// <c>$ref</c> if it closes a cycle, or if copies would multiply the state's size.
 /// </remarks>
 internal sealed class PlainState
 {
     private const int Growth = 16, FreeBytes = 1 << 20, MaxCopyDepth = 256;
+    private static readonly byte[] AliasesName = Encoding.ASCII.GetBytes(TypeAliases.Member);
     private readonly ArrayBufferWriter<byte> _result;
     private readonly Dictionary<string, JsonElement> _objects = new(StringComparer.Ordinal);
     private readonly HashSet<string> _open = new(StringComparer.Ordinal);
@@ -59,6 +60,10 @@ internal sealed class PlainState
     }
 
     private static bool Is(JsonProperty member, ReadOnlySpan<byte> name) => JsonMarshal.GetRawUtf8PropertyName(member).SequenceEqual(name);
+
+    // The value of a dictionary's entry of this name would begin with an id or a type.
+    private static bool IsAliases(JsonProperty member) =>
+        Is(member, AliasesName) && JsonMarshal.GetRawUtf8Value(member.Value) is [(byte)'{', (byte)'"', not (byte)'$', ..];
 
     private static string? ReferenceOf(JsonElement value)
     {
@@ -129,6 +134,7 @@ internal sealed class PlainState
 
         while (members.MoveNext())
         {
+            if (type is not null && IsAliases(members.Current)) continue;
             _result.Write(_result.WrittenCount > start ? ",\""u8 : "\""u8);
             _result.Write(JsonMarshal.GetRawUtf8PropertyName(members.Current));
             _result.Write("\":"u8);

@@ -93,7 +93,11 @@ public static class QuorleansGrainStorageExtensions
             indexes,
             options.GrainStorageSerializer,
             services.GetRequiredService<IActivatorProvider>(),
-            options.DeleteStateOnClear && options.MigrateFrom is null);
+            options.DeleteStateOnClear && options.MigrateFrom is null)
+        {
+            Refusals = new(indexes.Store.Planner.Time, services.GetRequiredService<ILogger<JournalRefusals>>()),
+            ClerkKey = options.ClerkKey,
+        };
         if (options.MigrateFrom is not { } old) return own;
         ILogger logger = services.GetRequiredService<ILogger<MigratingGrainStorage>>();
         return new MigratingGrainStorage(

@@ -10,6 +10,9 @@ namespace Quorleans.Providers.Storage;
 /// <param name="MayHaveParts">Whether the next write has to look for parts to delete.</param>
 internal readonly record struct StateETag(long Version, bool MayHaveParts)
 {
+    /// <summary>The ETag of a state in memory that must not be written. No record has it, and a read replaces it.</summary>
+    public const string Invalidated = "invalidated";
+
     /// <summary>
     /// The id of the write if the record is indexed, otherwise null. It identifies the state when an index's build has changed the version.
     /// </summary>

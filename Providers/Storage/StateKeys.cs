@@ -63,6 +63,12 @@ internal sealed record StateKey(byte[] Record, byte[]? Identity)
     /// <summary>The key of the list of writes that may have left parts.</summary>
     public byte[] PartList => [.. Record, .. "/parts"u8];
 
+    /// <summary>The key of the marks of the events that the state has handled.</summary>
+    public byte[] Inbox => [.. "$inbox/"u8, .. Record.AsSpan("$grains/".Length)];
+
+    /// <summary>The grain's hash tag with its braces. A key with it is in the state's shard.</summary>
+    public byte[] Tag => Record[Record.AsSpan().IndexOf((byte)'{')..(Record.AsSpan().IndexOf((byte)'}') + 1)];
+
     /// <summary>The key of one part of a large state.</summary>
     /// <param name="write">The write that made it.</param>
     /// <param name="number">Its number, from 0.</param>

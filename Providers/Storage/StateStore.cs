@@ -3,6 +3,7 @@ using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Outbox;
 
 namespace Quorleans.Providers.Storage;
 
@@ -129,13 +130,14 @@ internal sealed class StateStore
     /// <param name="content">The serialized state; null to mark it as cleared.</param>
     /// <param name="values">Its values in the indexes that the caller declares.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <param name="mail">The events to commit with it.</param>
     /// <returns>The new ETag.</returns>
     /// <exception cref="InconsistentStateException">The ETag is not the record's.</exception>
     /// <exception cref="QuorleansStorageException">The store failed.</exception>
     /// <exception cref="UniqueIndexException">Another state has one of the values.</exception>
     public async Task<StateETag> WriteAsync(
         StateKey key, object holder, string? etag, ReadOnlyMemory<byte>? content, IReadOnlyDictionary<IndexDefinition, string[]>? values,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken, Mail? mail = null)
     {
         int length = content?.Length ?? 0;
         if (length > _maxStateBytes)
@@ -147,7 +149,7 @@ internal sealed class StateStore
 
         StateETag expected = Parse(key, etag);
         WriteId write = WriteId.Next(Writer);
-        StateChange change = new(write, content is not null, values);
+        StateChange change = new(write, content is not null, values) { Mail = mail };
         if (length > _maxValueBytes - StateRecord.Overhead(key))
             return await WriteInPartsAsync(key, holder, expected, change, content.GetValueOrDefault(), cancellationToken)
                 .ConfigureAwait(false);
@@ -242,6 +244,7 @@ internal sealed class StateStore
         bool isOpen = false;
         try
         {
+            if (change.Mail is { } mail) await mail.PrepareAsync(cancellationToken).ConfigureAwait(false);
             RecordBasis basis = await Planner.BasisAsync(key, holder, etag, cancellationToken).ConfigureAwait(false);
             for (int attempts = 0, plans = 0; ;)
             {
@@ -251,9 +254,9 @@ internal sealed class StateStore
                 try
                 {
                     WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
-                    if (await send(plan).ConfigureAwait(false) is { } version)
+                    if (await send(change.Mail?.AddTo(plan) ?? plan).ConfigureAwait(false) is { } version)
                     {
-                        StateETag written = Settled(holder, version, plan.Sections is null ? null : write);
+                        StateETag written = Settled(holder, change, version, plan.Sections is null ? null : write);
                         if (plan.Sections is { } entries) Planner.Remember(holder, written, entries);
                         return written;
                     }
@@ -276,7 +279,7 @@ internal sealed class StateStore
                 if (record.Write == (write ?? Deletion)
                     && (now.Found || !await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
                 {
-                    return Settled(holder, now.Version, record.IsIndexed ? write : null);
+                    return Settled(holder, change, now.Version, record.IsIndexed ? write : null);
                 }
 
                 if (now.Version != basis.Version)
@@ -286,7 +289,7 @@ internal sealed class StateStore
                 else if (violation is not null
                     && (await Planner.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false)).Token == token)
                 {
-                    throw isOpen ? Failed(key, holder, write, isOpen, ClerkError.DeadlineExceeded, Unanswered(violation)) : violation;
+                    throw isOpen ? Failed(key, holder, change, isOpen, ClerkError.DeadlineExceeded, Unanswered(violation)) : violation;
                 }
                 else if (problem is null
                     && (await Planner.Catalogs.RefreshAsync(key, cancellationToken).ConfigureAwait(false)).Token is null
@@ -297,22 +300,27 @@ internal sealed class StateStore
                 }
 
                 if (problem is not null && ++attempts >= MaxAttempts)
-                    throw Failed(key, holder, write, isOpen, problem.Error, problem.Message);
-                if (plans >= MaxPlans) throw Failed(key, holder, write, isOpen, ClerkError.Busy, "Its indexes keep changing. Try again.");
+                    throw Failed(key, holder, change, isOpen, problem.Error, problem.Message);
+                if (plans >= MaxPlans) throw Failed(key, holder, change, isOpen, ClerkError.Busy, "Its indexes keep changing. Try again.");
             }
         }
         catch (ClerkException e)
         {
-            throw Failed(key, holder, write, isOpen, e.Error, e.Message);
+            throw Failed(key, holder, change, isOpen, e.Error, e.Message);
         }
         catch (QuorleansStorageException e) when (isOpen && e.Outcome == OperationOutcome.DidNotHappen)
         {
             // The record cannot be decoded, so it does not tell whether the write took effect before.
-            throw Failed(key, holder, write, isOpen, e.Error, e.Message);
+            throw Failed(key, holder, change, isOpen, e.Error, e.Message);
+        }
+        catch (InconsistentStateException) when (isOpen && change.Mail is not null)
+        {
+            // A conflict promises that no event was sent.
+            throw Failed(key, holder, change, isOpen, ClerkError.DeadlineExceeded, "An attempt got no response, and then it changed.");
         }
         catch (OperationCanceledException)
         {
-            Remember(holder, write);
+            Remember(holder, change);
             throw;
         }
     }
@@ -334,14 +342,20 @@ internal sealed class StateStore
         throw Conflict(key, record.ETag(version), etag, record.Write);
     }
 
-    private StateETag Settled(object holder, long version, WriteId? indexed)
+    private StateETag Settled(object holder, StateChange change, long version, WriteId? indexed)
     {
+        change.Mail?.Complete();
         if (_hasFailures) _failures.Remove(holder);
         _removals.Retry();
         return new StateETag(version, false) { Write = indexed };
     }
 
-    private void Remember(object holder, WriteId? write) => FailuresOf(holder).Unsettled.Add(write ?? Deletion);
+    // A write with events may arrive late, too. The next one must then conflict with it, and not replace the state behind those events.
+    private void Remember(object holder, StateChange change)
+    {
+        if (change.Mail is { } mail) mail.Abandon();
+        else FailuresOf(holder).Unsettled.Add(change.Write ?? Deletion);
+    }
 
     private bool HasLeftParts(object holder) => _hasFailures && _failures.TryGetValue(holder, out Failures? found) && found.LeftParts;
 
@@ -351,9 +365,9 @@ internal sealed class StateStore
         return _failures.GetOrCreateValue(holder);
     }
 
-    private QuorleansStorageException Failed(StateKey key, object holder, WriteId? write, bool isOpen, ClerkError error, string problem)
+    private QuorleansStorageException Failed(StateKey key, object holder, StateChange change, bool isOpen, ClerkError error, string problem)
     {
-        if (isOpen) Remember(holder, write);
+        if (isOpen) Remember(holder, change);
         (OperationOutcome outcome, string effect) = isOpen
             ? (OperationOutcome.Unknown, "The state may have been written nevertheless.")
             : (OperationOutcome.DidNotHappen, "The state was not written.");
@@ -367,7 +381,9 @@ internal sealed class StateStore
     private static StateETag Parse(StateKey key, string? etag) =>
         StateETag.TryParse(etag, out StateETag parsed)
             ? parsed
-            : throw new InconsistentStateException($"Cannot write {key}: '{etag}' is not an ETag of this provider. Read the state first.", storedEtag: null, etag);
+            : throw new InconsistentStateException($"Cannot write {key}: " + (etag == StateETag.Invalidated
+                ? "sending or handling an event has failed, so the state in memory may not match its events."
+                : $"'{etag}' is not an ETag of this provider.") + " Read the state first.", storedEtag: null, etag);
 
     private InconsistentStateException Conflict(StateKey key, StateETag stored, StateETag expected, WriteId write) => new(
         $"Cannot write {key}: it "

@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Streams;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Orleans.Hosting;
 
@@ -31,6 +32,9 @@ public static class QuorleansStreamExtensions
         {
             builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });
             services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, StreamCallFilter>());
+            services.AddKeyedSingleton(name, (provider, _) => new ClassDirectory(provider, name));
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+                provider => provider.GetRequiredKeyedService<ClassDirectory>(name));
             services.AddOptions<StreamPullingAgentOptions>(name).Configure<IOptionsMonitor<QuorleansStreamOptions>>((agent, own) =>
                 (agent.GetQueueMsgsTimerPeriod, agent.MaxEventDeliveryTime) = (PumpPeriod, own.Get(name).MaxDeliveryTime));
         }
@@ -62,6 +66,7 @@ public static class QuorleansStreamExtensions
         services.AddKeyedTransient(name, (provider, _) => new StreamValidator(provider, name));
         services.AddTransient<IConfigurationValidator>(provider => provider.GetRequiredKeyedService<StreamValidator>(name));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, StreamCallFilter>());
+        services.TryAddSingleton<EventReader>();
         services.ConfigureNamedOptionForLogging<QuorleansStreamOptions>(name);
         UnreadSettings.Add(services);
         return true;

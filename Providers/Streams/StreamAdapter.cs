@@ -7,8 +7,10 @@ using Orleans.Configuration.Overrides;
 using Orleans.Serialization;
 using Orleans.Streams;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Streams.Appending;
 using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Quorleans.Providers.Streams;
 
@@ -17,7 +19,8 @@ namespace Quorleans.Providers.Streams;
 /// A producer's <see cref="QueueWriter"/> appends records to a <see cref="QueueLog"/> in the store. On the silo that Orleans has given
 /// the queue, a <see cref="QueueReceiver"/> reads them into a <see cref="QueueCache"/>. Orleans' pulling agent takes them from there with
 /// a <see cref="StreamCursor"/> for each subscription, and <see cref="StreamCallFilter"/> tells the cursor how each delivery ended. A
-/// <see cref="QueueKeeper"/> stores the position up to which all cursors have delivered, and deletes records after their retention.
+/// <see cref="QueueKeeper"/> stores the position up to which all cursors have delivered, and deletes records after their retention. A
+/// <see cref="StreamRegistrar"/> gives the agent the subscribers of each stream.
 /// </remarks>
 internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IStreamFailureHandler, IDisposable
 {
@@ -28,12 +31,12 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     private readonly StreamStore _store;
     private readonly QueueWriter[] _writers;
     private readonly Serializer _serializer;
-    private readonly IGrainContextAccessor? _contexts;
+    private readonly IServiceProvider _services;
     private readonly ILogger _logger;
 
     private StreamAdapter(IServiceProvider services, string name)
     {
-        Name = name;
+        (Name, _services) = (name, services);
         _options = services.GetRequiredService<IOptionsMonitor<QuorleansStreamOptions>>().Get(name);
         _agent = services.GetRequiredService<IOptionsMonitor<StreamPullingAgentOptions>>().Get(name);
         _mapper = new HashRingBasedStreamQueueMapper(new HashRingStreamQueueMapperOptions { TotalQueueCount = _options.Queues }, name);
@@ -41,9 +44,9 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         _store = new StreamStore(
             services.GetClerk(_options.ClerkKey), StreamStore.NameOf(serviceId, name), _options.Queues, TimeProvider.System);
         KeyValueLimits limits = services.GetLimits(_options.ClerkKey);
-        _writers = [.. _store.Queues.Select(queue => new QueueWriter(_store, queue, limits))];
+        Forwarder? forwarder = ClerkKey is null && services.GetService<IAppenderDirectory>() is { } all ? new(all, name, _store) : null;
+        _writers = [.. _store.Queues.Select(queue => new QueueWriter(_store, queue, limits, forwarder))];
         _serializer = services.GetRequiredService<Serializer>();
-        _contexts = services.GetService<IGrainContextAccessor>();
         _logger = services.GetRequiredService<ILogger<StreamAdapter>>();
     }
 
@@ -58,6 +61,9 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
 
     /// <inheritdoc/>
     public bool ShouldFaultSubsriptionOnError => false;
+
+    /// <summary>The key of the store's Clerk; null for the default one.</summary>
+    public object? ClerkKey => _options.ClerkKey;
 
     /// <summary>Creates the adapter of a provider.</summary>
     public static IQueueAdapterFactory Create(IServiceProvider services, string name) => new StreamAdapter(services, name);
@@ -78,14 +84,21 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     public IQueueCache CreateQueueCache(QueueId queueId)
     {
         // An agent creates its cache and then its receiver, each time it takes the queue.
-        QueueReceiver receiver = new(_store, (int)queueId.GetNumericId(), _options, NewCache, _logger)
+        IGrainContext agent = _services.GetRequiredService<IGrainContextAccessor>().GrainContext;
+        Signal work = new(_store.Time);
+        QueueCache cache = new(_services.GetRequiredService<EventReader>(), _store.Time, work)
         {
-            Provider = Name, Agent = _contexts?.GrainContext,
+            DeliversSingly = _agent.BatchContainerBatchSize <= 1,
         };
-        _receivers[queueId] = receiver;
-        return receiver.Cache;
-
-        QueueCache NewCache(Signal work) => new(_serializer, _store.Time, work) { DeliversSingly = _agent.BatchContainerBatchSize <= 1 };
+        int number = (int)queueId.GetNumericId();
+        _receivers[queueId] = new QueueReceiver(_store, number, _options, work, _logger)
+        {
+            Provider = Name, Agent = agent, Cache = cache, InactivityPeriod = _agent.StreamInactivityPeriod,
+            Registrar = new StreamRegistrar(_services, Name, agent, cache, _store.Time, _logger),
+            Loops = _services.GetService<BackgroundLoops>(),
+            Relay = new OutboxRelay(_store.Outboxes[number], _services.GetLimits(ClerkKey), _store.Time, _logger),
+        };
+        return cache;
     }
 
     /// <inheritdoc/>
@@ -99,9 +112,21 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         if (token is not null)
             throw new ArgumentException($"The stream provider '{Name}' assigns sequence tokens itself. Pass none.", nameof(token));
         List<object?> all = [.. events.Select(static item => (object?)item)];
-        if (all.Count == 0) return Task.CompletedTask;
-        return AppendAsync(streamId, all.Count, Serialize(requestContext), _serializer.SerializeToArray(all));
+        return all.Count == 0 ? Task.CompletedTask : AppendAsync(Encode(streamId, all, requestContext));
     }
+
+    /// <summary>Whether this provider has the same queues as one of another silo, in the silos' own store.</summary>
+    public bool Appends(string layout) => ClerkKey is null && layout == _store.Layout;
+
+    /// <summary>Appends the batch of another silo.</summary>
+    public Task<ForwardOutcome> AppendAsync(ForwardedBatch batch) => _writers[batch.Queue].AppendAsync(batch);
+
+    /// <summary>The outbox of a stream's queue.</summary>
+    public QueueOutbox QueueOf(StreamId stream) => _store.Outboxes[(int)_mapper.GetQueueForStream(stream).GetNumericId()];
+
+    /// <summary>Serializes events with their request context.</summary>
+    public StreamRecord Encode(StreamId stream, List<object?> events, IEnumerable<KeyValuePair<string, object>>? context) =>
+        StreamRecord.Create(stream, _store.Time.GetUtcNow(), events.Count, Serialize(context), _serializer.SerializeToArray(events));
 
     /// <summary>
     /// Appends a record without events. An agent ignores a new subscriber of a stream that it has no record of, so a subscriber with a
@@ -111,7 +136,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     {
         try
         {
-            await AppendAsync(stream, 0, [], []).ConfigureAwait(false);
+            await AppendAsync(StreamRecord.Create(stream, _store.Time.GetUtcNow(), 0, [], [])).ConfigureAwait(false);
         }
         catch (QuorleansStorageException e)
         {
@@ -137,12 +162,10 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         foreach (QueueReceiver receiver in _receivers.Values) receiver.Dispose();
     }
 
-    private Task AppendAsync(StreamId stream, int count, byte[] context, byte[] events) =>
-        _writers[_mapper.GetQueueForStream(stream).GetNumericId()]
-            .AppendAsync(StreamRecord.Create(stream, _store.Time.GetUtcNow(), count, context, events));
+    private Task AppendAsync(StreamRecord record) => _writers[_mapper.GetQueueForStream(record.Stream).GetNumericId()].AppendAsync(record);
 
     // The product's own entries hold a password or the nodes' secret, and every user who may read keys can read a record.
-    private byte[] Serialize(Dictionary<string, object>? context)
+    private byte[] Serialize(IEnumerable<KeyValuePair<string, object>>? context)
     {
         Dictionary<string, object>? kept =
             context?.Where(static entry => !entry.Key.StartsWith("quorleans-", StringComparison.Ordinal)).ToDictionary();

@@ -1,35 +1,45 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization.Invocation;
 using Orleans.Streams;
 using Quorleans.Providers.Streams.Delivery;
+using Quorleans.Providers.Streams.Subscribers;
+using static Quorleans.Providers.Streams.OrleansInternals;
 
 namespace Quorleans.Providers.Streams;
 
-/// <summary>Observes three calls of Orleans' stream runtime, and passes all others on.</summary>
+/// <summary>Observes some calls of Orleans' stream runtime, and passes all others on.</summary>
 /// <remarks>
 /// Orleans tells a provider neither why a delivery failed nor that a stream has a new subscriber. Without the reason, an unreachable
 /// subscriber would look like a failing one and lose its order.
 /// </remarks>
 internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGrainCallFilter, IIncomingGrainCallFilter
 {
-    /// <summary>Announces a new subscriber from the silo, because a client's user may lack the role to write the queue.</summary>
-    public Task Invoke(IIncomingGrainCallContext context) =>
-        context.MethodName == "RegisterConsumer" && IsOfOrleans(context) && context.Request.GetArgument(1) is QualifiedStreamId stream
-        && services.GetKeyedService<IQueueAdapterFactory>(stream.ProviderName) is StreamAdapter adapter
-            ? SubscribeAsync(context, adapter, stream.StreamId)
-            : context.Invoke();
+    /// <inheritdoc/>
+    public Task Invoke(IIncomingGrainCallContext context) => context.MethodName switch
+    {
+        RegisterConsumer when Declares(context) && context.Request.GetArgument(1) is QualifiedStreamId stream
+            && services.GetKeyedService<IQueueAdapterFactory>(stream.ProviderName) is StreamAdapter adapter =>
+            SubscribeAsync(context, adapter, stream.StreamId),
+        AddSubscriber when Declares(context) && QueueReceiver.Of(context.TargetContext) is { } receiver => AddAsync(context, receiver),
+        _ => context.Invoke(),
+    };
 
     /// <inheritdoc/>
     public Task Invoke(IOutgoingGrainCallContext context) => context.MethodName switch
     {
-        "DeliverBatch" when IsOfOrleans(context) && DeliveriesOf(context.Request.GetArgument(2)) is [_, ..] deliveries =>
+        DeliverBatch when Declares(context) && DeliveriesOf(context.Request.GetArgument(2)) is [_, ..] deliveries =>
             DeliverAsync(context, deliveries),
-        "GetSequenceToken" when IsOfOrleans(context) && QueueReceiver.Of(context.SourceContext) is { } receiver =>
+        GetSequenceToken or ErrorInStream when Declares(context) && SubscriberClasses.HasNoKey(context.TargetId) => Skip(context),
+        GetSequenceToken when Declares(context) && QueueReceiver.Of(context.SourceContext) is { } receiver =>
             ShakeHandsAsync(context, receiver),
         _ => context.Invoke(),
     };
 
-    private static bool IsOfOrleans(IGrainCallContext context) =>
-        context.InterfaceMethod.DeclaringType?.Assembly == typeof(IBatchContainer).Assembly;
+    private static Task Skip(IGrainCallContext context)
+    {
+        context.Result = null;
+        return Task.CompletedTask;
+    }
 
     private static Guid SubscriptionOf(IOutgoingGrainCallContext context) => ((GuidId)context.Request.GetArgument(0)!).Guid;
 
@@ -46,15 +56,24 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         Guid subscription = SubscriptionOf(context);
         foreach (StreamDelivery delivery in deliveries) delivery.Address(subscription);
         cursor.BeginAttempt(subscription, context.TargetId);
+        QueueReceiver receiver =
+            QueueReceiver.Of(context.SourceContext) ?? throw new SiloUnavailableException("The queue's reader has stopped.");
+        GrainType type = context.TargetId.Type;
         try
         {
-            await context.Invoke();
+            ClassState state = receiver.Registrar.Check(type);
+            if (state == ClassState.Down) throw new SiloUnavailableException($"No running silo has the grain class '{type}'.");
+            if (state == ClassState.Removed) await Skip(context);
+            else if (!SubscriberClasses.HasNoKey(context.TargetId)) await context.Invoke();
+            else if (await receiver.SetAsideAsync(cursor, subscription, receiver.Registrar.ExplainKey(type, cursor.Stream)))
+                await Skip(context);
+            else throw new SiloUnavailableException("The events cannot be set aside yet.");
         }
         catch (Exception e)
         {
+            // Orleans has no exception type for a class without a silo. A subscriber whose own writes fail can throw anything, too.
             FailureKind kind = FailureRound.KindOf(e);
-            // A subscriber whose own writes fail can report that as any exception.
-            if (kind != FailureKind.Outage && QueueReceiver.Of(context.SourceContext) is { } receiver && !await receiver.IsStoreUpAsync())
+            if (kind != FailureKind.Outage && (receiver.Registrar.Check(type) == ClassState.Down || !await receiver.IsStoreUpAsync()))
                 kind = FailureKind.Outage;
             cursor.Fail(kind, e);
             // Orleans ends the subscription after this exception, although a grain has only passed it on from a call of its own.
@@ -88,6 +107,16 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         }
     }
 
+    private static Task AddAsync(IIncomingGrainCallContext context, QueueReceiver receiver)
+    {
+        IInvokable call = context.Request;
+        PubSubSubscriptionState subscription =
+            new((GuidId)call.GetArgument(0)!, (QualifiedStreamId)call.GetArgument(1)!, (GrainId)call.GetArgument(2)!);
+        subscription.AddFilter((string?)call.GetArgument(3));
+        return receiver.Registrar.TryDefer(subscription) ? Skip(context) : context.Invoke();
+    }
+
+    // The silo announces the subscriber, because a client's user may lack the role to write the queue.
     private static async Task SubscribeAsync(IIncomingGrainCallContext context, StreamAdapter adapter, StreamId stream)
     {
         await context.Invoke();

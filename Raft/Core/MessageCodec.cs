@@ -88,7 +88,7 @@ public static class MessageCodec
         Guid from = reader.Guid();
         ReadOnlySpan<byte> name = reader.Span(reader.Byte());
         long incarnation = reader.Number();
-        if (reader.Failed || kind is < MessageKind.RequestVote or > MessageKind.JoinReply) return MessageError.Malformed;
+        if (reader.Failed || kind is < MessageKind.RequestVote or > MessageKind.RepairReply) return MessageError.Malformed;
         if (from != cluster) return MessageError.OtherCluster;
         if (incarnation != group.Incarnation || !Ascii.Equals(name, group.Name)) return MessageError.OtherGroup;
         message = ReadBody(ref reader, kind);
@@ -182,11 +182,18 @@ public static class MessageCodec
                 writer.Number(m.ReadRound);
                 break;
             case MessageKind.InstallSnapshot:
-                SnapshotMetadata snapshot = m.Snapshot ?? throw new ArgumentException("An InstallSnapshot without its snapshot.", nameof(m));
-                writer.Number(snapshot.Index.Value);
-                writer.Number(snapshot.Term.Value);
-                writer.Number(snapshot.Time.Milliseconds);
-                writer.Bytes(MembershipCodec.Encode(snapshot.Membership));
+            case MessageKind.Repair or MessageKind.RepairReply:
+                if (m.Kind != MessageKind.InstallSnapshot)
+                {
+                    writer.Number(m.Index.Value);
+                    writer.Flags(m.Snapshot is not null, false);
+                }
+                else if (m.Snapshot is null)
+                {
+                    throw new ArgumentException("An InstallSnapshot without its snapshot.", nameof(m));
+                }
+
+                if (m.Snapshot is { } snapshot) WriteSnapshot(ref writer, snapshot);
                 writer.Number(m.Offset);
                 writer.Number(m.TotalBytes);
                 writer.Bytes(m.Data.Span);
@@ -267,7 +274,15 @@ public static class MessageCodec
                     ConflictTerm = new Term(reader.Number()), ReadRound = reader.Number(),
                 };
             case MessageKind.InstallSnapshot:
-                return ReadInstallSnapshot(ref reader, from, to, term, sequence);
+            case MessageKind.Repair or MessageKind.RepairReply:
+                bool isRepair = kind != MessageKind.InstallSnapshot;
+                return new RaftMessage
+                {
+                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence,
+                    Index = isRepair ? new LogIndex(reader.Number()) : default,
+                    Snapshot = !isRepair || reader.Flags().First ? ReadSnapshot(ref reader) : null,
+                    Offset = reader.Number(), TotalBytes = reader.Number(), Data = reader.Bytes(),
+                };
             case MessageKind.InstallSnapshotReply:
                 return new RaftMessage
                 {
@@ -334,22 +349,21 @@ public static class MessageCodec
     private static bool TryReadMembership(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out Membership? membership) =>
         MembershipCodec.TryDecode(bytes.Span, out membership, out int consumed) && consumed == bytes.Length;
 
-    private static RaftMessage? ReadInstallSnapshot(ref MessageReader reader, MemberId from, MemberId to, Term term, long sequence)
+    private static void WriteSnapshot(ref MessageWriter writer, SnapshotMetadata snapshot)
+    {
+        writer.Number(snapshot.Index.Value);
+        writer.Number(snapshot.Term.Value);
+        writer.Number(snapshot.Time.Milliseconds);
+        writer.Bytes(MembershipCodec.Encode(snapshot.Membership));
+    }
+
+    private static SnapshotMetadata? ReadSnapshot(ref MessageReader reader)
     {
         LogIndex index = new(reader.Number());
         Term indexTerm = new(reader.Number());
         LogTime time = new(reader.Number());
-        if (!TryReadMembership(reader.Bytes(), out Membership? membership))
-        {
-            reader.Fail();
-            return null;
-        }
-
-        return new RaftMessage
-        {
-            Kind = MessageKind.InstallSnapshot, From = from, To = to, Term = term, Sequence = sequence,
-            Snapshot = new SnapshotMetadata(index, indexTerm, time, membership),
-            Offset = reader.Number(), TotalBytes = reader.Number(), Data = reader.Bytes(),
-        };
+        if (TryReadMembership(reader.Bytes(), out Membership? membership)) return new SnapshotMetadata(index, indexTerm, time, membership);
+        reader.Fail();
+        return null;
     }
 }

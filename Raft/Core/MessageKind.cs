@@ -38,4 +38,10 @@ public enum MessageKind : byte
 
     /// <summary>Answers <see cref="Join"/>.</summary>
     JoinReply = 12,
+
+    /// <summary>A damaged replica asks any member for a range of keys, or for a chunk of a snapshot. The node handles it.</summary>
+    Repair = 13,
+
+    /// <summary>Answers <see cref="Repair"/>.</summary>
+    RepairReply = 14,
 }

@@ -113,6 +113,15 @@ public sealed partial class RaftCore
         return install;
     }
 
+    /// <summary>Takes a snapshot in place of entries that this member cannot apply. It must not be older than the state.</summary>
+    /// <returns>Whether the driver must install the loaded state.</returns>
+    internal bool TrySkipTo(SnapshotMetadata snapshot)
+    {
+        if (snapshot.Index > _applyHanded && (Role != RaftRole.Follower || snapshot.Term > Term)) return false;
+        InstallSnapshot(snapshot);
+        return true;
+    }
+
     private void InstallSnapshot(SnapshotMetadata snapshot)
     {
         // If the log contains the snapshot's last entry, the entries after it are kept (paper §7).
@@ -138,7 +147,8 @@ public sealed partial class RaftCore
         }
 
         // The snapshot is durable when its record is, which the next output writes. Until then a crash undoes the installation.
-        (Commit, Applied, _applyHanded) = (snapshot.Index, snapshot.Index, snapshot.Index);
+        Applied = snapshot.Index;
+        (Commit, _applyHanded) = (LogIndex.Max(Commit, snapshot.Index), LogIndex.Max(_applyHanded, snapshot.Index));
         (Snapshot, _restore) = (snapshot, snapshot);
         _pendingBytes = Log.Bytes;
     }

@@ -46,7 +46,7 @@ internal sealed partial class NodeLoop
     {
         long bytes = 0;
         foreach (Replica replica in _replicas)
-            if (replica.DiskUse.MostRuns > 0) bytes = Math.Max(bytes, replica.NextSnapshotBytes);
+            if (replica.DiskUse.MostRuns > 0) bytes = Math.Max(bytes, replica.Snapshots.NextSnapshotBytes);
         return bytes;
     }
 
@@ -90,9 +90,9 @@ internal sealed partial class NodeLoop
         {
             Replica? next = null;
             foreach (Replica replica in _replicas)
-                if (replica.MayMerge && replica.DiskUse.MostRuns > (next?.DiskUse.MostRuns ?? 0)) next = replica;
+                if (replica.Maintenance.MayMerge && replica.DiskUse.MostRuns > (next?.DiskUse.MostRuns ?? 0)) next = replica;
             if (next is null) return;
-            Attempt(next, static (replica, _) => replica.BeginMerge(), 0);
+            Attempt(next, static (replica, _) => replica.Maintenance.BeginMerge(), 0);
             if (next.HasWork) Guard(next, static (_, _) => { }, 0);
         }
     }
@@ -104,7 +104,7 @@ internal sealed partial class NodeLoop
         Replica? most = null;
         foreach (Replica replica in _replicas)
             if (replica.Failure is null && replica.DiskUse.ChangedBytes > (most?.DiskUse.ChangedBytes ?? 0)) most = replica;
-        if (most is not null && most.RequestSnapshot()) Guard(most, static (_, _) => { }, 0);
+        if (most is not null && most.Snapshots.Request()) Guard(most, static (_, _) => { }, 0);
     }
 
     /// <summary>Evicts from the largest caches until all fit, or the turn's time is over.</summary>

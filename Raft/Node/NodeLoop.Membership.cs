@@ -31,13 +31,14 @@ internal sealed partial class NodeLoop
             }
 
             IStateMachine machine = _machines(group.Id);
-            long snapshotBytes = group.SnapshotFile is null ? 0 : Install(disk, group.SnapshotFile, machine, memory);
+            (long snapshotBytes, Exception? damage) = Load(disk, group, machine, memory);
             RaftRestore restore = new()
             {
                 HardState = group.HardState, InitialMembership = group.Initial, Snapshot = group.Snapshot, Entries = group.Entries,
             };
             AddReplica(group.Id, group.Self, restore, group.Log, machine, group.SnapshotFile, snapshotBytes);
-            replays.Add((machine, group.Entries));
+            if (damage is null) replays.Add((machine, group.Entries));
+            else _replicas[^1].Healer.OnManifestLost(damage);
         }
 
         if (Memory.HasBudget) memory.RequireRoomForReplay(Memory.UsedBytes, replays);
@@ -48,6 +49,27 @@ internal sealed partial class NodeLoop
             recovery.Groups.Where(group => !WasRemoved(group)).Select(static group => group.SnapshotFile).OfType<string>());
     }
 
+    /// <summary>Loads a group's snapshot. A damaged manifest is returned, not thrown, if other voters can make up for it.</summary>
+    private (long Bytes, Exception? Damage) Load(IDisk disk, RecoveredGroup group, IStateMachine machine, RecoveryMemory memory)
+    {
+        if (group.SnapshotFile is not { } file) return default;
+        for (bool isRepeat = false; ; isRepeat = true)
+        {
+            try
+            {
+                return (Install(disk, file, machine, memory), null);
+            }
+            catch (Exception e) when (e is SnapshotCorruptException or (DiskException and not FileUnavailableException))
+            {
+                if (!isRepeat) continue;
+                bool hasOthers = group.Snapshot!.Membership.Voters.Any(voter => voter.Id != group.Self);
+                if (!hasOthers || machine.Disk is not { } files) throw;
+                files.Repairs.KeepOrphans();
+                return (0, e);
+            }
+        }
+    }
+
     /// <summary>Loads a snapshot.</summary>
     /// <returns>The length of its file.</returns>
     private long Install(IDisk disk, string snapshot, IStateMachine machine, RecoveryMemory memory)
@@ -55,7 +77,7 @@ internal sealed partial class NodeLoop
         try
         {
             using SnapshotReader file = Snapshots.Open(snapshot);
-            using Stream body = file.OpenBody();
+            using Stream body = file.OpenBody(memory.RequireFreeHeap);
             try
             {
                 machine.Install(machine.Load(body, CancellationToken.None));
@@ -89,7 +111,7 @@ internal sealed partial class NodeLoop
         Replica replica = new(this, new RaftCore(Options.Raft, id, self, restore, Options.NextSeed()), log, machine, snapshotFile, snapshotBytes, _admission);
         if (!_ports.TryAdd(id.Name, replica)) throw new InvalidOperationException($"Group {id.Name} has a replica here already.");
         SetReplicas([.. _replicas, replica]);
-        replica.Measure();
+        replica.Budget.Measure();
     }
 
     /// <summary>
@@ -226,7 +248,7 @@ internal sealed partial class NodeLoop
     {
         Replica replica = Open(port);
         Log.RemoveGroup(replica.LogGroup);
-        replica.ReleaseMemory();
+        replica.Budget.ReleaseMemory();
         _retired.Add((Log.PendingSequence, replica));
         SetReplicas([.. _replicas.Where(other => other != replica)]);
         return _ports.TryRemove(replica.Group.Name, out _);
@@ -241,7 +263,7 @@ internal sealed partial class NodeLoop
         }
 
         for (int i = _retired.Count - 1; i >= 0; i--)
-            if (_retired[i].Batch <= Log.DurableSequence && _retired[i].Replica.TryDeleteFiles()) _retired.RemoveAt(i);
+            if (_retired[i].Batch <= Log.DurableSequence && _retired[i].Replica.Snapshots.TryDeleteFiles()) _retired.RemoveAt(i);
     }
 
     [LoggerMessage(5, LogLevel.Information, "{Node}, member {Member}, was removed from {Group}; its data is deleted.")]

@@ -31,11 +31,11 @@ internal sealed partial class NodeLoop
         Replica? longest = null;
         foreach (Replica replica in _replicas)
         {
-            replica.TrimLog(LogShare / 4);
-            if (replica.AppliedLogBytes > (longest?.AppliedLogBytes ?? LogShare / 2)) longest = replica;
+            replica.Budget.TrimLog(LogShare / 4);
+            if (replica.Budget.AppliedLogBytes > (longest?.Budget.AppliedLogBytes ?? LogShare / 2)) longest = replica;
         }
 
-        if (Memory.WantsShorterLogs && longest is not null && longest.RequestSnapshot()) MarkDirty(longest);
+        if (Memory.WantsShorterLogs && longest is not null && longest.Snapshots.Request()) MarkDirty(longest);
     }
 
     [LoggerMessage(6, LogLevel.Warning, "Memory is nearly full: {Use}. Delete keys, or give the node more memory.")]

@@ -112,7 +112,7 @@ internal sealed partial class NodeLoop
     private long LargestReserve()
     {
         long bytes = 0;
-        foreach (Replica replica in _replicas) bytes = Math.Max(bytes, replica.ReservedBytes);
+        foreach (Replica replica in _replicas) bytes = Math.Max(bytes, replica.Snapshots.ReservedBytes);
         return bytes;
     }
 

@@ -84,7 +84,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         {
             if (Log.IsMakingSpace || Volatile.Read(ref _deletionsUnderWay) > 0) return true;
             foreach (Replica replica in _replicas)
-                if (replica.MakesSpace) return true;
+                if (replica.Snapshots.MakesSpace) return true;
             return false;
         }
     }
@@ -93,7 +93,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// Whether a snapshot did not fit on the disk, and the next one may. Clients' writes wait for it, even if the log has room: they would make the state
     /// larger again and take the last space, and no snapshot would ever fit.
     /// </summary>
-    internal bool AwaitsSmallerSnapshot => _snapshotHasEverFailed && Array.Exists(_replicas, static replica => replica.RetriesSnapshot);
+    internal bool AwaitsSmallerSnapshot =>
+        _snapshotHasEverFailed && Array.Exists(_replicas, static replica => replica.Snapshots.RetriesSnapshot);
 
     /// <summary>Whether this turn has used up its time. Each turn does at least one piece of work.</summary>
     internal bool IsTurnOver => Options.Time.GetElapsedTime(_turnStarted) >= TurnLimit;
@@ -430,8 +431,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// <summary>Closes the files. Called after the last turn and the last work on other threads.</summary>
     public void Dispose()
     {
-        foreach (Replica replica in _replicas) replica.CloseSnapshots();
-        foreach ((_, Replica replica) in _retired) replica.CloseSnapshots();
+        foreach (Replica replica in _replicas) replica.Snapshots.CloseFiles();
+        foreach ((_, Replica replica) in _retired) replica.Snapshots.CloseFiles();
         Log.Dispose();
         _stopping.Dispose();
     }

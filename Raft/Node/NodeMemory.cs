@@ -25,7 +25,7 @@ public sealed partial class NodeMemory
     {
         (_node, BudgetBytes, HeapBytes) = (options.Node, options.MemoryBudgetBytes, options.HeapBytes);
         _fixedCacheLimit = options.CacheBytes;
-        UsableHeapBytes = HeapBytes - Math.Max(HeapBytes / 10, Math.Min(64 << 20, HeapBytes / 4));
+        UsableHeapBytes = HeapBytes - RuntimeBytes(HeapBytes);
     }
 
     /// <summary>The budget in bytes: <see cref="RaftNodeOptions.MemoryBudgetBytes"/>.</summary>
@@ -99,6 +99,9 @@ public sealed partial class NodeMemory
     internal string Describe() =>
         $"node {_node} holds {Mebibytes(DataBytes)} of data, "
         + $"and its memory budget of {Mebibytes(BudgetBytes)} allows {Mebibytes(DataLimitBytes)}";
+
+    /// <summary>The part of a heap that the runtime and the garbage collector need.</summary>
+    internal static long RuntimeBytes(long heapBytes) => Math.Max(heapBytes / 10, Math.Min(64 << 20, heapBytes / 4));
 
     internal static string Mebibytes(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 20):0.#} MiB");
 }

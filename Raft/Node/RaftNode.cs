@@ -94,7 +94,11 @@ public sealed partial class RaftNode : IAsyncDisposable
         RecoveryMemory memory = new(options, disk);
         try
         {
-            log = WriteAheadLog.Open(disk, new WalOptions { NodeId = options.NodeId, Time = options.Time, SegmentBytes = options.LogSegmentBytes }, scheduler, out LogRecovery recovery);
+            WalOptions wal = new()
+            {
+                NodeId = options.NodeId, Time = options.Time, SegmentBytes = options.LogSegmentBytes, BeforeReplay = memory.RequireFreeHeap,
+            };
+            log = WriteAheadLog.Open(disk, wal, scheduler, out LogRecovery recovery);
             if (recovery.Corruption is { NewerFormat: > 0 } newer) throw Newer(disk, newer.File, $"has format {newer.NewerFormat}; this program knows up to {WriteAheadLog.Format}");
             if (recovery.Corruption is { } corruption) throw new LogCorruptException(corruption);
 

@@ -12,6 +12,7 @@ internal sealed class RecoveryMemory(RaftNodeOptions options, IDisk disk)
     // Bytes in memory for each byte on disk, with values of about 1 KiB.
     private const double UsualExpansion = 1.2;
     private readonly NodeMemory _memory = new(options);
+    private readonly long _mostLiveBytes = MostLiveBytes(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
     private long? _logBytes, _snapshotBytes;
     private long _loadedBytes;
 
@@ -29,13 +30,26 @@ internal sealed class RecoveryMemory(RaftNodeOptions options, IDisk disk)
         if (_logBytes + _snapshotBytes > _memory.UsableHeapBytes) throw Refuse(Extrapolate(UsualExpansion), cause: null);
     }
 
+    /// <summary>
+    /// Ends the start shortly before the process's heap is exhausted. Without any memory, other threads fail too, and the runtime may
+    /// crash before the node has said what it needs. The margin is half of what a running node leaves to the runtime.
+    /// </summary>
+    /// <exception cref="InsufficientMemoryException">The heap is nearly full of live objects.</exception>
+    internal void RequireFreeHeap()
+    {
+        if (!_memory.HasBudget || GC.GetTotalMemory(forceFullCollection: false) <= _mostLiveBytes) return;
+        GC.Collect();
+        if (GC.GetTotalMemory(forceFullCollection: false) > _mostLiveBytes)
+            throw new InsufficientMemoryException("The heap is nearly full.");
+    }
+
     /// <summary>Records how far a snapshot was read, whether the load succeeded or not.</summary>
     internal void OnRead(long bytes) => _loadedBytes += bytes;
 
     /// <summary>Refuses a log that cannot be applied to the loaded snapshots. The replica would fail after the start.</summary>
     internal void RequireRoomForReplay(long usedBytes, List<(IStateMachine Machine, IReadOnlyList<LogEntry> Entries)> replicas)
     {
-        if (usedBytes + (Replica.MostGrowth * _logBytes) <= _memory.UsableHeapBytes) return;
+        if (usedBytes + (ReplicaBudget.MostGrowth * _logBytes) <= _memory.UsableHeapBytes) return;
         foreach ((IStateMachine machine, IReadOnlyList<LogEntry> entries) in replicas) usedBytes += machine.GrowthOfLog(entries);
         if (usedBytes > _memory.UsableHeapBytes) throw Refuse(usedBytes, cause: null);
     }
@@ -50,8 +64,10 @@ internal sealed class RecoveryMemory(RaftNodeOptions options, IDisk disk)
             Math.Max(options.SnapshotThresholdBytes, _snapshotBytes.Value));
         // The part of the snapshots that filled the heap shows how much memory a byte takes.
         double expansion = _loadedBytes == 0 ? 0 : (_memory.HeapBytes - _logBytes.Value) / (double)_loadedBytes;
-        return Refuse(Extrapolate(Math.Clamp(expansion, UsualExpansion, Replica.MostGrowth)), cause);
+        return Refuse(Extrapolate(Math.Clamp(expansion, UsualExpansion, ReplicaBudget.MostGrowth)), cause);
     }
+
+    private static long MostLiveBytes(long heapBytes) => heapBytes - (NodeMemory.RuntimeBytes(heapBytes) / 2);
 
     // The log stays in memory while its commands add their data.
     private long Extrapolate(double expansion) =>

@@ -4,13 +4,14 @@ namespace Quorleans.Raft.Node;
 internal sealed partial class Replica
 {
     private const int LeastRetryMs = 10, MostRetryMs = 1000, LookTicks = 10;
+
     private int _pauseMs = LeastRetryMs;
     private long _nextLook;
     private long _taken;
     private long _takenBefore;
     private long _refusedBefore;
 
-    private void RefuseAsBusy(Submission submission, Admission admission, string reason)
+    internal void RefuseAsBusy(Submission submission, Admission admission, string reason)
     {
         admission.CountRefusal();
         submission.SetResult(Answer(OutcomeStatus.Busy, error: reason) with { RetryAfterMs = RetryAfterMs });

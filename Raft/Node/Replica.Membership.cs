@@ -11,8 +11,8 @@ internal sealed partial class Replica
 
     internal void Begin(PendingChange change)
     {
-        MembershipChangeResult result = _node.TryClaimRoom(LogEntry.Overhead, isUrgent: true)
-            ? Core.ProposeConfig(change.Change)
+        MembershipChangeResult result = Healer.AcceptsLoss ? new(MembershipChangeStatus.NotReady, default, default, WhyBlocked)
+            : _node.TryClaimRoom(LogEntry.Overhead, isUrgent: true) ? Core.ProposeConfig(change.Change)
             : new MembershipChangeResult(MembershipChangeStatus.NotReady, default, default, _node.DiskFullMessage);
         if (result.Status != MembershipChangeStatus.Accepted)
         {

@@ -45,17 +45,17 @@ internal sealed partial class Replica
         }
     }
 
-    private void Answer(Query query)
+    internal void Answer(Query query)
     {
         Outcome outcome = Answer(OutcomeStatus.Ok);
         try
         {
             if (Machine.Detach(query.Payload) is { } read) RunDetached(query, outcome, read);
-            else if (!TryFetch(query)) query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
+            else if (!Fetcher.TryFetch(query)) query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
         }
         catch (Exception e)
         {
-            query.SetResult(FailedRead(e));
+            query.SetResult(FailedRead(e, query.IsUrgent));
             if (e is InvariantViolationException) throw;
         }
     }
@@ -68,7 +68,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>Runs on another thread.</summary>
-    private static void Answer(Query query, Outcome outcome, Func<ReadOnlyMemory<byte>> read)
+    private void Answer(Query query, Outcome outcome, Func<ReadOnlyMemory<byte>> read)
     {
         try
         {
@@ -76,13 +76,11 @@ internal sealed partial class Replica
         }
         catch (Exception e)
         {
-            outcome = FailedRead(e);
+            outcome = FailedRead(e, query.IsUrgent);
         }
 
         query.SetResult(outcome);
     }
-
-    private static Outcome FailedRead(Exception reason) => new(OutcomeStatus.Unavailable, default, null, default, $"The read failed: {reason.Message}");
 
     private void AbandonReads(string reason)
     {

@@ -17,7 +17,8 @@ internal sealed partial class Replica
                 _shortages.Add(new Shortage(reply.From, _node.Ticks, reply.IsMemoryFull, reply.DiskRoom, since));
         }
 
-        Core.Step(reply);
+        if (reply.Kind == MessageKind.RepairReply) Healer.Questions.OnAnswered(reply.From, reply.Sequence, reply);
+        else Core.Step(reply);
     }
 
     /// <summary>
@@ -27,12 +28,13 @@ internal sealed partial class Replica
     private RaftMessage WithShortage(RaftMessage answer)
     {
         if (answer.Kind != MessageKind.AppendEntriesReply) return answer;
-        (bool isMemoryFull, DiskRoom disk) = (_node.Memory.IsFull && !_withholdsEntries, IsBlockedAndFull ? DiskRoom.Blocked : DiskRoom);
+        (bool isMemoryFull, DiskRoom disk) =
+            (_node.Memory.IsFull && !Budget.WithholdsEntries, IsBlockedAndFull ? DiskRoom.Blocked : DiskRoom);
         return isMemoryFull || disk != DiskRoom.Enough ? answer.WithShortage(isMemoryFull, disk) : answer;
     }
 
     /// <summary>The node of a voter whose memory is full.</summary>
-    private string? FindFullFollower()
+    internal string? FindFullFollower()
     {
         foreach (Shortage shortage in _shortages)
             if (shortage.IsMemoryFull && NodeOfVoter(shortage) is { } node) return node;

@@ -7,10 +7,6 @@ internal sealed partial class Replica
     // Another program may have filled the disk for a moment only.
     private const int PatienceWithoutSpaceMs = 30_000;
 
-    // A removed replica records its removal before it deletes its files. Without this space, a rebuild would only cost its vote.
-    private const int RemovalBytes = 16 << 10;
-
-    private (LogIndex Applied, long Tick, string? Report)? _transferWithoutSpace;
     private int _ticksWithoutReserve;
 
     /// <summary>Whether clients' writes would take the space that merges need. A log that reuses its segments would never notice.</summary>
@@ -21,12 +17,6 @@ internal sealed partial class Replica
 
     /// <summary>Whether this disk is about as full as an equal one without a reserve. Replicas differ by their dead data.</summary>
     private bool IsNearlyFull => _node.Log.MeasureSpace() < (2 * _node.Log.KeptFree) + (_diskUse.FileBytes / 16);
-
-    /// <summary>
-    /// The reason to rebuild a follower whose own outdated files leave no space to catch up; or null. It keeps voting and trying
-    /// meanwhile, because its group may be unable to remove it.
-    /// </summary>
-    private string? TransferObstacle => _transferWithoutSpace is { } known && known.Applied == Core.Applied ? known.Report : null;
 
     /// <summary>Counts the time without a reserve.</summary>
     /// <returns>Whether this replica should leave the leadership to others.</returns>
@@ -91,7 +81,7 @@ internal sealed partial class Replica
 
     private bool IsMajority(int voters) => 2 * voters > Core.Membership.Voters.Length;
 
-    private bool IsLasting(long sinceTick) => (_node.Ticks - sinceTick) * _node.Options.Raft.TickMilliseconds >= PatienceWithoutSpaceMs;
+    internal bool IsLasting(long sinceTick) => (_node.Ticks - sinceTick) * _node.Options.Raft.TickMilliseconds >= PatienceWithoutSpaceMs;
 
     /// <summary>The voter with the least room among those without a reserve.</summary>
     private (string Node, DiskRoom Room)? FindFollowerWithoutReserve()
@@ -104,30 +94,4 @@ internal sealed partial class Replica
 
     /// <summary>Whether a command of the cluster adds data to the files, and so must wait for disk and memory like a client's.</summary>
     private bool IsCopy(ReadOnlyMemory<byte> payload) => UsesFiles && _disk!.IsCopy(payload);
-
-    /// <summary>
-    /// Frees the outputs of merges after a checkpoint has found no space. Only a checkpoint frees their inputs, so with both on the disk
-    /// nothing would ever be freed again.
-    /// </summary>
-    private void UndoMerges(Exception reason)
-    {
-        if (_installedFiles is not null || _snapshots is not [.., { Files: { } last }] || !_disk!.UndoMerges(last)) return;
-        OnMergeFailed(reason);
-        OnFilesChanged();
-
-        // Before the next merge takes the space again.
-        _nextSnapshotTick = (_node.Ticks + _nextMergeTick) / 2;
-    }
-
-    /// <summary>Sets <see cref="TransferObstacle"/> if transfers keep failing, and the leader's data would fit after a rebuild.</summary>
-    private void NoteTransferWithoutSpace(RaftMessage chunk, Exception failure)
-    {
-        long since = _transferWithoutSpace is { } known && known.Applied == Core.Applied ? known.Tick : _node.Ticks;
-        long space = _node.Log.MeasureSpace();
-        bool wouldFit = _diskUse.FileBytes > 0 && space >= RemovalBytes && chunk.TotalBytes <= space + _diskUse.FileBytes;
-        string? report = IsLasting(since) && wouldFit && !IsIndispensable
-            ? $"It cannot catch up: {failure.Message} They fit without this replica's outdated files. {DamageRemedy}"
-            : null;
-        _transferWithoutSpace = (Core.Applied, since, report);
-    }
 }

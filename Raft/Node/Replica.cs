@@ -16,16 +16,20 @@ internal sealed partial class Replica : ReplicaPort
     private readonly Queue<(long Batch, DurabilityToken Token)> _tokens = new();
     private long _context;
     private LogIndex _applyTo;
+    private bool _waitsToApply;
 
     internal Replica(NodeLoop node, RaftCore core, LogGroup log, IStateMachine machine, string? snapshotFile, long snapshotBytes, Admission admission)
         : base(node.Options, core.Group, core.Self, machine, admission)
     {
-        (_node, Core, LogGroup, Machine, _applyTo, _snapshotBytes) = (node, core, log, machine, core.Applied, snapshotBytes);
+        (_node, Core, LogGroup, Machine, _applyTo) = (node, core, log, machine, core.Applied);
         _elapsedTo = _tickedTo = node.Ticks;
         _disk = machine.Disk;
+        (Budget, Fetcher, Maintenance) = (new(this, node), new(this, node), new(this, node));
+        (Snapshots, Sender, Installer) = (new(this, node, snapshotBytes), new(this, node), new(this, node));
+        (Prober, Healer, Copies) = (new(this, node), new(this, node), new(this, node));
         _disk?.Start(this);
         if (core.Snapshot is { } snapshot && snapshotFile is not null)
-            _snapshots.Add(new SnapshotFile(snapshot.Index, snapshotFile, _disk?.RetainFiles()));
+            Snapshots.AddRecovered(new SnapshotFile(snapshot.Index, snapshotFile, _disk?.RetainFiles()));
     }
 
     internal RaftCore Core { get; }
@@ -36,6 +40,24 @@ internal sealed partial class Replica : ReplicaPort
     internal LogGroup LogGroup { get; }
 
     internal IStateMachine Machine { get; }
+
+    internal ReplicaBudget Budget { get; }
+
+    internal ColdFetcher Fetcher { get; }
+
+    internal RunMaintenance Maintenance { get; }
+
+    internal SnapshotKeeper Snapshots { get; }
+
+    internal SnapshotSender Sender { get; }
+
+    internal SnapshotInstaller Installer { get; }
+
+    internal WriteProber Prober { get; }
+
+    internal Healer Healer { get; }
+
+    internal CopyServer Copies { get; }
 
     /// <summary>The reason why the replica has stopped, or null.</summary>
     internal string? Failure { get; private set; }
@@ -63,14 +85,14 @@ internal sealed partial class Replica : ReplicaPort
 
         if (TryRefuseAsBlocked(proposal) || TryRefuseForBlockedFollower(proposal)) return;
         bool isUrgent = (proposal.IsUrgent && !IsCopy(proposal.Payload)) || Machine.FreesSpace(proposal.Payload);
-        if (LogIsTooLong && !isUrgent)
+        if (Snapshots.LogIsTooLong && !isUrgent)
         {
-            RefuseAsBusy(proposal, Writes, WhyLogIsTooLong);
+            RefuseAsBusy(proposal, Writes, Snapshots.WhyLogIsTooLong);
             return;
         }
 
-        if ((!isUrgent && TryRefuseForSpace(proposal)) || TryWeigh(proposal) || TryProbe(proposal)) return;
-        if (!TryAdmit(proposal, isUrgent, out long claim)) return;
+        if ((!isUrgent && TryRefuseForSpace(proposal)) || Budget.TryWeigh(proposal) || Prober.TryTake(proposal)) return;
+        if (!Budget.TryAdmit(proposal, isUrgent, out long claim)) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
         {
@@ -90,8 +112,7 @@ internal sealed partial class Replica : ReplicaPort
                 (proposal.Index, proposal.Term, proposal.TakenAt) = (result.Index, result.Term, _node.Ticks);
                 _proposals.Enqueue(proposal);
                 _taken++;
-                HoldProbed(proposal);
-                Claim(result.Index, claim);
+                Budget.Claim(result.Index, claim);
                 break;
             case ProposeStatus.Busy:
                 RefuseAsBusy(proposal, Writes, RaftNode.TooMuchPending);
@@ -109,10 +130,16 @@ internal sealed partial class Replica : ReplicaPort
     {
         RaftMessage message = request.Message;
         if (message.Kind == MessageKind.TimeoutNow && TryRefuseAsBlocked(request)) return;
+        if (message.Kind == MessageKind.Repair)
+        {
+            Copies.Serve(request);
+            return;
+        }
         // Without its entries the request is a heartbeat: this member continues to follow the leader, and acknowledges no new entries. The leader
         // sends the entries again after a pause (Progress.TookFewer).
-        if (message.Entries.Length > 0 && !HasMemoryFor(message)) message = message.WithoutEntries();
-        if (message.Entries.Length > 0 && (LogIsTooLong || !TryClaimRoom(message.Entries))) message = message.WithoutEntries();
+        if (message.Entries.Length > 0 && IsBlockedAndOverrun) message = message.WithoutEntries();
+        if (message.Entries.Length > 0 && !Budget.HasMemoryFor(message)) message = message.WithoutEntries();
+        if (message.Entries.Length > 0 && (Snapshots.LogIsTooLong || !TryClaimRoom(message.Entries))) message = message.WithoutEntries();
         long context = ++_context;
         _requests.Add(context, request);
         Core.Step(message.WithContext(context));
@@ -131,6 +158,12 @@ internal sealed partial class Replica : ReplicaPort
         return isUrgent && _node.TryClaimRoom(size, isUrgent: true, isReplicated: true);
     }
 
+    /// <summary>Refuses a leader's request that still waits for its response.</summary>
+    internal void AbandonRequest(RaftMessage message, string reason)
+    {
+        if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.Abandon(reason);
+    }
+
     internal static int SizeOf(LogEntry[] entries)
     {
         int size = 0;
@@ -141,16 +174,19 @@ internal sealed partial class Replica : ReplicaPort
     internal void OnUndelivered(RaftMessage request)
     {
         if (request.Kind == MessageKind.ReadIndex) Core.OnReadIndexLost(request.Sequence);
+        else if (request.Kind == MessageKind.Repair) Healer.Questions.OnAnswered(request.To, request.Sequence, null);
         else Core.OnUnreachable(request.To, request.Sequence);
         ConsiderJoin(request.To);
     }
 
     /// <summary>Whether the replica has work in this turn.</summary>
-    internal bool HasWork => Core.HasOutput || HasUnfinishedWork || _change is not null || Core.IsRemoved || (NeedsSnapshot && !_snapshotBusy);
+    internal bool HasWork =>
+        Core.HasOutput || HasUnfinishedWork || _change is not null || Core.IsRemoved || (Snapshots.IsDue && !Snapshots.IsBusy);
 
     /// <summary>The node's tick at which <see cref="Tick"/> must be called at the latest.</summary>
     internal long DueAt => Failure is not null ? long.MaxValue
-        : _tickedTo + (HasWork || _waitsToApply || _proposals.Count > 0 || _snapshots.Count > 1 || NeedsSnapshot ? 1 : Core.IdleTicks);
+        : Healer.IsActive ? _tickedTo + 1
+        : _tickedTo + (HasWork || _waitsToApply || _proposals.Count > 0 || Snapshots.HasOldFiles || Snapshots.IsDue ? 1 : Core.IdleTicks);
 
     /// <summary>Whether the node's time has advanced since the last <see cref="Tick"/>.</summary>
     internal bool IsBehind => _tickedTo < _node.Ticks && Failure is null;
@@ -168,21 +204,22 @@ internal sealed partial class Replica : ReplicaPort
     /// <param name="isDiskFull">Whether the log has no space for another segment.</param>
     internal void Tick(bool isDiskStalled, bool isDiskFull)
     {
-        StopIfDamaged();
         Elapse();
         int ticks = (int)(_node.Ticks - _tickedTo);
         _tickedTo = _node.Ticks;
-        CleanSnapshots();
-        ReleaseChunk();
+        Installer.DropIfUnneeded();
+        Snapshots.Clean();
+        Installer.ReleaseChunk();
         EstimateWait();
-        Measure();
+        Budget.Measure();
         _waitsToApply = false;
-        if (_disk is not null) Preload(_disk);
+        if (_disk is not null) Fetcher.Preload(_disk);
         Core.OnStorageStalled(isDiskStalled);
         Core.OnStorageFull(WatchReserve(ticks) || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
         for (int i = 0; i < ticks; i++) Core.Tick();
-        HandOverIfBlocked();
-        PassTime(ticks);
+        Healer.Tick();
+        HandOverIfDamaged();
+        if (!Healer.AcceptsLoss) PassTime(ticks);
     }
 
     /// <summary>Gets the core's output.</summary>
@@ -192,13 +229,13 @@ internal sealed partial class Replica : ReplicaPort
     internal void Write()
     {
         if (Failure is not null || _output.Token is not { } token) return;
-        if (_output.Restore is { } snapshot) LogInstalledSnapshot(snapshot, _output.RestoreKeepsLog);
+        if (_output.Restore is { } snapshot) Installer.LogInstalledSnapshot(snapshot, _output.RestoreKeepsLog);
         if (_output.HardState is { } state) _node.Log.SetHardState(LogGroup, state);
         if (_output.AppendTo >= _output.AppendFrom) _node.Log.AppendEntries(LogGroup, Core.Log.Range(_output.AppendFrom, _output.AppendTo));
         LastWrote = _node.Log.PendingSequence;
         _tokens.Enqueue((LastWrote, token));
         // An estimate until the next tick sets the exact value.
-        _node.Log.KeptFree = Math.Max(_node.Log.KeptFree, ReservedBytes);
+        _node.Log.KeptFree = Math.Max(_node.Log.KeptFree, Snapshots.ReservedBytes);
     }
 
     /// <summary>Writes entries from an old segment to the log again. Entries that the core has dropped are not repeated.</summary>
@@ -220,7 +257,7 @@ internal sealed partial class Replica : ReplicaPort
             }
             else if (message.Kind == MessageKind.InstallSnapshot)
             {
-                SendChunk(message);
+                Sender.SendChunk(message);
             }
             else
             {
@@ -232,21 +269,21 @@ internal sealed partial class Replica : ReplicaPort
     /// <summary>Applies committed entries and answers clients, until the turn's time is over.</summary>
     internal void Finish()
     {
-        foreach (RaftMessage chunk in _output.Chunks) ReceiveChunk(chunk);
+        foreach (RaftMessage chunk in _output.Chunks) Installer.ReceiveChunk(chunk);
         if (_output.ApplyTo >= _output.ApplyFrom) _applyTo = _output.ApplyTo;
         Apply();
-        Measure();
+        Budget.Measure();
         if (_disk is not null)
         {
-            FetchAhead(_disk);
-            Preload(_disk);
+            Fetcher.FetchAhead(_disk);
+            Fetcher.Preload(_disk);
         }
 
         AdvanceChange();
         if (_output.RoleChanged) OnRoleChanged();
         foreach (ReadState read in _output.Reads) EndRead(read);
         AnswerReads();
-        if (!Core.IsRemoved) ConsiderSnapshot();
+        if (!Core.IsRemoved) Snapshots.BeginIfDue();
         else if (_applyTo <= Core.Applied || IsBlocked) _node.Retire(this); // after it has answered the clients of committed entries
     }
 
@@ -260,18 +297,27 @@ internal sealed partial class Replica : ReplicaPort
         }
     }
 
+    /// <summary>Replaces the state by that of a leader's snapshot, which the core has accepted.</summary>
+    internal void Install(object state)
+    {
+        Machine.Install(state);
+        Healer.OnInstalled();
+        NoteDiskChange();
+        _applyTo = LogIndex.Max(_applyTo, Core.Applied);
+    }
+
     private void Apply()
     {
         _waitsToApply = false;
-        if (_disk is not null) ReleaseFetches(Core.Applied);
+        if (_disk is not null) Fetcher.ReleaseThrough(Core.Applied);
 
         // A snapshot that was installed meanwhile may contain entries that were returned for applying before.
         for (int i = 1; _applyTo > Core.Applied; i++)
         {
-            if (_waitsToApply = _disk is not null && !MayApply(_disk, Core.Log[Core.Applied.Next])) return;
+            if (_waitsToApply = _disk is not null && !Fetcher.MayApply(_disk, Core.Log[Core.Applied.Next])) return;
             Apply(Core.Log[Core.Applied.Next]);
             Core.OnApplied(Core.Applied.Next);
-            if (_disk is not null) ReleaseFetches(Core.Applied);
+            if (_disk is not null) Fetcher.ReleaseThrough(Core.Applied);
             if (i % 16 == 0 && _node.IsTurnOver) return;
         }
     }
@@ -284,7 +330,7 @@ internal sealed partial class Replica : ReplicaPort
         try
         {
             if (entry.Kind == EntryKind.Command) result = Machine.Apply(entry, isOurs);
-            if (!_hasDeleted) NoteDeletion(entry);
+            Snapshots.NoteDeletion(entry);
         }
         catch (Exception e)
         {
@@ -321,7 +367,7 @@ internal sealed partial class Replica : ReplicaPort
     }
 
     // A follower that answers a read names the leader, because clients send their writes to the node that claims to lead.
-    private Outcome Answer(OutcomeStatus status, ReadOnlyMemory<byte> result = default, string? error = null)
+    internal Outcome Answer(OutcomeStatus status, ReadOnlyMemory<byte> result = default, string? error = null)
     {
         string? leader = status != OutcomeStatus.Ok ? LeaderNode : Core.Role == RaftRole.Leader ? null : LeaderNode ?? "";
         return new Outcome(status, result, leader, Core.Now, error);
@@ -334,10 +380,12 @@ internal sealed partial class Replica : ReplicaPort
         Failure = reason;
         while (_proposals.TryDequeue(out Proposal? proposal)) proposal.SetResult(Answer(OutcomeStatus.Unknown, error: reason));
         AbandonReads(reason);
-        AbandonFetches(reason);
+        Prober.AbandonAll(reason);
+        Fetcher.AbandonAll(reason);
+        Copies.AbandonAll(reason);
         _requests.RefuseAll(reason);
         _change?.Abandon(reason);
-        Report(_memory with { Claimed = 0 });
+        Budget.DropClaims();
         ReportDisk(_diskUse);
         _tokens.Clear();
     }
@@ -349,12 +397,13 @@ internal sealed partial class Replica : ReplicaPort
     {
         Group = Core.Group,
         Self = Core.Self,
-        Failure = Failure ?? TransferObstacle,
+        Failure = Failure ?? Installer.TransferObstacle,
         Damage = Damage,
+        Lost = Healer.Lost,
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.
         DiskFull = !HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead),
         DiskExhausted = !HasRoom(LogEntry.Overhead),
-        SnapshotFailure = _snapshotFailure?.Message,
+        SnapshotFailure = Snapshots.LastFailure?.Message,
         IsMember = Core.Membership.IsMember(Core.Self),
         Role = Core.Role,
         Term = Core.Term,

@@ -24,10 +24,11 @@ public sealed record ReplicaState
     /// </summary>
     public string? SnapshotFailure { get; init; }
 
-    /// <summary>
-    /// The damage in the files of a replica that keeps serving, because its group has no majority without it, and the way out; or null.
-    /// </summary>
+    /// <summary>The damage in the replica's files that is not repaired yet, and the way out; or null.</summary>
     public string? Damage { get; init; }
+
+    /// <summary>The ranges in which no replica can read some keys.</summary>
+    internal LostRange[] Lost { get; init; } = [];
 
     /// <summary>Whether this member is in the group's configuration, as far as this replica knows.</summary>
     public bool IsMember { get; init; }

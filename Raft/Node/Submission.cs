@@ -25,6 +25,9 @@ internal sealed class Proposal(ReplicaPort port, ReadOnlyMemory<byte> payload, L
 
     internal bool IsUrgent { get; } = isUrgent;
 
+    /// <summary>Whether the <see cref="WriteProber"/> has read its keys.</summary>
+    internal bool IsProbed { get; set; }
+
     /// <summary>The node's tick at which the leader appended it.</summary>
     internal long TakenAt { get; set; }
 

@@ -10,7 +10,9 @@ internal static class OrderSearch
     {
         app.MapGet("/customers/{customer}/orders", FindAsync);
 
-        // A full scan, for reports.
+        // Full scans, for reports.
+        app.MapGet("/shipments", (GrainStates states) =>
+            states.ListAllAsync<OrderState>(states.TypeOf<OrderGrain>(), OrderGrain.StateName).Select(stored => stored.State));
         app.MapGet("/orders/all", (GrainStates states) =>
             states.ListAllAsync<OrderState>(states.TypeOf<OrderGrain>(), OrderGrain.StateName).Select(stored => stored.State.Order));
     }

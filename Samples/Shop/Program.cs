@@ -1,3 +1,4 @@
+using Orleans.Streams;
 using Quorleans.Samples.Shop;
 using Quorleans.Samples.Shop.Grains;
 
@@ -8,8 +9,11 @@ builder.UseOrleans(silo =>
     silo.UseQuorleans();
     silo.AddQuorleansIndex(OrderGrain.ByCustomer);
 
-    // The stream of orders is on the same disks, so it needs no broker.
-    silo.AddQuorleansStreams(Orders.Provider);
+    // The streams are on the same disks, so they need no broker. With implicit subscribers only, Orleans keeps no state for each stream.
+    silo.AddQuorleansStreams(Orders.Provider, configureOrleans: orleans => orleans.ConfigureStreamPubSub(StreamPubSubType.ImplicitOnly));
+
+    // The grains of a frozen process come back within seconds. A breakpoint would freeze one, too.
+    if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();
 });
 builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
 

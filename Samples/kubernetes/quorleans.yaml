@@ -43,12 +43,15 @@ spec:
   replicas: 3
   # The first start needs all three.
   podManagementPolicy: Parallel
+  # With Parallel, an update deletes pod 2 even while pod 0 is down. maxUnavailable prevents that where the feature gate
+  # MaxUnavailableStatefulSet is on. Elsewhere the preStop hook delays the stop by up to 5 minutes.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { maxUnavailable: 1 } }
   selector: { matchLabels: { app: quorleans } }
   template:
     metadata: { labels: { app: quorleans } }
     spec:
-      # A graceful stop takes up to 25 s.
-      terminationGracePeriodSeconds: 40
+      # The preStop hook, and a graceful stop of up to 25 s. A stop of all pods may take as long.
+      terminationGracePeriodSeconds: 360
       securityContext: { fsGroup: 1654 }
       affinity:
         podAntiAffinity:
@@ -58,11 +61,19 @@ spec:
       containers:
         - name: node
           # Built from Samples/container/Containerfile. A new tag starts a rolling upgrade; without one, any restart might change the program.
-          image: quorleans:0.1.0
+          image: quorleans:0.5.0
           args: [--config, /config/cluster.json, --node, $(POD)]
           env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
           readinessProbe: { httpGet: { path: /readyz, port: 8081, scheme: HTTPS }, periodSeconds: 5, timeoutSeconds: 5 }
           livenessProbe: { httpGet: { path: /healthz, port: 8081, scheme: HTTPS }, initialDelaySeconds: 60, periodSeconds: 10, timeoutSeconds: 5 }
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - |
+                    until quorleans doctor --config /config/cluster.json --may-stop "$POD" || ((SECONDS > 300)); do sleep 2; done
           resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 4Gi } }
           volumeMounts:
             - { name: data, mountPath: /data }

@@ -1,5 +1,5 @@
 # The Shop as a StatefulSet whose pods store its data. docs/hosting.md explains it.
-#   docker build -f Samples/Shop/Containerfile -t shop:0.1.0 .
+#   docker build -f Samples/Shop/Containerfile -t shop:0.5.0 .
 #   kubectl create secret generic shop --from-literal=secret="$(quorleans secret new)"
 #   kubectl apply -f Samples/kubernetes/shop.yaml
 #   kubectl scale statefulset shop --replicas 5
@@ -37,11 +37,15 @@ spec:
   replicas: 3
   # After a full stop, no pod is ready before a majority runs.
   podManagementPolicy: Parallel
+  # With Parallel, an update deletes pod 2 even while pod 0 is down. maxUnavailable prevents that where the feature gate
+  # MaxUnavailableStatefulSet is on. Elsewhere the preStop hook delays the stop by up to 5 minutes.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { maxUnavailable: 1 } }
   selector: { matchLabels: { app: shop } }
   template:
     metadata: { labels: { app: shop } }
     spec:
-      terminationGracePeriodSeconds: 45
+      # The preStop hook, and a graceful stop. A stop of all pods may take as long.
+      terminationGracePeriodSeconds: 360
       securityContext: { fsGroup: 1654 }
       affinity:
         podAntiAffinity:
@@ -50,7 +54,7 @@ spec:
               podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: shop } } }
       containers:
         - name: shop
-          image: shop:0.1.0
+          image: shop:0.5.0
           ports: [{ name: http, containerPort: 8080 }]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -68,6 +72,19 @@ spec:
           readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5, timeoutSeconds: 10 }
           # Liveness must not depend on the store: a restart does not bring a majority back.
           livenessProbe: { httpGet: { path: /process, port: http }, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6 }
+          # Waits until every group keeps a majority without this pod. The image has no curl.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - |
+                    while ((SECONDS < 300)) && exec 3<>/dev/tcp/127.0.0.1/8080; do
+                      printf 'GET /may-stop HTTP/1.0\r\n\r\n' >&3
+                      read -r -t 15 _ status _ <&3 && [ "$status" = 200 ] && break
+                      sleep 2
+                    done
           resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 2Gi } }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:

@@ -1,4 +1,4 @@
-# Alerts on the metrics of docs/operations.md, for Quorleans.Silo and for applications that export the meter Quorleans.
+# Alerts on the metrics of docs/monitoring.md, for Quorleans.Silo and for applications that export the meter Quorleans.
 groups:
   - name: quorleans
     rules:

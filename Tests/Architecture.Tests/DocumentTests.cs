@@ -56,19 +56,26 @@ public sealed partial class DocumentTests
         Assert.True(broken.Length == 0, string.Join('\n', broken));
     }
 
-    [Fact]
-    public void EveryPage_IsInTheIndex()
+    [Theory]
+    [InlineData("docs", "README.md")]
+    [InlineData("docs/internals", "README.md", "on-disk.md")]
+    public void EveryPage_IsInTheIndex(string folder, params string[] indexes)
     {
-        string docs = Path.Combine(Root, "docs");
-        string index = File.ReadAllText(Path.Combine(docs, "README.md")) + File.ReadAllText(Path.Combine(docs, "on-disk.md"));
+        string docs = Path.Combine(Root, folder);
+        string index = string.Concat(indexes.Select(page => File.ReadAllText(Path.Combine(docs, page))));
         Assert.DoesNotContain(Directory.EnumerateFiles(docs, "*.md").Select(Path.GetFileName),
             page => page != "README.md" && !index.Contains($"]({page}", StringComparison.Ordinal));
     }
 
     [Fact]
+    public void UserPages_CanBeReadInTwoHours() =>
+        Assert.InRange(Directory.EnumerateFiles(Path.Combine(Root, "docs"), "*.md")
+            .Sum(static page => File.ReadAllText(page).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length), 1, 25_000);
+
+    [Fact]
     public void EveryMetric_IsListed()
     {
-        string listed = File.ReadAllText(Path.Combine(Root, "docs", "operations.md"));
+        string listed = File.ReadAllText(Path.Combine(Root, "docs", "monitoring.md"));
         string[] missing =
         [
             .. from folder in (string[])["Clerk", "Grains", "Hosting", "KeyValue", "MapReduce", "Providers", "Raft", "Silo"]

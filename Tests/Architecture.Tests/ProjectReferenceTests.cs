@@ -103,10 +103,12 @@ public sealed class ProjectReferenceTests
     public void Core_HasNoTasksThreadsFilesOrClocks(string project)
     {
         TestResult result = Types.InAssembly(Load(project)).ShouldNot()
-            .HaveDependencyOnAny("System.Threading.Tasks.Task", "System.Threading.Thread", "System.IO.File", "System.IO.FileStream", "System.DateTime", "System.Random", "System.TimeProvider")
+            .HaveDependencyOnAny(
+                "System.Threading.Tasks.Task", "System.Threading.Thread", "System.IO.File", "System.IO.FileStream", "System.DateTime",
+                "System.Random", "System.TimeProvider", "Quorleans.PrivateFiles")
             .GetResult();
-        // IClerk is asynchronous, but the core that implements it is not.
-        string[] failing = [.. (result.FailingTypeNames ?? []).Where(name => name is not "Quorleans.Clerk.IClerk")];
+        // IClerk is asynchronous, but the core that implements it is not. PrivateFiles serves only the projects with files.
+        string[] failing = [.. (result.FailingTypeNames ?? []).Except(["Quorleans.Clerk.IClerk", "Quorleans.PrivateFiles"])];
         Assert.True(failing.Length == 0, $"{project} must be pure; these types are not: {string.Join(", ", failing)}.");
     }
 

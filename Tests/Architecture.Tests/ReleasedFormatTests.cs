@@ -6,13 +6,15 @@ using Xunit;
 namespace Quorleans.Architecture.Tests;
 
 /// <summary>
-/// Released programs accept all formats of their cluster version. Whatever is added to one of these formats later, they accept and cannot read. A row in docs/on-disk.md that names a commit
+/// Released programs accept all formats of their cluster version. Whatever is added to one of these formats later, they accept and cannot read.
+/// A row in docs/internals/on-disk.md that names a commit
 /// means that the version is released.
 /// </summary>
 public sealed partial class ReleasedFormatTests
 {
     private static readonly Dictionary<int, bool> Versions = Row()
-        .Matches(File.ReadAllText(Path.Combine(DocumentTests.Root, "docs", "on-disk.md")).Split("\n## ").Single(static section => section.StartsWith("Cluster versions\n", StringComparison.Ordinal)))
+        .Matches(File.ReadAllText(Path.Combine(DocumentTests.Root, "docs", "internals", "on-disk.md"))
+            .Split("\n## ").Single(static section => section.StartsWith("Cluster versions\n", StringComparison.Ordinal)))
         .ToDictionary(static row => int.Parse(row.Groups[1].Value, CultureInfo.InvariantCulture), static row => row.Groups[2].Value.StartsWith("commit ", StringComparison.Ordinal));
 
     private static int Released => Versions.Where(static version => version.Value).Max(static version => version.Key);

@@ -30,6 +30,14 @@ public sealed class VisibleApiTests
         Assert.True(differences.Length == 0, string.Join('\n', differences));
     }
 
+    // An application's own types would be ambiguous, such as Program in WebApplicationFactory<Program>.
+    [Fact]
+    public void PackagedAssemblies_ExportNoTypeWithoutANamespace() => Assert.Empty(
+        from project in PackagedProjects()
+        from type in Assembly.Load(Path.GetFileNameWithoutExtension(project)).GetExportedTypes()
+        where type.Namespace is null
+        select type.AssemblyQualifiedName);
+
     // Hosting references the projects of all packages that an application can use.
     private static HashSet<string> PackagedProjects()
     {

@@ -30,6 +30,23 @@ public sealed class SettingsTests : IDisposable
         Assert.Equal($"127.0.0.1:{silo["Orleans:Quorleans:Port"]}", client["Orleans:Quorleans:Join"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ASecretFile_ReplacesTheGeneratedSecret(bool publishes)
+    {
+        (Dictionary<string, string?> silo, Dictionary<string, string?> client) = await ReadAsync(
+            orleans => orleans.WithQuorleans(options =>
+            {
+                (options.DataDirectory, options.SecretFile) = (_folder.Path, "shop.secret");
+                options.PublishedNodes.Add("shop-0.shop");
+            }),
+            publishes);
+        string expected = publishes ? "shop.secret" : Path.Combine(_folder.Path, "shop.secret");
+        Assert.All([silo, client], one => Assert.Equal(
+            (expected, false), (one["Orleans:Quorleans:SecretFile"], one.ContainsKey("Orleans:Quorleans:Secret"))));
+    }
+
     [Fact]
     public async Task OwnServiceIdAndProviders_Stay()
     {

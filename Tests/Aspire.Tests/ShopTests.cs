@@ -41,7 +41,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
                 }
 
                 return true;
-            });
+            }, Expected.FailedRequest);
         });
         await RunAsync(replicas: 3, processes: 3, async shop =>
         {
@@ -66,7 +66,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
     {
         using HttpResponseMessage response = await shop.PostAsync(new Uri($"/carts/ada/items/{product}", UriKind.Relative), null, Stop);
         return response.EnsureSuccessStatusCode().IsSuccessStatusCode;
-    });
+    }, Expected.FailedRequest);
 
     // Only a failed request is repeated. The first cart that the shop shows counts.
     private static async Task<string> ReadAsync(HttpClient shop)
@@ -76,7 +76,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
         {
             cart = await shop.GetStringAsync(new Uri("/carts/ada", UriKind.Relative), Stop);
             return true;
-        });
+        }, Expected.FailedRequest);
         return cart;
     }
 
@@ -94,7 +94,8 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
         await client.StartAsync(Stop);
         await client.Services.GetRequiredService<IClerk>().PutAsync("from", "client", Stop);
         IManagementGrain silos = client.Services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);
-        await Eventually.Holds("all replicas are in one cluster", async () => (await silos.GetHosts(onlyActive: true)).Count == processes);
+        await Eventually.Holds("all replicas are in one cluster", async () => (await silos.GetHosts(onlyActive: true)).Count == processes,
+            Expected.FailedCall);
         await client.StopAsync(Stop);
     }
 

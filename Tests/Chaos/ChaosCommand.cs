@@ -15,6 +15,21 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<bool> _keep = new("--keep") { Description = "Keep history and logs although nothing was wrong." };
     private readonly Option<bool> _tls = new("--tls") { Description = "Secure the cluster with a secret." };
 
+    private readonly Option<bool> _application = new("--application")
+    {
+        Description = "Run three processes of a web application with a secret, states, indexes, reminders and streams, not the server.",
+    };
+
+    private readonly Option<int> _rate = new("--rate")
+    {
+        Description = "With --application: the writes per second of all clients.", HelpName = "N", DefaultValueFactory = static _ => 10,
+    };
+
+    private readonly Option<bool> _plant = new("--plant")
+    {
+        Description = "With --application: plant a fault for each checker. The run must end with violations.",
+    };
+
     private readonly Option<int> _data = new("--data")
     {
         Description = "Load this much cold data first, use it during the faults, and verify all of it at the end.", HelpName = "MB",
@@ -29,6 +44,17 @@ internal sealed class ChaosCommand : RootCommand
         : base("Lets silo processes of a real cluster die, hang, lose their network and their disk space under a workload, and checks what clients saw. Exit status 1: a violation; its history and logs are kept.")
     {
         foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls, _data, _heap]) Add(option);
+        foreach (Option option in (Option[])[_application, _rate, _plant]) Add(option);
+        Validators.Add(result =>
+        {
+            bool isApplication = result.GetResult(_application) is { Implicit: false };
+            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : [_rate, _plant])
+            {
+                if (result.GetResult(option) is { Implicit: false })
+                    result.AddError($"{option.Name} {(isApplication ? "cannot be used with" : "needs")} {_application.Name}.");
+            }
+        });
+        Check(_rate, static rate => rate is >= 1 and <= 10_000, "1 to 10000");
         _without.AcceptOnlyFromAmong([.. Enum.GetNames<FaultKind>().Select(static name => name.ToLowerInvariant())]);
         Check(_minutes, static minutes => minutes is > 0 and <= 7 * 24 * 60, "more than 0, and at most a week");
         Check(_nodes, static nodes => nodes is >= 3 and <= 5, "3, 4 or 5");
@@ -50,7 +76,10 @@ internal sealed class ChaosCommand : RootCommand
         {
             Duration = TimeSpan.FromMinutes(parsed.GetRequiredValue(_minutes)),
             Seed = parsed.GetRequiredValue(_seed),
-            Nodes = parsed.GetRequiredValue(_nodes),
+            Nodes = parsed.GetValue(_application) ? 3 : parsed.GetRequiredValue(_nodes),
+            IsApplication = parsed.GetValue(_application),
+            Rate = parsed.GetRequiredValue(_rate),
+            Plants = parsed.GetValue(_plant),
             Clients = parsed.GetRequiredValue(_clients),
             Without = [.. (parsed.GetValue(_without) ?? []).Select(static name => Enum.Parse<FaultKind>(name, ignoreCase: true))],
             DataMegabytes = parsed.GetValue(_data),

@@ -17,6 +17,15 @@ internal sealed record ChaosOptions
     /// <summary>How many clients of the workload.</summary>
     public required int Clients { get; init; }
 
+    /// <summary>Whether the processes are an application instead of the server.</summary>
+    public bool IsApplication { get; init; }
+
+    /// <summary>The steps per second of all clients of the application, at most.</summary>
+    public int Rate { get; init; }
+
+    /// <summary>Whether the application breaks its promises on purpose.</summary>
+    public bool Plants { get; init; }
+
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
@@ -38,8 +47,10 @@ internal sealed record ChaosOptions
         get
         {
             string without = Without.Count == 0 ? "" : $" --without {string.Join(' ', Without).ToLowerInvariant()}";
+            string mode = IsApplication ? $"--application --rate {Rate}{(Plants ? " --plant" : "")}" : $"--nodes {Nodes}";
             return string.Create(CultureInfo.InvariantCulture,
-                $"dotnet run -c Release --project Tests/Chaos -- --minutes {Duration.TotalMinutes:0.###} --seed {Seed} --nodes {Nodes} --clients {Clients}{without}")
+                $"dotnet run -c Release --project Tests/Chaos -- --minutes {Duration.TotalMinutes:0.###} --seed {Seed} {mode}")
+                + FormattableString.Invariant($" --clients {Clients}{without}")
                 + (DataMegabytes > 0 ? FormattableString.Invariant($" --data {DataMegabytes}") : "")
                 + (HeapMebibytes is { } heap ? FormattableString.Invariant($" --heap {heap}") : "")
                 + (HasTls ? " --tls" : "");

@@ -25,8 +25,9 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
     private static readonly TimeSpan BetweenOperations = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
 
-    // Cold data may still have to move, or to reach a new replica.
-    private TimeSpan HealTimeout => TimeSpan.FromMinutes(3 + (options.DataMegabytes / 200));
+    // Cold data may still have to move, or to reach a new replica. With Orleans' defaults, a silo tries to join for five minutes, and
+    // reads its reminders every five minutes.
+    private TimeSpan HealTimeout => TimeSpan.FromMinutes(options.IsApplication ? 8 : 3 + (options.DataMegabytes / 200));
 
     /// <summary>Runs.</summary>
     /// <returns>The exit status.</returns>
@@ -40,7 +41,10 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         {
             await using ChaosWorld world = ChaosWorld.Build(options, folder, log);
             interruption.Ending = world.Abandon;
-            isDone = await RunAsync(world, interruption.Token);
+            await world.StartAsync(interruption.Token);
+            log.Say($"{world.Nodes.Count} nodes are up, at {TimeProvider.System.GetLocalNow():HH:mm:ss.f}");
+            await (options.IsApplication ? RunApplicationAsync(world, interruption.Token) : RunServerAsync(world, interruption.Token));
+            isDone = !interruption.IsRequested;
         }
         catch (OperationCanceledException) when (interruption.IsRequested)
         {
@@ -68,10 +72,30 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         return !isGood ? 1 : isDone ? 0 : Interruption.ExitCode;
     }
 
-    private async Task<bool> RunAsync(ChaosWorld world, CancellationToken interrupted)
+    private async Task RunApplicationAsync(ChaosWorld world, CancellationToken interrupted)
     {
-        await world.StartAsync(interrupted);
-        log.Say($"{world.Nodes.Count} nodes are up");
+        using Api api = new([.. world.Cluster.Nodes.Select(world.Cluster.Http)], HealTimeout, log);
+        await using (ICluster operators = await world.ConnectAsync(interrupted))
+        {
+            // Three nodes have one group by default. With more, the transactions of indexes span groups.
+            Administration admin = new(operators, world.Cluster.Nodes, log) { KeepsGroups = true };
+            if (!options.Without.Contains(FaultKind.Shards)) await admin.JoinAllAsync(interrupted);
+            await using ApplicationLoad load = new(api, options, log);
+            await InjectAsync(world, new Nemesis(world, admin, log, load), admin, null, () => load.Progress, interrupted);
+            await load.CheckAsync();
+        }
+
+        if (!await api.WaitAsync(api.IsWholeAsync)) log.Violate("not every group has three current copies after the last fault");
+        // A new client, because silos with Orleans' defaults keep the responses for a lost connection for a minute.
+        await using ICluster client = await world.ConnectAsync(CancellationToken.None);
+        await SettleAsync(client, CancellationToken.None);
+        int replicas = await CompareReplicasAsync(client, await client.Shards.GetMapAsync(CancellationToken.None));
+        log.Say($"{replicas} replicas compared");
+        SayCounts();
+    }
+
+    private async Task RunServerAsync(ChaosWorld world, CancellationToken interrupted)
+    {
         await using ICluster client = await world.ConnectAsync(interrupted);
         await using ICluster operators = await world.ConnectAsync(interrupted);
         Jobs jobs = new(operators.Jobs, log, world.Folder, options.Seed);
@@ -105,28 +129,15 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             // Ended by its token.
             Clients = options.Clients, Keys = Keys, Duration = TimeSpan.FromDays(30), Mix = mix, TxnPercent = Transactions, Seed = options.Seed, Pause = BetweenOperations,
         };
-        using CancellationTokenSource endWork = new(), endFaults = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
+        using CancellationTokenSource endWork = new();
         Ledger ledger = new(client.Clerk, log);
         Task<WorkloadSummary> work = Task.Run(() => new WorkloadRun(client.Clerk, history, clock, workload).RunAsync(endWork.Token), CancellationToken.None);
         Task book = Task.Run(() => ledger.RunAsync(endWork.Token), CancellationToken.None);
         Task coldWork = cold?.RunAsync(client.Clerk, endWork.Token) ?? Task.CompletedTask;
 
-        endFaults.CancelAfter(options.Duration);
-        long begun = Stopwatch.GetTimestamp();
-        Task faults = Task.WhenAll(Lanes().Select(lane => Task.Run(() => RunAsync(lane, nemesis, admin, jobs, endFaults.Token), CancellationToken.None)));
-        while (!faults.IsCompleted && !endFaults.IsCancellationRequested)
-        {
-            await Task.WhenAny(faults, Pause.ForAsync(Progress, endFaults.Token));
-            if (!endFaults.IsCancellationRequested)
-                log.Say($"{Stopwatch.GetElapsedTime(begun).TotalMinutes:F1} of {options.Duration.TotalMinutes:0.##} minutes: {history.Recorded} operations, {ledger.Acknowledged} new keys; {Faults()}");
-        }
-
-        await faults;
-        log.Say($"the faults are over: {Faults()}");
-        long healed = Stopwatch.GetTimestamp();
-        await world.WaitReadyAsync(HealTimeout, CancellationToken.None);
+        await InjectAsync(world, nemesis, admin, jobs, () => $"{history.Recorded} operations, {ledger.Acknowledged} new keys", interrupted);
         await SettleAsync(operators, CancellationToken.None);
-        log.Say($"all nodes are ready and all shards where they belong, {Stopwatch.GetElapsedTime(healed).TotalSeconds:F1} s after the last fault");
+        log.Say($"all shards are where they belong");
 
         await endWork.CancelAsync();
         WorkloadSummary summary = await work;
@@ -140,16 +151,65 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         int moved = last.Shards.Where((shard, i) => shard.Epoch != first.Shards[i].Epoch).Count();
         log.Say($"{moved} shards have moved");
         if (mustMove && moved == 0 && !interrupted.IsCancellationRequested) log.Violate("no shard with cold data has moved");
-        ShardVerification replicas = await ShardVerification.RunAsync(operators, last, TimeProvider.System, CancellationToken.None);
-        foreach (string wrong in replicas.Problems) log.Violate(wrong);
+        int replicas = await CompareReplicasAsync(operators, last);
         Check(path);
-        log.Say($"faults: {Faults()}");
-        if (log.Counts(static name => !IsFault(name)) is { Length: > 0 } others) log.Say($"also: {others}");
-        log.Say($"{summary.Operations} operations, {summary.Unknown} of them with unknown outcome, {summary.Refused} more that surely did not happen; longest gap without a success {summary.LongestGapMs:F0} ms; {ledger.Acknowledged} new keys, all looked for; {replicas.Replicas} replicas compared");
-        return !interrupted.IsCancellationRequested;
+        SayCounts();
+        log.Say($"{summary.Operations} operations, {summary.Unknown} of them with unknown outcome, {summary.Refused} more that surely did not happen; longest gap without a success {summary.LongestGapMs:F0} ms; {ledger.Acknowledged} new keys, all looked for; {replicas} replicas compared");
     }
 
-    private IEnumerable<Lane> Lanes()
+    // Returns when the faults are over and all nodes are ready.
+    private async Task InjectAsync(
+        ChaosWorld world, Nemesis nemesis, Administration admin, Jobs? jobs, Func<string> progress, CancellationToken interrupted)
+    {
+        using CancellationTokenSource endFaults = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
+        endFaults.CancelAfter(options.Duration);
+        long begun = Stopwatch.GetTimestamp();
+        Task faults = Task.WhenAll((options.IsApplication ? ApplicationLanes() : ServerLanes()).Where(static lane => !lane.IsEmpty)
+            .Select(lane => Task.Run(() => RunAsync(lane, nemesis, admin, jobs, endFaults.Token), CancellationToken.None)));
+        while (!endFaults.IsCancellationRequested)
+        {
+            await Pause.ForAsync(Progress, endFaults.Token);
+            double minutes = Stopwatch.GetElapsedTime(begun).TotalMinutes;
+            if (!endFaults.IsCancellationRequested)
+                log.Say($"{minutes:F1} of {options.Duration.TotalMinutes:0.##} minutes: {progress()}; {Faults()}");
+        }
+
+        await faults;
+        log.Say($"the faults are over: {Faults()}");
+        long healed = Stopwatch.GetTimestamp();
+        if (await world.WaitReadyAsync(HealTimeout, CancellationToken.None))
+            log.Say($"all nodes are ready, {Stopwatch.GetElapsedTime(healed).TotalSeconds:F1} s after the last fault");
+    }
+
+    private async Task<int> CompareReplicasAsync(ICluster cluster, ShardMap map)
+    {
+        ShardVerification replicas = await ShardVerification.RunAsync(cluster, map, TimeProvider.System, CancellationToken.None);
+        foreach (string wrong in replicas.Problems) log.Violate(wrong);
+        return replicas.Replicas;
+    }
+
+    private void SayCounts()
+    {
+        log.Say($"faults: {Faults()}");
+        if (log.Counts(static name => !IsFault(name)) is { Length: > 0 } others) log.Say($"also: {others}");
+    }
+
+    // The pauses are longer than the server's: Orleans' defaults recover slowly, and the clients must get acknowledgements in between.
+    private List<Lane> ApplicationLanes() =>
+    [
+        new("processes", options.Seed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(20), Without(
+            (FaultKind.Kill, 4), (FaultKind.Pause, 3), (FaultKind.Restart, 3), (FaultKind.DiskFull, 1), (FaultKind.KillAll, 1),
+            (FaultKind.StopAll, 2), (FaultKind.LostDisk, 2)))
+        {
+            Opening = [FaultKind.StopAll, FaultKind.LostDisk],
+        },
+        new("network", options.Seed, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(90),
+            Without((FaultKind.Cut, 1), (FaultKind.CutOneWay, 1))),
+        new("operator", options.Seed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(20),
+            Without((FaultKind.Transfer, 1), (FaultKind.Shards, 1))),
+    ];
+
+    private List<Lane> ServerLanes()
     {
         (FaultKind, int)[] processes = Without((FaultKind.Kill, 6), (FaultKind.Pause, 4), (FaultKind.Restart, 3), (FaultKind.DiskFull, 2), (FaultKind.KillAll, 1));
         List<Lane> lanes =
@@ -161,12 +221,12 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         ];
         // With more nodes, more may be away at once without the loss of a majority.
         if (options.Nodes > 3) lanes.Add(new Lane("more processes", options.Seed, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(15), Without((FaultKind.Kill, 2), (FaultKind.Pause, 1), (FaultKind.Restart, 1))));
-        return lanes.Where(static lane => !lane.IsEmpty);
+        return lanes;
     }
 
     private (FaultKind, int)[] Without(params (FaultKind Kind, int)[] mix) => [.. mix.Where(part => !options.Without.Contains(part.Kind))];
 
-    private async Task RunAsync(Lane lane, Nemesis nemesis, Administration admin, Jobs jobs, CancellationToken stop)
+    private async Task RunAsync(Lane lane, Nemesis nemesis, Administration admin, Jobs? jobs, CancellationToken stop)
     {
         while (true)
         {
@@ -178,7 +238,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             {
                 case FaultKind.Job:
                     long start = Environment.TickCount64;
-                    await jobs.RunAsync(() => nemesis.LastDiskFull >= start, CancellationToken.None);
+                    await jobs!.RunAsync(() => nemesis.LastDiskFull >= start, CancellationToken.None);
                     break;
                 case FaultKind.Transfer or FaultKind.Shards or FaultKind.Members:
                     isDone = await admin.DoAsync(step, stop);
@@ -199,6 +259,8 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
     private static string Name(FaultKind kind) => kind switch
     {
         FaultKind.KillAll => "kill of all",
+        FaultKind.StopAll => "stop of all",
+        FaultKind.LostDisk => "lost disk",
         FaultKind.DiskFull => "disk full",
         FaultKind.CutOneWay => "cut one way",
         FaultKind.Shards => "shard move",

@@ -32,8 +32,8 @@ internal sealed class Log : IDisposable
         Write($"VIOLATION: {what}");
     }
 
-    /// <summary>Counts.</summary>
-    public void Count(string what) => _counts.AddOrUpdate(what, 1, static (_, count) => count + 1);
+    /// <summary>Counts, and returns the new count.</summary>
+    public int Count(string what) => _counts.AddOrUpdate(what, 1, static (_, count) => count + 1);
 
     /// <summary>How often something was counted.</summary>
     public int CountOf(string what) => _counts.GetValueOrDefault(what);

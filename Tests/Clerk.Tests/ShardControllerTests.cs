@@ -70,6 +70,30 @@ public sealed class ShardControllerTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => command);
     }
 
+    [Fact]
+    public async Task AUserWithoutTheRole_IsToldOnlyThat()
+    {
+        const string refusal = "User bob has the role write; this needs the role operate.";
+        _grains.MeetController = static request => Task.FromResult(request.IsQuery
+            ? new SubmitReply(OutcomeStatus.Ok, default)
+            : new SubmitReply(OutcomeStatus.Invalid, default) { Error = refusal, IsForbidden = true });
+        Task command = _controller.RebalanceAsync(TestContext.Current.CancellationToken);
+        Assert.Equal(refusal, (await Assert.ThrowsAsync<ShardControllerException>(() => command)).Message);
+    }
+
+    [Fact]
+    public async Task ALongTimeout_OutlastsALongElection()
+    {
+        using ShardController controller = new(_grains, time: _time) { Timeout = TimeSpan.FromMinutes(1) };
+        DateTimeOffset elected = _time.GetUtcNow().AddSeconds(30);
+        _grains.MeetController = _ => Task.FromResult(_time.GetUtcNow() < elected
+            ? new SubmitReply(OutcomeStatus.Unavailable, default)
+            : new SubmitReply(OutcomeStatus.Ok, ControllerCodec.Encode(new ControllerResult(ControllerStatus.Ok, 1))));
+        Task<ControllerResult> command = controller.RebalanceAsync(TestContext.Current.CancellationToken);
+        Pass(TimeSpan.FromSeconds(31));
+        Assert.Equal(ControllerStatus.Ok, (await command).Status);
+    }
+
     private void Meet(int failures, byte[]? answer = null) => _grains.MeetController = request =>
     {
         if (request.IsQuery && answer is null && failures < int.MaxValue) return Task.FromResult(new SubmitReply(OutcomeStatus.Ok, default) { LogTimeMs = 5000 });

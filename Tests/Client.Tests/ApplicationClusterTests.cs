@@ -1,7 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Quorleans.KeyValue;
 using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Processes;
@@ -16,7 +15,7 @@ public sealed class ApplicationClusterTests
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
         using TestDirectory folder = TestDirectory.OnDisk();
-        int port = Ports.FindRun(2);
+        int port = Ports.FindRun(3);
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { ContentRootPath = folder.Path });
         builder.Logging.ClearProviders();
         builder.Configuration["Orleans:Endpoints:AdvertisedIPAddress"] = "127.0.0.1";
@@ -26,14 +25,16 @@ public sealed class ApplicationClusterTests
         using IHost silo = builder.Build();
         await silo.StartAsync(cancel);
 
-        ConnectOptions options = new() { Gateways = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port + 1}"), ClusterId = ClusterOptions.DefaultClusterId, Timeout = TimeSpan.FromMinutes(2) };
-        ICluster? connected = null;
-        await Eventually.Holds("the console connects", async () => (connected = await new OrleansConnector().ConnectAsync(options, cancel)) is not null);
-        await using (ICluster cluster = connected!)
+        // As without options: no server runs, so the CLI tries the application's port.
+        ConnectOptions options = new()
         {
-            // A replica that answers too late is reported without its state.
-            await Eventually.Holds("all groups are there", async () => (await cluster.GetReplicasAsync(cancel)).Where(static replica => replica.Status is { IsRunning: true })
-                .Select(static replica => (replica.Group, replica.Node)).SequenceEqual([(GroupNames.Members, "n1"), (GroupNames.Controller, "n1"), ("g1", "n1")]));
+            Gateways = $"127.0.0.1:{port + 2}", FallbackGateway = $"127.0.0.1:{port + 1}", Timeout = TimeSpan.FromMinutes(2),
+        };
+        await using (ICluster cluster = await new OrleansConnector().ConnectAsync(options, cancel))
+        {
+            await Eventually.Holds("all groups run", async () => (await cluster.GetReplicasAsync(cancel))
+                .Where(static replica => replica.Status is { IsRunning: true }).Select(static replica => (replica.Group, replica.Node))
+                .SequenceEqual([(GroupNames.Members, "n1"), (GroupNames.Controller, "n1"), ("g1", "n1")]));
         }
 
         await silo.StopAsync(cancel);

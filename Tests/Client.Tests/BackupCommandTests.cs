@@ -4,6 +4,7 @@ using System.Text;
 using Quorleans.Client.Backup;
 using Quorleans.Client.Tests.Fakes;
 using Quorleans.Hosting;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Client.Tests;
 
@@ -39,6 +40,24 @@ public sealed class BackupCommandTests : IDisposable
         Assert.Equal(("state", null), (other.Store["$grains/{a}"], other.Store["$mr-jobs/{1}"]));
         Assert.Equal(0, await other.RunAsync("backup", File1, "--overwrite", "--json"));
         Assert.Contains($"\"digest\":\"{digest}\"", other.Out, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("backup")]
+    [InlineData("export")]
+    public async Task ANewFile_IsForItsOwnerAlone_AndAReplacedOneKeepsItsMode(string command)
+    {
+        _client.Store["a"] = "1";
+        await File.WriteAllTextAsync(File1 + DurableFile.PartEnding, "left by a killed process");
+        FileModes.Set(File1 + DurableFile.PartEnding, "644");
+        Assert.Equal(0, await _client.RunAsync(command, File1));
+        Assert.Equal("600", FileModes.Of(File1));
+        foreach (string mode in (string[])["600", "640", "400"])
+        {
+            FileModes.Set(File1, mode);
+            Assert.Equal(0, await _client.RunAsync(command, File1, "--overwrite"));
+            Assert.Equal(mode, FileModes.Of(File1));
+        }
     }
 
     [Fact]
@@ -106,6 +125,57 @@ public sealed class BackupCommandTests : IDisposable
         using ClientHarness empty = new();
         Assert.Equal(0, await empty.RunAsync("restore", File1));
         Assert.Equal(("monday", expires ? 5000 : (long?)null), (empty.Store["a"], empty.Store.TimeToLiveMs("a")));
+    }
+
+    [Theory]
+    [InlineData(4096, "4103 bytes with the prefix, but the limit is 4096. Restore the backup into a new cluster")]
+    [InlineData(4093, "Use a prefix of at most 3 bytes")]
+    [InlineData(4089, null)]
+    public async Task Restore_WritesNothing_IfAKeyIsTooLongWithThePrefix(int length, string? message)
+    {
+        string key = new('k', length);
+        (_client.Store["a"], _client.Store[key], _client.Store[$"$ttl/{key}"]) = ("1", "2", "5000");
+        Assert.Equal(0, await _client.RunAsync("backup", File1));
+        Assert.Equal(message is null ? ExitCode.Ok : ExitCode.Usage, await _client.RunAsync("restore", File1, "--prefix", "monday/"));
+        Assert.Equal(message is null ? "1" : null, _client.Store["monday/a"]);
+        Assert.Contains(message ?? "", _client.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("Repeat", _client.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Restore_WritesNothing_IfAValueIsTooLargeForTheStore()
+    {
+        (_client.Store["a"], _client.Store["b"]) = ("1", new string('v', (1 << 20) + 1));
+        Assert.Equal(0, await _client.RunAsync("backup", File1));
+        using ClientHarness other = new();
+        Assert.Equal(ExitCode.Usage, await other.RunAsync("restore", File1));
+        Assert.Contains("a new cluster with a larger maxValueBytes", other.Error, StringComparison.Ordinal);
+        Assert.Null(other.Store["a"]);
+    }
+
+    [Theory]
+    [InlineData("60000.0", 60000L)]
+    [InlineData("6e4", 60000L)]
+    [InlineData("\"60000\"", 60000L)]
+    [InlineData("null", null)]
+    public async Task Import_TakesATimeToLive_AsOtherProgramsWriteIt(string json, long? expected)
+    {
+        await File.WriteAllTextAsync(File1, $$"""{"key":"a","value":"1","ttlMs":{{json}}}""");
+        Assert.Equal(0, await _client.RunAsync("import", File1));
+        Assert.Equal(("1", expected), (_client.Store["a"], _client.Store.TimeToLiveMs("a")));
+    }
+
+    [Theory]
+    [InlineData("0")]
+    [InlineData("-1")]
+    [InlineData("1e30")]
+    [InlineData("\"60s\"")]
+    [InlineData("true")]
+    public async Task Import_NamesTheLine_OfAWrongTimeToLive(string json)
+    {
+        await File.WriteAllTextAsync(File1, $$"""{"key":"a","value":"1","ttlMs":{{json}}}""");
+        Assert.Equal(ExitCode.Usage, await _client.RunAsync("import", File1));
+        Assert.Contains("line 1: \"ttlMs\" must be a number of milliseconds", _client.Error, StringComparison.Ordinal);
     }
 
     [Fact]

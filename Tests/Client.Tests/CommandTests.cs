@@ -292,6 +292,11 @@ public sealed class CommandTests : IDisposable
         await _client.RunAsync("--gateway", "a:1,[::1]:2", "--timeout", "2.5", "get", "k");
         ConnectOptions options = Assert.Single(_client.Cluster.Connects);
         Assert.Equal("a:1,[::1]:2", options.Gateways);
-        Assert.Equal(TimeSpan.FromSeconds(2.5), options.Timeout);
+        Assert.Equal((TimeSpan.FromSeconds(2.5), null), (options.Timeout, options.FallbackGateway));
+        Assert.Equal(options.Timeout, options.TimeoutOr(TimeSpan.FromMinutes(1)));
+
+        await _client.RunAsync("get", "k");
+        Assert.Equal("localhost:30000", _client.Cluster.Connects[1].FallbackGateway);
+        Assert.Equal(TimeSpan.FromMinutes(1), _client.Cluster.Connects[1].TimeoutOr(TimeSpan.FromMinutes(1)));
     }
 }

@@ -40,21 +40,49 @@ public sealed class ConnectorTests
         gateway.Start();
         IPEndPoint listens = (IPEndPoint)gateway.LocalEndpoint;
         DnsEndPoint gone = new("gone..invalid", 1);
-        ConnectOptions options = new() { Gateways = "" };
+        ConnectOptions options = new() { Gateways = "", Timeout = Eventually.Timeout };
         GatewayAddresses both = new(() => [gone, new DnsEndPoint("127.0.0.1", listens.Port)]), only = new(() => [gone]);
-        await Eventually.Holds("the gateway is found", async () =>
-            await OrleansConnector.ProbeAsync(both, options, Stop) is [var found] && found.Equals(listens));
+        Assert.Equal([listens], (await OrleansConnector.ProbeAsync(both, options, Stop)).Found);
         ClientException error = await Assert.ThrowsAsync<ClientException>(() => OrleansConnector.ProbeAsync(only, options, Stop));
         Assert.Contains("gone..invalid", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Application_IsFound_OnlyIfNoServerRuns()
+    {
+        // A bound socket keeps its port, and refuses connections until it listens.
+        using Socket server = Bind(), application = Bind();
+        ConnectOptions options = new()
+        {
+            Gateways = $"{server.LocalEndPoint}", FallbackGateway = $"{application.LocalEndPoint}", Timeout = TimeSpan.FromMinutes(5),
+        };
+        OrleansConnector connector = new();
+        ClientException error = await Assert.ThrowsAsync<ClientException>(() => connector.ConnectAsync(options, Stop));
+        Assert.StartsWith(
+            $"no Quorleans cluster at {options.Gateways}, {options.FallbackGateway};", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("dotnet run", error.Message, StringComparison.Ordinal);
+        Assert.False(await connector.UsesFallbackAsync(options, Stop));
+        application.Listen();
+        Assert.True(await connector.UsesFallbackAsync(options, Stop));
+        server.Listen();
+        Assert.False(await connector.UsesFallbackAsync(options, Stop));
+
+        static Socket Bind()
+        {
+            Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+            return socket;
+        }
+    }
+
     [Theory]
+    [InlineData(1, 1)]
     [InlineData(3, 2)]
     [InlineData(10, 2)]
     [InlineData(60, 12)]
-    public void WaitForAGateway_GrowsWithALongTimeout(int timeout, int seconds) => Assert.Equal(
+    public void WaitForAnAnswer_GrowsWithALongTimeout(int timeout, int seconds) => Assert.Equal(
         TimeSpan.FromSeconds(seconds),
-        OrleansConnector.ProbeTimeoutOf(new ConnectOptions { Gateways = "", Timeout = TimeSpan.FromSeconds(timeout) }));
+        new ConnectOptions { Gateways = "", Timeout = TimeSpan.FromSeconds(timeout) }.AnswerTimeout);
 
     [Fact]
     public async Task OneThatIsOnlySlow_IsTakenAllTheSame()

@@ -27,6 +27,16 @@ public sealed class DemoTests
         Assert.DoesNotContain('\x1b', client.Out);
     }
 
+    [Fact]
+    public async Task Demo_GoesOn_WhenTheStoppedNodeHeldACapture()
+    {
+        FakeDemoCluster cluster = new();
+        cluster.LoseFirstCapture();
+        using ClientHarness client = new(demo: cluster);
+        Assert.True(await client.RunAsync("demo") == ExitCode.Ok, client.Error);
+        Assert.Contains("the sum was 3200 at each of", client.Out, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("greeting")]
     [InlineData("tick/00000005")]

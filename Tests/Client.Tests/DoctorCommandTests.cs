@@ -1,6 +1,8 @@
+using System.Text.Json;
 using Quorleans.Client.Tests.Fakes;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
+using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Client.Tests;
 
@@ -25,6 +27,29 @@ public sealed class DoctorCommandTests : IDisposable
         _client.Nodes.Overview = _client.Nodes.Overview with { Alarms = [new ClusterAlarm("no-leader", true, "Group g1 has no leader.", "Bring a majority up.")] };
         Assert.Equal(1, await _client.RunAsync("doctor"));
         Assert.Contains("serious  Group g1 has no leader.\n         → Bring a majority up.", _client.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Production_ComparesTheNodes_AlsoThroughAServersJson()
+    {
+        Report(Node("n3"));
+        Assert.Equal(0, await _client.RunAsync("doctor", "--production"));
+        Report(Node("n3") with { Machine = "n1", UnmetItems = ["no-tls"], SharedSettings = ["ServiceId: b"] });
+        Assert.Equal(0, await _client.RunAsync("doctor"));
+        Assert.Equal(1, await _client.RunAsync("doctor", "--production"));
+        Assert.Matches("(?s)n1, n3 share the machine n1.*On n3, ports accept.*ServiceId is 'a' on n1, n2, but 'b' on n3", _client.Out);
+        Report(new NodeDetails { Node = "n3" });
+        Assert.Equal(1, await _client.RunAsync("doctor", "--production"));
+        Assert.Contains("On n3, the program is too old", _client.Out, StringComparison.Ordinal);
+        Assert.Equal(2, await _client.RunAsync("doctor", "--production", "--may-stop", "n1"));
+
+        static NodeDetails Node(string name) => new() { Node = name, Machine = name, UnmetItems = [], SharedSettings = ["ServiceId: a"] };
+
+        void Report(NodeDetails third) => _client.Nodes.Overview = StatusPage.Read(JsonSerializer.SerializeToUtf8Bytes(new ClusterOverview
+        {
+            Node = "n1", Shards = 64,
+            Nodes = [.. from node in new[] { Node("n1"), Node("n2"), third } select new NodeOverview(node.Node, "Running", "", "", node)],
+        }));
     }
 
     [Fact]
@@ -98,7 +123,11 @@ public sealed class DoctorCommandTests : IDisposable
     public async Task Doctor_LooksAtAMachine_BeforeANodeIsStarted()
     {
         string config = Path.Combine(_folder, "cluster.json");
-        await File.WriteAllTextAsync(config, """{ "cluster": "c", "nodes": [ { "name": "n1", "silo": 14501, "gateway": 14502, "http": 14503, "peer": 14504 } ] }""");
+        int port = Ports.FindRun(4);
+        await File.WriteAllTextAsync(config, $$"""
+            { "cluster": "c",
+              "nodes": [ { "name": "n1", "silo": {{port}}, "gateway": {{port + 1}}, "http": {{port + 2}}, "peer": {{port + 3}} } ] }
+            """);
         await _client.RunAsync("doctor", "--config", config, "--node", "n1");
         Assert.Contains("a sync of", _client.Out, StringComparison.OrdinalIgnoreCase);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Path.Combine(_folder, "data", "n1")));

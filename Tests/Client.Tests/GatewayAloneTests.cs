@@ -14,11 +14,6 @@ public sealed class GatewayAloneTests
 {
     private const Hosts Single = Hosts.Application | Hosts.Process;
 
-    // The errors of limits that --timeout does not set: a probe of the gateway, a survey, the search for a leader or a node's disk, a call
-    // to the controller, and the measurement of bench. A busy machine may exceed each of them.
-    private const string TooSlow = "no Quorleans cluster at|no node answers|cannot be stopped: it is not running|has no leader now"
-        + "|is not up, or there is no such node|The shard controller does not answer|no operation succeeded";
-
     // These commands use no running cluster.
     private static readonly string[] Offline = ["recover", "demo", "check-history", "secret new", "secret issue"];
 
@@ -31,7 +26,7 @@ public sealed class GatewayAloneTests
         new("user remove bob", "bob is removed", Hosts.Process),
         new("user list", "This cluster has no users", Hosts.Application | Hosts.Embedded, ExitCode.Error),
         // A fresh cluster has taken a backup, and so has the key of the schedule. It still counts as empty.
-        new("doctor", "ok +the last backup is .* old") { Status = null, Repeats = true },
+        new("doctor", "ok +the last backup is .* old") { Status = null, Awaits = true },
         new("backup DIR/empty.qbackup", "0 keys saved"),
         new("restore DIR/empty.qbackup", "0 keys restored"),
         new("put k v"),
@@ -60,11 +55,14 @@ public sealed class GatewayAloneTests
         new("grains export DIR/grains.jsonl"),
         new("grains delete cart ann --force"),
         new("reminders list --service shop"),
+        new("reminders delete cart ann expire", "has no reminder", Status: ExitCode.NotMet),
         new("streams", "no stream provider has stored an event"),
         new("streams failed", "no events are set aside"),
         new("streams resend --all", "0 events sent again"),
         new("streams discard --all", "0 events discarded"),
-        new("bench --op put --clients 1 --seconds 0.1"),
+        new("streams forget warehouse", "no silo has recorded the grain class", Status: ExitCode.NotMet),
+        // So short a measurement may contain no operation.
+        new("bench --op put --clients 1 --seconds 0.1", "\"errors\":0") { Status = null },
         new("workload --clients 1 --seconds 0.1 --history DIR/history.jsonl"),
         new("mr run --app wordcount --input DIR/txn --output DIR/words"),
         new("mr submit --app wordcount --input DIR/txn --output DIR/more", "([0-9]{8}-[0-9]{6}-[0-9a-f]+)"),
@@ -72,40 +70,41 @@ public sealed class GatewayAloneTests
         new("mr logs ID"),
         new("mr cancel ID", "had published its output", Status: ExitCode.Error),
         new("mr list", "wordcount"),
-        new("status", "g1") { Repeats = true },
-        new("doctor", "ok +all [12] nodes answer") { Status = null, Repeats = true },
-        new("doctor --may-stop n1", "Without n1, group g1 has 0 of the 1 votes", Status: ExitCode.Error) { Repeats = true },
-        new("doctor --may-stop n2", "n2 may stop", Hosts.Embedded) { Repeats = true },
-        new("nodes", @"n1 +\| Running +\| members ctl g1") { Repeats = true },
-        new("node list", @"n1 +\| Running +\| 127.0.0.1:\d+") { Repeats = true },
+        new("status", "g1"),
+        new("doctor", "ok +all [12] nodes answer") { Status = null },
+        new("doctor --may-stop n1", "Without n1, group g1 has 0 of the 1 votes", Status: ExitCode.Error),
+        new("doctor --may-stop n2", "n2 may stop", Hosts.Embedded),
+        new("nodes", @"n1 +\| Running +\| members ctl g1"),
+        new("node list", @"n1 +\| Running +\| 127.0.0.1:\d+"),
         new("autopilot pause", "is paused"),
-        new("autopilot plan", "The autopilot is paused") { Repeats = true },
+        new("autopilot plan", "The autopilot is paused"),
         new("autopilot resume", "is on", Single),
-        new("status", "The autopilot is on", Single) { Repeats = true },
+        new("status", "The autopilot is on", Single),
         new("members g1", "n1"),
         new("groups", "g1"),
         new("shards"),
         new("query"),
         new("rebalance"),
         new("move 7 1"),
-        new("transfer-leader g1 n1") { Repeats = true },
+        new("transfer-leader g1 n1"),
+        new("accept-loss g1", "g1 has no lost keys"),
         new("join 2 n2", "", Hosts.Embedded),
-        new("node drain n2", "g2 went to n1", Hosts.Embedded) { Repeats = true },
+        new("node drain n2", "g2 went to n1", Hosts.Embedded),
         new("add-replica g2 n2", "", Hosts.Embedded),
         new("remove-replica g2 n1 --force", "", Hosts.Embedded),
         new("replace-replica g2 n2 n1", "", Hosts.Embedded),
         new("leave 2", "", Hosts.Embedded),
-        new("node drain n1", "every other running node already has one", Single, ExitCode.Error) { Repeats = true },
-        new("node replace n2", "n2 hosts no replicas", Status: ExitCode.Error) { Repeats = true },
-        new("node add n9 NODE", "n9 is a node of the cluster", Single) { Repeats = true },
-        new("node list", @"n9 +\| Down", Single) { Repeats = true },
-        new("node start n9", "n9 is a process of its own", Single, ExitCode.Error) { Repeats = true },
-        new("node remove n9", "n9 is removed", Single) { Repeats = true },
-        new("node remove n2", "An embedded cluster has a fixed list", Hosts.Embedded, ExitCode.Error) { Repeats = true },
+        new("node drain n1", "every other running node already has one", Single, ExitCode.Error),
+        new("node replace n2", "n2 hosts no replicas", Status: ExitCode.Error) { Awaits = true },
+        new("node add n9 NODE", "n9 is a node of the cluster", Single),
+        new("node list", @"n9 +\| Down", Single),
+        new("node start n9", "n9 is a process of its own", Single, ExitCode.Error),
+        new("node remove n9", "n9 is removed", Single),
+        new("node remove n2", "An embedded cluster has a fixed list", Hosts.Embedded, ExitCode.Error),
         new("node stop n2 --abrupt", "n2: Stopped", Hosts.Embedded),
-        new("doctor", "Node n2 is not up", Hosts.Embedded, ExitCode.Error) { Repeats = true },
+        new("doctor", "Node n2 is not up", Hosts.Embedded, ExitCode.Error) { Awaits = true },
         new("node start n2", "n2: Running", Hosts.Embedded),
-        new("node stop n1 --abrupt", "only gracefully", Hosts.Application, ExitCode.Error) { Repeats = true },
+        new("node stop n1 --abrupt", "only gracefully", Hosts.Application, ExitCode.Error),
         new("node stop n1", "n1: Stopped", Single),
     ];
 
@@ -137,7 +136,6 @@ public sealed class GatewayAloneTests
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "cart.jsonl"), cart + "\n", Cancel);
         int port = Ports.FindRun(4);
         string id = "", node = FormattableString.Invariant($"--silo {port} --gateway {port + 1} --http-port {port + 2} --peer {port + 3}");
-        await Eventually.Holds("the CLI connects", async () => (await cluster.RunAsync("get k")).Status == ExitCode.NotMet);
         List<string> failures = [];
         foreach (Row row in Script.Where(row => row.On.HasFlag(host)))
         {
@@ -159,26 +157,23 @@ public sealed class GatewayAloneTests
         await cluster.StartAsync(Hosts.Process, Cancel);
         string file = Path.Combine(cluster.Folder, "password");
         await File.WriteAllTextAsync(file, "a long password\n", Cancel);
-        await Eventually.Holds("ann exists", async () =>
-            (await cluster.RunAsync($"user add ann --role operate --password-file {file}")).Status == 0);
+        await cluster.SucceedAsync($"user add ann --role operate --password-file {file}");
         await RefusesAsync("doctor", "This cluster has users");
         cluster.User = new ClusterCredentials("ann", "a long password");
-        await Eventually.Holds("bob exists", async () =>
-            (await cluster.RunAsync($"user add bob --role write --password-file {file}")).Status == 0);
+        await cluster.SucceedAsync($"user add bob --role write --password-file {file}");
         cluster.User = cluster.User with { User = "bob" };
-        await Eventually.Holds("bob sees the nodes", async () =>
-            (await cluster.RunAsync("nodes")).Text.Contains("Running", StringComparison.Ordinal));
+        Assert.Contains("Running", await cluster.SucceedAsync("nodes"), StringComparison.Ordinal);
         foreach (string line in (string[])["user list", "user add bob --role operate", "user remove ann", "node stop n1", "node remove n1"])
             await RefusesAsync(line, "User bob has the role write; this needs the role operate");
         await RefusesAsync("autopilot pause", "this needs the role operate");
-        await Eventually.Holds("bob sees the plan", async () => (await cluster.RunAsync("autopilot plan")).Status == ExitCode.Ok);
+        await cluster.SucceedAsync("autopilot plan");
 
-        Task RefusesAsync(string line, string message) => Eventually.Holds($"{line} is refused", async () =>
+        async Task RefusesAsync(string line, string message)
         {
             (int status, string text) = await cluster.RunAsync(line);
             Assert.Equal(ExitCode.Error, status);
-            return text.Contains(message, StringComparison.Ordinal) ? true : throw new InvalidOperationException(text);
-        });
+            Assert.Contains(message, text, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -186,19 +181,14 @@ public sealed class GatewayAloneTests
     {
         await using GatewayCluster cluster = new();
         await cluster.StartAsync(Hosts.Application, Cancel);
-        await Eventually.Holds("the CLI connects", async () => (await cluster.RunAsync("put k v")).Status == ExitCode.Ok);
+        await cluster.SucceedAsync("put k v");
         await using ICluster connected = await cluster.ConnectAsync(cluster.Connected!, Cancel);
         IStoreReader capture = await connected.CaptureAsync(Eventually.Timeout, Cancel);
-        await Eventually.Holds("the node has dropped the capture", async () =>
-        {
-            await capture.DisposeAsync();
-            using ClientHarness client = new();
-            await Commands.FailureReport.GuardAsync(
-                client.Context.Output, null, async () => await capture.ReadAsync(0, Cancel).CountAsync(Cancel));
-            if (client.Error.Length > 0)
-                Assert.StartsWith("error: Node n1 has dropped the capture", client.Error, StringComparison.Ordinal);
-            return client.Error.Length > 0;
-        });
+        await capture.DisposeAsync();
+        using ClientHarness client = new();
+        await Commands.FailureReport.GuardAsync(
+            client.Context.Output, null, async () => await capture.ReadAsync(0, Cancel).CountAsync(Cancel));
+        Assert.StartsWith("error: Node n1 has dropped the capture", client.Error, StringComparison.Ordinal);
     }
 
     private static async Task<(int Status, string Text)> RunAsync(GatewayCluster cluster, Row row, string line, bool isPatient)
@@ -212,8 +202,7 @@ public sealed class GatewayAloneTests
             while (row.NeedsChanges && !command.IsCompleted)
                 await (await cluster.ConnectAsync(cluster.Connected!, Cancel)).Clerk.PutAsync("tick", "1", Cancel);
             (int status, string text) = await command;
-            bool mayRepeat = row.Repeats || (status == ExitCode.Error && Regex.IsMatch(text, TooSlow));
-            if (row.IsMetBy(status, text) || !mayRepeat || Stopwatch.GetElapsedTime(start) > patience) return (status, text);
+            if (row.IsMetBy(status, text) || !row.Awaits || Stopwatch.GetElapsedTime(start) > patience) return (status, text);
             using PeriodicTimer pause = new(TimeSpan.FromMilliseconds(250));
             await pause.WaitForNextTickAsync(Cancel);
         }
@@ -225,8 +214,8 @@ public sealed class GatewayAloneTests
     /// <param name="Status">Its exit status; null for 0 or 1, if that depends on the machine.</param>
     private sealed record Row(string Line, string Pattern = "", Hosts On = Hosts.All, int? Status = ExitCode.Ok)
     {
-        /// <summary>Whether it may run again until it has the expected result.</summary>
-        public bool Repeats { get; init; }
+        /// <summary>Whether it changes nothing, and waits for background work: a backup, a group's removal, or failure detection.</summary>
+        public bool Awaits { get; init; }
 
         /// <summary>Whether it ends only after the key <c>tick</c> has changed.</summary>
         public bool NeedsChanges { get; init; }

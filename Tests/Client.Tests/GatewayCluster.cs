@@ -59,6 +59,9 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
     /// <summary>Whether the silo of <see cref="Hosts.Application"/> has the option <c>MapReduce</c>.</summary>
     public bool RunsTasks { get; init; } = true;
 
+    /// <summary>Changes the options of <see cref="Hosts.Embedded"/>.</summary>
+    public Func<EmbeddedClusterOptions, EmbeddedClusterOptions> Change { get; init; } = static options => options;
+
     /// <summary>The user, which the real CLI takes from its environment.</summary>
     public ClusterCredentials? User { get; set; }
 
@@ -90,11 +93,12 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
         }
         else if (host == Hosts.Embedded)
         {
-            EmbeddedCluster cluster = new(new EmbeddedClusterOptions
+            EmbeddedCluster cluster = new(Change(new EmbeddedClusterOptions
             {
                 DataDirectory = Path.Combine(Folder, "data"), Nodes = 2, Replicas = 1, GatewayPort = _port, SiloPort = _port + 2,
+                RestartEvictedNodes = false,
                 Secret = _secret, Backup = backup,
-            });
+            }));
             _stop = () => cluster.DisposeAsync().AsTask();
             await cluster.StartAsync(cancel);
         }
@@ -120,6 +124,14 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
         int status = await _cli.RunCommandAsync([.. _options, .. line.Split(' ')], Interrupts.None());
         await _output.Out.FlushAsync();
         return (status, Encoding.UTF8.GetString(_out.ToArray()) + _error);
+    }
+
+    /// <summary>Runs a command line that must succeed, and returns its text.</summary>
+    public async Task<string> SucceedAsync(string line)
+    {
+        (int status, string text) = await RunAsync(line);
+        Assert.True(status == ExitCode.Ok, $"{line} ended with {status}: {text}");
+        return text;
     }
 
     public Task<ICluster> ConnectAsync(ConnectOptions options, CancellationToken cancellationToken) =>

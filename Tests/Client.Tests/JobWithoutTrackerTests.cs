@@ -18,18 +18,13 @@ public sealed class JobWithoutTrackerTests
         await File.WriteAllTextAsync(input, "one word\n", Cancel);
         int jobs = 0;
 
-        // On a busy machine the node may answer too late, and the job is then accepted.
-        await Eventually.Holds("a job is refused", async () =>
-            await SubmitAsync() == ExitCode.Error && text.Contains("silos lack the option MapReduce", StringComparison.Ordinal));
+        Assert.Equal(ExitCode.Error, await SubmitAsync());
+        Assert.Contains("silos lack the option MapReduce", text, StringComparison.Ordinal);
 
         int port = Ports.FindRun(4);
-        string add =
-            FormattableString.Invariant($"node add n9 --silo {port} --gateway {port + 1} --http-port {port + 2} --peer {port + 3}");
-        await Eventually.Holds("a job is accepted while the added node is down", async () =>
-        {
-            await cluster.RunAsync(add);
-            return await SubmitAsync() == ExitCode.Ok;
-        });
+        await cluster.SucceedAsync(
+            FormattableString.Invariant($"node add n9 --silo {port} --gateway {port + 1} --http-port {port + 2} --peer {port + 3}"));
+        Assert.True(await SubmitAsync() == ExitCode.Ok, text);
         string job = Regex.Match(text, "[0-9]{8}-[0-9]{6}-[0-9a-f]+").Value;
         await Eventually.Holds("its status names the option", async () =>
             (await cluster.RunAsync($"mr status {job}")).Text.Contains("new MapReduceOptions()", StringComparison.Ordinal));

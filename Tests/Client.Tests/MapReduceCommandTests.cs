@@ -60,6 +60,20 @@ public sealed class MapReduceCommandTests : IDisposable
         AssertNothingTemporary(Out);
     }
 
+    [Theory]
+    [InlineData("--output-file", "640")]
+    [InlineData("--output", "750")]
+    public async Task AnOutput_HasTheUsualMode_AndKeepsAnotherWhenItIsReplaced(string option, string mode)
+    {
+        string output = Path.Combine(_root, "counts"), usual = option == "--output" ? Path.GetDirectoryName(In("a.txt"))! : In("a.txt");
+        string[] run = ["mr", "run", "--local", "--input", In("a.txt"), option, output, "--app", "wordcount", "--overwrite"];
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync(run));
+        Assert.Equal(FileModes.Of(usual), FileModes.Of(output));
+        FileModes.Set(output, mode);
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync(run));
+        Assert.Equal(mode, FileModes.Of(output));
+    }
+
     [Fact]
     public async Task OneFile_HasTheWholeOutput()
     {

@@ -32,7 +32,25 @@ public sealed class OrleansClusterTests
         Assert.Equal("n5 does not answer; status shows the current leader", await cluster.TransferLeadershipAsync("g2", "n4", TestContext.Current.CancellationToken));
     }
 
-    private static OrleansCluster Connect()
+    [Fact]
+    public async Task SilentReplica_IsGivenUp_AfterTheUsersTimeout()
+    {
+        await using OrleansCluster cluster = Connect(TimeSpan.FromSeconds(0.05));
+        ReplicaReport report = await cluster.AskAsync("g2", FakeGrain.Silent, TestContext.Current.CancellationToken);
+        Assert.Equal(new ReplicaReport("g2", FakeGrain.Silent, null, "no answer within 0.05 s"), report);
+    }
+
+    [Fact]
+    public async Task RefusedUser_IsNotTold_ThatTheNodeIsDown()
+    {
+        await using OrleansCluster cluster = Connect();
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(
+            () => cluster.Members.GetMembersAsync(FakeGrain.Forbidden, TestContext.Current.CancellationToken));
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(
+            () => cluster.Members.AddReplicaAsync(FakeGrain.Forbidden, "n4", cancellationToken: TestContext.Current.CancellationToken));
+    }
+
+    private static OrleansCluster Connect(TimeSpan? timeout = null)
     {
         int shard = ShardFunction.Default.Of(Key).Value;
         FakeShardController controller = new();
@@ -43,7 +61,8 @@ public sealed class OrleansClusterTests
         ServiceProvider services = new ServiceCollection()
             .AddSingleton(DispatchProxy.Create<IClusterClient, FakeGrain>()).AddSingleton<IShardController>(controller).AddSingleton(fakes.Clerk).AddSingleton(fakes.Jobs)
             .AddSingleton(Options.Create(new ClerkOptions())).BuildServiceProvider();
-        return new OrleansCluster(new FakeHost(services));
+        return new OrleansCluster(
+            new FakeHost(services), new ConnectOptions { Gateways = "", Timeout = timeout ?? TimeSpan.FromSeconds(10) });
     }
 
     private static GroupPlace Group(int gid, params string[] nodes) => new(gid, 1, GroupPhase.Active, 0, [.. nodes.Select(static node => new ControllerNode(node, Guid.Empty))]);
@@ -63,6 +82,9 @@ public sealed class OrleansClusterTests
 /// <summary>A client whose grains are replicas. They refuse reads, and their nodes go down before a transfer. The one on n5 leads, the one on n4 follows.</summary>
 public class FakeGrain : DispatchProxy
 {
+    /// <summary>A node that never answers, and a group about which the user may not ask.</summary>
+    public const string Silent = "n9", Forbidden = "g9";
+
     private string _key = "";
 
     /// <inheritdoc/>
@@ -76,6 +98,8 @@ public class FakeGrain : DispatchProxy
                 return grain;
             case nameof(IRaftReplicaGrain.GetState):
                 string[] name = _key.Split('/');
+                if (name[1] == Silent) return new TaskCompletionSource<ReplicaStatus>().Task;
+                if (name[0] == Forbidden) throw new UnauthorizedAccessException("This cluster has users.");
                 return Task.FromResult(new ReplicaStatus { Group = name[0], Node = name[1], State = "Running", Role = name[1] switch { "n5" => "Leader", "n4" => "Follower", _ => "" } });
             case nameof(IRaftReplicaGrain.TransferLeadership):
                 return Task.FromException<string?>(NodeUnavailableException.NodeIsNotUp(_key.Split('/')[1], _key));

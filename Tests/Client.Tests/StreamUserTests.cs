@@ -84,7 +84,7 @@ public sealed class StreamUserTests : IAsyncDisposable
         await File.WriteAllTextAsync(file, Password, Cancel);
         _store.User = new ClusterCredentials("ann", Password);
         foreach (string user in (string[])["ann --role operate", "writer --role write", "reader --role read"])
-            await Eventually.Holds(user, async () => (await _store.RunAsync($"user add {user} --password-file {file}")).Status == 0);
+            await _store.SucceedAsync($"user add {user} --password-file {file}");
     }
 
     private async Task EarlyReaderIsToldToWaitAsync()

@@ -10,12 +10,13 @@ using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.Client.Tests.Fakes;
 using Quorleans.Hosting;
+using Quorleans.Providers.Streams.Subscribers;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Client.Tests;
 
 /// <summary>The console on the streams of a real cluster.</summary>
-public sealed class StreamsCommandTests : IDisposable
+public sealed partial class StreamsCommandTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
 
@@ -64,6 +65,50 @@ public sealed class StreamsCommandTests : IDisposable
         Assert.DoesNotContain("$streams", visible, StringComparison.Ordinal);
         Assert.Contains("head/tail", (await RunAsync(cluster, "export", "--prefix", "$streams/")).Out, StringComparison.Ordinal);
         Assert.Contains("cannot be written", (await RunAsync(cluster, "put", "$streams/a", "1")).Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Outbox_IsShown_AndItsEventsEnterTheQueueOnceAfterARestore(bool overwrites)
+    {
+        string backup = Path.Combine(_folder.Path, "monday.qbackup");
+        await using (EmbeddedCluster cluster = await StartAsync("old"))
+        {
+            IServiceProvider silo = cluster.GetServices("n1")!;
+            await silo.GetRequiredKeyedService<IControllable>("orders")
+                .ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null);
+            await silo.GetRequiredService<IGrainFactory>().GetGrain<IOutboxGrain>("ann").Send(0, 40);
+            Assert.Equal((40, 0), (await FigureAsync(cluster, "outbox"), await FigureAsync(cluster, "backlog")));
+            Assert.Matches(@"\| +40 \|\n", (await RunAsync(cluster, "streams")).Out);
+            Assert.Equal(0, (await RunAsync(cluster, "backup", backup)).Status);
+        }
+
+        await using (EmbeddedCluster cluster = await StartAsync("new"))
+        {
+            // The silo's relay is at work before the restore, and must wait for its end.
+            IGrainFactory grains = cluster.GetServices("n1")!.GetRequiredService<IGrainFactory>();
+            if (overwrites) await grains.GetGrain<IOutboxGrain>("bob").Send(-1, 1);
+            (int status, _, string error) = await RunAsync(cluster, ["restore", backup, .. overwrites ? ["--overwrite"] : (string[])[]]);
+            Assert.True(status == 0, error);
+            await grains.GetGrain<IOutboxGrain>("ann").Send(40, 1);
+            await Eventually.Holds("the last event arrives", async () => (await grains.GetGrain<IOutboxGrain>("ann").Get()).Contains(40));
+            Assert.Equal(Enumerable.Range(0, 41), await grains.GetGrain<IOutboxGrain>("ann").Get());
+            Assert.Equal(0, await FigureAsync(cluster, "outbox"));
+        }
+    }
+
+    [Fact]
+    public async Task Forget_RemovesOneClass_FromTheRecordOfASilo()
+    {
+        await using EmbeddedCluster cluster = await StartAsync("data");
+        await Orders(cluster).OnNextAsync(1);
+        string provider = (await JsonAsync(cluster, "streams"))[0].GetProperty("provider").GetString()!;
+        SiloRecords records = new(cluster.GetServices("n1")!.GetRequiredService<IClerk>().ForSystemKeys(), provider);
+        await records.PutAsync("gone:11111", new SiloRecord("127.0.0.1:11111@1", new() { ["warehouse"] = [], ["mail"] = [] }), Cancel);
+        Assert.Equal((0, "ok\n", ""), await RunAsync(cluster, "streams", "forget", "warehouse"));
+        Assert.Equal(ExitCode.NotMet, (await RunAsync(cluster, "streams", "forget", "warehouse")).Status);
+        Assert.Equal(["mail"], (await records.WatchAsync(Cancel).FirstAsync(Cancel))["gone:11111"].Record.Classes.Keys);
     }
 
     [Fact]
@@ -151,7 +196,7 @@ public sealed class StreamsCommandTests : IDisposable
         Pipe input = new();
         var restore = RunAsync(cluster, input.Reader.AsStream(), "restore", "-", "--overwrite");
         await input.Writer.WriteAsync(bytes.AsMemory(..^1), Cancel);
-        await Eventually.Holds("the positions are restored", async () => await VersionOfTrimmedAsync() > before);
+        await Eventually.Holds("the positions are restored", async () => await VersionOfTrimmedAsync() > before, Expected.NoResponse);
         gate.SetResult();
         await Eventually.Holds("a delivery has ended", () => Volatile.Read(ref ended) > 0);
 
@@ -164,7 +209,7 @@ public sealed class StreamsCommandTests : IDisposable
 
         async Task<long> VersionOfTrimmedAsync() =>
             (await silo.GetRequiredService<IClerk>().ScanAllAsync(new() { Prefix = "$streams/{"u8.ToArray() }, Cancel).ToListAsync(Cancel))
-            .Single(static item => item.Key.Span.EndsWith("/trimmed"u8)).Version;
+            .Where(static item => item.Key.Span.EndsWith("/trimmed"u8)).Sum(static item => item.Version);
     }
 
     [Theory]
@@ -245,7 +290,7 @@ public sealed class StreamsCommandTests : IDisposable
         using ClientOutput output = new(lines, error, false);
         ClientApplication console = new(new ClientContext
         {
-            Output = output, Connector = new PatientConnector(), NodeAdmin = static _ => throw new NotSupportedException(),
+            Output = output, Connector = new OrleansConnector(), NodeAdmin = static _ => throw new NotSupportedException(),
             DemoCluster = static () => throw new NotSupportedException(), Time = PacedTime.Still, Input = () => input,
         });
         string[] all = [.. arguments, "--gateway", cluster.Gateways[0].ToString(), "--timeout", "120"];
@@ -261,24 +306,12 @@ public sealed class StreamsCommandTests : IDisposable
             {
                 silo.Services.AddQuorleansClerk(static clerk => clerk.OperationTimeout = Eventually.Timeout);
                 silo.Services.Configure<SiloMessagingOptions>(static calls => calls.ResponseTimeout = TimeSpan.FromMinutes(1));
-                silo.AddQuorleansGrainStorage("PubSubStore");
+                silo.AddQuorleansGrainStorage("PubSubStore").AddQuorleansGrainStorageAsDefault();
                 silo.AddQuorleansStreams(
                     "orders", static options => (options.Queues, options.MaxDeliveryTime) = (1, TimeSpan.FromSeconds(1)));
             },
         });
         await cluster.StartAsync(Cancel);
         return cluster;
-    }
-
-    /// <summary>Repeats the connection, whose probe gives a gateway only two seconds.</summary>
-    private sealed class PatientConnector : IClusterConnector
-    {
-        public async Task<ICluster> ConnectAsync(ConnectOptions options, CancellationToken cancellationToken)
-        {
-            ICluster? connected = null;
-            await Eventually.Holds("the console connects", async () =>
-                (connected = await new OrleansConnector().ConnectAsync(options, cancellationToken)) is not null);
-            return connected!;
-        }
     }
 }

@@ -11,8 +11,9 @@ internal static partial class FormatPage
     public static string Text(string name)
     {
         string folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "docs", name))) folder = Path.GetDirectoryName(folder) ?? throw new FileNotFoundException($"There is no page {name}.");
-        return File.ReadAllText(Path.Combine(folder, "docs", name));
+        while (!File.Exists(Path.Combine(folder, "docs", "internals", name)))
+            folder = Path.GetDirectoryName(folder) ?? throw new FileNotFoundException($"There is no page {name}.");
+        return File.ReadAllText(Path.Combine(folder, "docs", "internals", name));
     }
 
     /// <summary>Compares a page's examples with the bytes that the product writes.</summary>

@@ -33,6 +33,7 @@ public sealed class FormatTests : IDisposable
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [InlineData(5)]
     public async Task ADirectoryOfAnEarlierVersion_IsOpened_WithAllThatIsInIt(int version)
     {
         string fixture = Path.Combine(TestData(), $"node-v{version}");

@@ -23,7 +23,9 @@ public sealed class NodeServicesTests
         SiloLocator silos = new((SiloNodes?)null);
         ShardingService sharding = new(node.Service, new GroupCaller(grains: null!, silos), silos, TimeProvider.System, NullLogger<ShardingService>.Instance);
         VersionService versions = new(node.Service, sharding, grains: null!, silos, TimeProvider.System, NullLogger<VersionService>.Instance);
-        await Task.WhenAll(sharding.StartAsync(), versions.StartAsync());
+        using BackgroundLoops loops = new();
+        sharding.Start(loops);
+        versions.Start(loops);
         versions.Dispose();
         sharding.Dispose();
         Task ends = Task.WhenAll(sharding.StopAsync(), versions.StopAsync());

@@ -138,7 +138,7 @@ public sealed class NodeTransportTests
         // The node refuses the frame: over HTTP/2 with an error, and on a direct connection with an empty response.
         Task<byte[]> SendToMembersAsync() => transport.SendAsync(members, N1, MessageKind.AppendEntries, [1]);
         await Assert.ThrowsAsync<PeerException>(SendToMembersAsync);
-        await Eventually.Holds("members has a direct connection", async () => await Record.ExceptionAsync(SendToMembersAsync) is null);
+        await Eventually.Holds("members has a direct connection", async () => await SendToMembersAsync() is [], Expected.Of<PeerException>);
         Assert.Empty(others.Frames);
         Assert.Equal((false, true), (transport.CanBatch(members), transport.CanBatch(Group)));
         Assert.Equal([2], await SendAsync(transport, 2));

@@ -84,7 +84,7 @@ public sealed class SeedListTests : IDisposable
             MembersClient members = new(peers, TimeProvider.System);
             Node node = new(peers, members, new NodeHost(plan, peers, members, NullLoggerFactory.Instance));
             await node.Local.PrepareToJoinAsync(TestContext.Current.CancellationToken);
-            Assert.Null(node.Local.Waiting);
+            Assert.Contains(nameof(StartStep.AwaitMajority), node.Local.Progress.Describe(), StringComparison.Ordinal);
             return node;
         }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clustering.Tests.World;
 using Quorleans.Hosting;
 using Quorleans.KeyValue.Members;
@@ -229,11 +230,10 @@ public sealed class TableClusterTests
         }
 
         // A process of another cluster is told that it asks the wrong one, not that the nodes are down.
-        MembersClient client = cluster.Client(cluster.Configuration with { Cluster = "other" });
-        client.Timeout = TimeSpan.FromMilliseconds(200);
-        // On a busy machine an attempt may time out before the node has answered.
-        await Eventually.Holds("the error names another cluster", async () =>
-            (await Assert.ThrowsAsync<ClusterException>(() => client.ReadAllAsync())).Error == ClusterError.OtherCluster);
+        // Its attempts have a clock that stands still, so it gives up after the first response.
+        using PeerClient timeless = new(cluster.Configuration with { Cluster = "other" }, new FakeTimeProvider());
+        MembersClient client = new(timeless, TimeProvider.System) { Timeout = TimeSpan.Zero };
+        Assert.Equal(ClusterError.OtherCluster, (await Assert.ThrowsAsync<ClusterException>(() => client.ReadAllAsync())).Error);
     }
 
     [Fact]

@@ -63,10 +63,10 @@ internal sealed class StoreWorld
     internal void Run()
     {
         Write(rounds: 4);
-        while ((_cluster.Leader?.Machine(Group) as KeyValueStateMachine)?.ClusterVersion != 4)
+        while ((_cluster.Leader?.Machine(Group) as KeyValueStateMachine)?.ClusterVersion != ClusterFormats.Newest)
         {
             if (_world.Now > Limit) throw new ViolationException("the cluster version does not rise");
-            _cluster.Leader?.Submit(Group, isQuery: false, RaiseVersion.Encode(4), static _ => { });
+            _cluster.Leader?.Submit(Group, isQuery: false, RaiseVersion.Encode(ClusterFormats.Newest), static _ => { });
             _world.RunFor(TimeSpan.FromMilliseconds(100));
         }
 

@@ -6,7 +6,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>Processes of an application, under load, that know one address and the secret. No command is ever given.</summary>
 public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisposable
 {
-    private const int PortsOfOne = 4, Hosts = 4, Attempts = 5;
+    private const int PortsOfOne = 4, Hosts = 4;
     private static readonly TimeSpan LoadPause = TimeSpan.FromMilliseconds(50);
     private readonly TestDirectory _data = TestDirectory.OnDisk();
     private readonly int _firstPort = Ports.FindRun(Hosts * PortsOfOne);
@@ -31,7 +31,7 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
         Directory.Delete(FolderOf(0), recursive: true);
         await FlowsAsync();
 
-        await ReturnFirstAsync();
+        await StartAsync(0, "Orleans:Quorleans:MayCreateStore=false");
         await HasVotersAsync("n1", "n2", "n3");
 
         await StartAsync(3);
@@ -60,30 +60,7 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
 
     private string FolderOf(int host) => Path.Combine(_data.Path, $"host{host}");
 
-    private Guid? ClusterOf(int host, string node) => ClusterFile.Read(Path.Combine(FolderOf(host), "quorleans", node))?.ClusterId;
-
-    // The process listens for five seconds. On a stalled machine no greeting arrives in that time, and it creates a second store.
-    private async Task ReturnFirstAsync()
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            GuestProcess guest = await BeginAsync(0);
-            await Eventually.Holds("it finds or creates a store", () => guest.Process.HasExited || ClusterOf(0, "n1") is not null);
-            if (attempt == Attempts || ClusterOf(0, "n1") is not { } cluster || cluster == ClusterOf(1, "n2"))
-            {
-                await AddAsync(0, guest);
-                return;
-            }
-
-            output.WriteLine("no greeting has arrived in time");
-            await guest.Process.KillAsync();
-            Directory.Delete(FolderOf(0), recursive: true);
-        }
-    }
-
-    private async Task StartAsync(int host) => await AddAsync(host, await BeginAsync(host));
-
-    private async Task<GuestProcess> BeginAsync(int host)
+    private async Task StartAsync(int host, params string[] further)
     {
         int port = _firstPort + (host * PortsOfOne);
         string[] settings =
@@ -92,14 +69,10 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
             "Orleans:Quorleans:Autopilot:TimeUntilDead=00:00:20",
             "Logging:LogLevel:Quorleans.Hosting.AutopilotService=Information",
             .. host == 0 ? [] : (string[])[$"Orleans:Quorleans:Join=127.0.0.1:{_firstPort + 3}"],
+            .. further,
         ];
         GuestProcess guest = await GuestProcess.BeginAsync(Directory.CreateDirectory(FolderOf(host)).FullName, port, settings);
         _all.Add(guest);
-        return guest;
-    }
-
-    private async Task AddAsync(int host, GuestProcess guest)
-    {
         await guest.WaitReadyAsync();
         _running[host] = guest;
     }
@@ -137,7 +110,7 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
             string[] words = string.Join(' ', answers).Split(' ', StringSplitOptions.RemoveEmptyEntries);
             bool isComplete = !answers.Contains(null) && words.Select(static word => word.Split('=')[0]).Union(["members", "ctl", "g1"])
                 .All(group => words.Contains($"{group}={voters}"));
-            return isComplete ? true : throw new InvalidOperationException(string.Join("; ", answers));
+            return isComplete ? true : throw Eventually.NotYet(string.Join("; ", answers));
         });
         output.WriteLine($"{voters} after {took.TotalSeconds:F1} s");
     }

@@ -26,6 +26,16 @@ public sealed class BackupScheduleTests(WebSilo silo) : IClassFixture<WebSilo>, 
     public void Dispose() => _root.Dispose();
 
     [Fact]
+    public async Task BackupsAndTheDataDirectory_AreForTheirOwnerAlone()
+    {
+        await Store.PutAsync("cart", "apples", Cancel);
+        await Create("n1").StepAsync(Cancel);
+        Assert.Equal(("700", "600"), (FileModes.Of(Folder), FileModes.Of(Path.Combine(Folder, Assert.Single(Files)))));
+        Assert.NotEmpty(Directory.GetFiles(Path.Combine(silo.App.Environment.ContentRootPath, "quorleans", "n1")));
+        Assert.Empty(FileModes.FindShared(silo.App.Environment.ContentRootPath));
+    }
+
+    [Fact]
     public async Task OneNode_TakesEachBackup_AlsoOverRestarts()
     {
         await Store.PutAsync("cart", "apples", Cancel);
@@ -97,11 +107,7 @@ public sealed class BackupScheduleTests(WebSilo silo) : IClassFixture<WebSilo>, 
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => step);
         Assert.Empty(Files);
-        // On a busy machine the release may time out, and the claim then expires.
-        BackupSchedule other = Create("n2");
-        await StepAsync(other);
-        if (Files.Length == 0) _time.Advance(Minute);
-        await StepAsync(other);
+        await StepAsync(Create("n2"));
         Assert.Single(Files);
     }
 
@@ -114,7 +120,8 @@ public sealed class BackupScheduleTests(WebSilo silo) : IClassFixture<WebSilo>, 
         string key = $"$backup/{_cluster.ToString("N")[^8..]}";
         long version = (await Store.GetAsync(key, Cancel)).Version;
         _time.Advance(Minute);
-        await Eventually.Holds("the claim is renewed", async () => (await Store.GetAsync(key, Cancel)).Version > version);
+        await Eventually.Holds("the claim is renewed", async () => (await Store.GetAsync(key, Cancel)).Version > version,
+            Expected.NoResponse);
         await StepAsync(other);
         resume.SetResult();
         await step;

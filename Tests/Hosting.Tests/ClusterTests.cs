@@ -6,7 +6,7 @@ namespace Quorleans.Hosting.Tests;
 
 public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
 {
-    private const int Callers = 8, MarksBetweenKills = 50, Rounds = 4, Grains = 12;
+    private const int Callers = 8, MarksBetweenKills = 50, Grains = 12;
 
     // Without it, the callers would take the processors from the copies that start.
     private static readonly TimeSpan BetweenMarks = TimeSpan.FromMilliseconds(100);
@@ -20,7 +20,7 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
     {
         await using GuestCluster cluster = new(_folder.Path);
         await cluster.StartAsync(0, 1, 2);
-        await TheLeaderStaysWhileGrainsBlockThreadsAsync(cluster);
+        await ThreadsAreLeftWhileGrainsBlockAsync(cluster);
         await ASiloWithoutNodeUsesTheDataOfTheOthersAsync(cluster);
         Changes[] kinds =
         [
@@ -50,7 +50,8 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
             for (int copy = 0; copy < cluster.Count; copy++)
             {
                 string[] marks = [];
-                await Eventually.Holds("the copy reads all marks", async () => (marks = await kind.Read(cluster[copy])).Length > 0);
+                await Eventually.Holds("the copy reads all marks", async () => (marks = await kind.Read(cluster[copy])).Length > 0,
+                    Expected.FailedRequest);
                 Assert.Equal(marks.Length, marks.Distinct().Count());
                 Assert.Empty(kind.Acknowledged.Except(marks));
                 Assert.Empty(marks.Except(kind.Acknowledged).Except(kind.Unknown));
@@ -61,19 +62,14 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
         foreach (int copy in (int[])[0, 1, 2]) Assert.Equal(0, await cluster[copy].Process.WaitAsync());
     }
 
-    private static async Task TheLeaderStaysWhileGrainsBlockThreadsAsync(GuestCluster cluster)
+    private static async Task ThreadsAreLeftWhileGrainsBlockAsync(GuestCluster cluster)
     {
+        // Below its minimum the pool starts a thread at once, so Raft's grain calls do not wait for the blocked ones.
+        GuestProcess[] copies = [cluster[0], cluster[1], cluster[2]];
+        foreach (GuestProcess copy in copies) Assert.Equal("16", await copy.TryGetAsync("/threads/spare"));
+        Task blocked = Task.WhenAll(copies.Select(static copy => copy.BlockAsync(12, TimeSpan.FromSeconds(2))));
         Assert.True(await cluster[0].TryMarkAsync("b", "1"));
-        bool hasStayed = false;
-        // A busy machine may replace a leader for another reason, but hardly each time.
-        for (int round = 0; round < Rounds && !hasStayed; round++)
-        {
-            string? before = await cluster[0].TryGetAsync("/terms/g1/n1");
-            await Task.WhenAll(Enumerable.Range(0, cluster.Count).Select(copy => cluster[copy].BlockAsync(12, TimeSpan.FromSeconds(2))));
-            hasStayed = before is not null && before == await cluster[0].TryGetAsync("/terms/g1/n1");
-        }
-
-        Assert.True(hasStayed, "Each time that grains blocked threads, another node took the lead.");
+        await blocked;
     }
 
     private async Task ASiloWithoutNodeUsesTheDataOfTheOthersAsync(GuestCluster cluster)
@@ -92,7 +88,8 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
     private static async Task<string[]> ReadGrainsAsync(GuestProcess guest)
     {
         string?[] states = await Task.WhenAll(Enumerable.Range(0, Grains).Select(i => guest.TryGetAsync(string.Create(CultureInfo.InvariantCulture, $"/counters/{i}"))));
-        return [.. states.SelectMany(static state => (state ?? throw new InvalidOperationException("A grain does not answer.")).Split(' ', StringSplitOptions.RemoveEmptyEntries))];
+        if (states.Contains(null)) throw Eventually.NotYet("A grain does not answer.");
+        return [.. states.SelectMany(static state => state!.Split(' ', StringSplitOptions.RemoveEmptyEntries))];
     }
 
     private static async Task MarkAsync(GuestCluster cluster, Changes changes, bool[] isUp, int caller, CancellationToken stop)

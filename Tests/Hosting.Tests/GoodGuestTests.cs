@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Orleans.Runtime.Placement;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers;
@@ -99,7 +100,11 @@ public sealed class GoodGuestTests
     }
 
     // The container resolves the last registration. Services that Orleans resolves as lists are meant to grow.
-    private static readonly Type[] Lists = [typeof(ILifecycleParticipant<ISiloLifecycle>), typeof(IConfigurationValidator), typeof(IOptionFormatter)];
+    private static readonly Type[] Lists =
+    [
+        typeof(ILifecycleParticipant<ISiloLifecycle>), typeof(IConfigurationValidator), typeof(IOptionFormatter),
+        typeof(IPlacementStrategyResolver),
+    ];
 
     private static Dictionary<Type, string> Last(IServiceCollection services) => services
         .Where(static service => !service.IsKeyedService && service.ServiceType.Namespace != "Microsoft.Extensions.Options" && !Lists.Contains(service.ServiceType))

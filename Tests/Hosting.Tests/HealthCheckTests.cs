@@ -17,7 +17,7 @@ public sealed class HealthCheckTests
         builder.UseOrleans(static silo => silo.UseQuorleans());
         builder.Services.AddHealthChecks().AddQuorleans(failureStatus: HealthStatus.Degraded).AddQuorleansMayStop();
         using IHost host = builder.Build();
-        await ReportsAsync(host.Services, Ready, HealthStatus.Degraded, "the silo has not started");
+        await ReportsAsync(host.Services, Ready, HealthStatus.Degraded, "the silo has not started; the start is at the step CheckSettings");
         await ReportsAsync(host.Services, MayStop, HealthStatus.Unhealthy, "it is unknown which groups need its node");
     }
 
@@ -77,6 +77,6 @@ public sealed class HealthCheckTests
             HealthReportEntry entry = report.Entries.Values.Single();
             return entry.Status == status && entry.Description?.Contains(text, StringComparison.Ordinal) == true
                 ? true
-                : throw new InvalidOperationException($"{entry.Status}: {entry.Description}", entry.Exception);
+                : throw Eventually.NotYet($"{entry.Status}: {entry.Description} {entry.Exception}");
         });
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Quorleans.Clerk;
@@ -45,14 +46,12 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
         ServiceCollection services = new();
         services.AddQuorleansClerk(store.Gateway, static options => options.Clerk.OperationTimeout = TimeSpan.FromSeconds(0.5));
         await using ServiceProvider provider = services.BuildServiceProvider();
+        ClerkConnection connection = provider.GetRequiredService<ClerkConnection>();
+        connection.Open();
+        await Eventually.Holds("the gateway has refused the client", () => Regex.IsMatch(connection.Cause ?? "", "\"store\"|ClusterId"));
         IClerk clerk = provider.GetRequiredService<IClerk>();
-        // On a busy machine the gateway may close each connection before it has sent its id.
-        await Eventually.Holds("the error names both ids, or says that they differ", async () =>
-        {
-            string message = (await Assert.ThrowsAsync<ClerkException>(() => clerk.GetStringAsync("greeting"))).Message;
-            return message.Contains("'quorleans'", StringComparison.Ordinal)
-                && (message.Contains("\"store\"", StringComparison.Ordinal) || message.Contains("if its ClusterId is another one", StringComparison.Ordinal));
-        });
+        ClerkException error = await Assert.ThrowsAsync<ClerkException>(() => clerk.GetStringAsync("greeting"));
+        Assert.Matches("'quorleans'.*\"store\"", error.Message);
     }
 
     /// <summary>One transaction cannot delete the rows of all silos.</summary>
@@ -101,11 +100,9 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
     public async Task Console_ReachesAClusterWithAnId_ByThatId()
     {
         Assert.True(await store.Process.TryMarkAsync("console", "1"));
-        await Eventually.Holds("the error names the id and the option", async () =>
-        {
-            (int status, _, string error) = await ConsoleProcess.RunAsync(store.GatewayPort, "get", "marks/console");
-            return status == 1 && error.Contains("\"store\"", StringComparison.Ordinal) && error.Contains("--cluster-id", StringComparison.Ordinal);
-        });
+        (int status, _, string error) = await ConsoleProcess.RunAsync(store.GatewayPort, "get", "marks/console");
+        Assert.Equal(1, status);
+        Assert.Matches("\"store\".*--cluster-id", error);
         Assert.Equal((0, "1 \n", ""), await ConsoleProcess.RunAsync(store.GatewayPort, "--cluster-id", "store", "get", "marks/console"));
     }
 

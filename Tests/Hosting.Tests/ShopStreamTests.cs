@@ -1,111 +1,111 @@
-using System.Globalization;
-using System.Net.Http.Json;
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The orders of Samples/Shop, in three processes.</summary>
-public sealed class ShopStreamTests : IDisposable
+public sealed class ShopStreamTests
 {
-    private const int Copies = 3, PortsOfOne = 4;
-    private readonly TestDirectory _folder = TestDirectory.OnDisk();
-    private readonly HttpClient _http = new() { Timeout = Eventually.Timeout };
-    private readonly int _firstPort = Ports.FindRun(Copies * PortsOfOne);
-
-    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
-
-    public void Dispose()
-    {
-        _http.Dispose();
-        _folder.Dispose();
-    }
+    private const int Orders = 1000, Kills = 4, Customers = 8;
 
     [SlowFact]
     public async Task EveryOrder_IsHandledAfterARestart_WhenAllProcessesWereKilledBefore()
     {
         string[] customers = ["ann", "bob", "cem", "dora", "eva", "finn"];
-        await RunAsync(packingSeconds: 3600, async () =>
+        await using ShopProcesses shop = new(Programs.Shop) { PackingSeconds = 3600 };
+        await shop.StartAsync(0, 1, 2);
+        foreach ((int i, string customer) in customers.Index())
         {
-            for (int i = 0; i < customers.Length; i++) await OrderAsync(i % Copies, customers[i]);
-            Assert.Empty(await PackedAsync());
-        });
-        await RunAsync(packingSeconds: 0, async () =>
-        {
-            await Eventually.Holds("the last order is packed", async () => (await PackedAsync()).Contains(customers[^1]));
-            Assert.Equal(customers, await PackedAsync());
-        });
+            // A request may exceed the timeout of the shop's Clerk. A repetition adds a piece of tea, but never a second order.
+            foreach (string step in (string[])["items/Tea", "checkout"])
+                await Eventually.Holds(step, () => shop.TryPostAsync(i % ShopProcesses.Copies, $"/carts/{customer}/{step}"));
+        }
+
+        Assert.Empty(await PackedAsync());
+        await shop.KillAsync(0, 1, 2);
+        shop.PackingSeconds = 0;
+        await shop.StartAsync(0, 1, 2);
+        await Eventually.Holds("all are packed", async () => (await PackedAsync()).Length >= customers.Length, Expected.FailedRequest);
+        Assert.Equal(customers, await PackedAsync());
+
+        async Task<string[]> PackedAsync() =>
+            [.. (await shop.GetAsync(0, "/orders")).EnumerateArray().Select(CustomerOf).Order(StringComparer.Ordinal)];
     }
 
-    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+    [SlowFact]
+    public async Task EveryAcknowledgedOrder_IsShippedOnce_WhileProcessesAreKilled() => Assert.Empty(await FindFaultsAsync(Programs.Shop));
 
-    // Starts the processes, and kills them at the end.
-    private async Task RunAsync(int packingSeconds, Func<Task> work)
+    [SlowFact]
+    public async Task WithSeparateCalls_OrdersAreShippedTwiceOrNever() => Assert.NotEmpty(await FindFaultsAsync(Programs.UnsafeShop));
+
+    private static string CustomerOf(JsonElement order) => order.GetProperty("customer").GetString()!;
+
+    // Each order has a customer of its own. The orders between two kills are placed while the killed process starts again.
+    private static async Task<string[]> FindFaultsAsync(string program)
     {
-        List<ChildProcess> processes = [];
+        await using ShopProcesses shop = new(program);
+        await shop.StartAsync(0, 1, 2);
+        ConcurrentQueue<string> acknowledged = [];
+        (int last, int allowed, bool isOver) = (0, 0, false);
+        Task load = Task.WhenAll(Enumerable.Range(0, Customers).Select(_ => OrderAsync()));
         try
         {
-            for (int copy = 0; copy < Copies; copy++) processes.Add(await StartAsync(copy, packingSeconds));
-            for (int copy = 0; copy < Copies; copy++)
+            // Each process dies once, so the readers of all queues do.
+            int[] victims = [.. Enumerable.Range(0, Kills).Select(static kill => kill % ShopProcesses.Copies).Shuffle()];
+            foreach ((int kill, int victim) in victims.Index())
             {
-                await Eventually.Holds("the shop answers", async () =>
-                {
-                    Assert.False(processes[copy].HasExited, processes[copy].ToString());
-                    return (await _http.GetStringAsync(Page(copy, "/readyz"), Cancel)).Length > 0;
-                });
+                Volatile.Write(ref allowed, Orders * (kill + 1) / Kills);
+                int moment = allowed - Random.Shared.Next(20, 100);
+                await Eventually.Holds($"{moment} orders are placed", () => acknowledged.Count >= moment);
+                await shop.KillAsync(victim);
+                await shop.StartAsync(victim);
             }
 
-            await work();
+            await Eventually.Holds("all orders are placed", () => acknowledged.Count >= Orders);
         }
         finally
         {
-            foreach (ChildProcess process in processes) process.KillNow();
-            foreach (ChildProcess process in processes) await process.DisposeAsync();
+            Volatile.Write(ref isOver, true);
+            await load;
+        }
+
+        // The queues are not read at one moment, so only two equal looks show that no event was on its way between them.
+        string[] shipments = [];
+        await Eventually.Holds("no event waits", async () =>
+        {
+            string[] before = shipments;
+            bool isIdle = await IsIdleAsync(shop);
+            shipments = [.. (await shop.GetAsync(0, "/shipments")).EnumerateArray()
+                .Select(static order => $"{CustomerOf(order.GetProperty("order"))} has {order.GetProperty("parcels")} parcels")];
+            return isIdle && before.SequenceEqual(shipments);
+        }, Expected.FailedRequest);
+        return
+        [
+            .. shipments.Where(static order => !order.EndsWith(" has 1 parcels", StringComparison.Ordinal)),
+            .. shipments.CountBy(Name).Where(static orders => orders.Value > 1).Select(static orders => $"{orders.Key} has two orders"),
+            .. acknowledged.Except(shipments.Select(Name)).Select(static customer => $"{customer} has no order"),
+        ];
+
+        static string Name(string shipment) => shipment.Split(' ')[0];
+
+        async Task OrderAsync()
+        {
+            using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(20));
+            while (await pace.WaitForNextTickAsync() && !Volatile.Read(ref isOver))
+            {
+                if (acknowledged.Count >= Volatile.Read(ref allowed)) continue;
+                string customer = $"c{Interlocked.Increment(ref last)}";
+                if (await shop.TryOrderAsync(Random.Shared.Next(ShopProcesses.Copies), customer)) acknowledged.Enqueue(customer);
+            }
         }
     }
 
-    private Task<ChildProcess> StartAsync(int copy, int packingSeconds) => ChildProcess.StartAsync(Programs.Shop,
-    [
-        "--contentRoot", _folder.Path, "--urls", Text($"http://127.0.0.1:{PortOf(copy)}"), "--Logging:LogLevel:Default=Warning",
-        Text($"--Shop:PackingSeconds={packingSeconds}"), Text($"--Orleans:Quorleans:Node=n{copy + 1}"),
-        Text($"--Orleans:Endpoints:SiloPort={PortOf(copy) + 1}"), Text($"--Orleans:Endpoints:GatewayPort={PortOf(copy) + 2}"),
-        "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1",
-        .. Enumerable.Range(0, Copies).Select(node => Text($"--Orleans:Quorleans:Nodes:{node}=127.0.0.1:{PortOf(node) + 3}")),
-    ]);
-
-    // A request may exceed the timeout of the shop's Clerk. A repetition adds a piece of tea, but never a second order.
-    private async Task OrderAsync(int copy, string customer)
+    private static async Task<bool> IsIdleAsync(ShopProcesses shop)
     {
-        await Eventually.Holds("the cart has tea", async () =>
-        {
-            await PostAsync(copy, $"/carts/{customer}/items/Tea");
-            return true;
-        });
-        int attempts = 0;
-        await Eventually.Holds("the cart has forgotten the order, so only the stream has it", async () =>
-        {
-            attempts++;
-            int unconfirmed = (await PostAsync(copy, $"/carts/{customer}/checkout")).GetProperty("orders").GetInt32();
-            // Only an interrupted checkout leaves its order to the cart's reminder.
-            if (attempts == 1) Assert.Equal(0, unconfirmed);
-            return unconfirmed == 0;
-        });
+        (int status, string output, string error) = await ConsoleProcess.RunAsync(shop.Gateway, "streams", "--json");
+        Assert.True(status == 0, error);
+        return output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonSerializer.Deserialize<JsonElement>(line))
+            .All(static queue => queue.GetProperty("backlog").GetInt64() + queue.GetProperty("outbox").GetInt64() == 0);
     }
-
-    private async Task<JsonElement> PostAsync(int copy, string path)
-    {
-        using HttpResponseMessage response = await _http.PostAsync(Page(copy, path), null, Cancel);
-        return await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonElement>(Cancel);
-    }
-
-    // The customers of the packed orders, the oldest first.
-    private async Task<string[]> PackedAsync()
-    {
-        JsonElement orders = await _http.GetFromJsonAsync<JsonElement>(Page(0, "/orders"), Cancel);
-        return [.. orders.EnumerateArray().Reverse().Select(static order => order.GetProperty("customer").GetString()!)];
-    }
-
-    private Uri Page(int copy, string path) => new(Text($"http://127.0.0.1:{PortOf(copy)}{path}"));
-
-    private int PortOf(int copy) => _firstPort + (copy * PortsOfOne);
 }

@@ -14,6 +14,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(_ => { });
         Assert.Equal("n1", plan.Node);
+        Assert.Equal(NodeMode.Alone, plan.Mode);
         Assert.Empty(plan.Join!.Seeds);
         Assert.Equal(Path.Combine(Environment.CurrentDirectory, "quorleans", "n1"), plan.Configuration.Find("n1").Data);
         Assert.Equal("shop%2Feu", plan.Configuration.Cluster);
@@ -33,7 +34,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(static options => Name(options, "198.51.100.1", "127.0.0.1:99", "198.51.100.3", "198.51.100.4"));
         Assert.Equal("n2", plan.Node);
-        Assert.True(plan.HasPeers);
+        Assert.Equal(NodeMode.Listed, plan.Mode);
         Assert.Equal(["http://198.51.100.1:11115/", "http://127.0.0.1:99/", "http://198.51.100.3:11115/", "http://198.51.100.4:11115/"], plan.Configuration.Nodes.Select(static node => node.PeerUri.ToString()));
         Assert.Equal(["n1", "n2", "n3"], plan.Configuration.Members);
         Assert.Equal(["n1", "n2", "n3"], plan.Configuration.Replicas);
@@ -71,7 +72,7 @@ public sealed class SiloPlanTests
             options.StoresData = false;
         });
         Assert.Null(plan.Node);
-        Assert.True(plan.HasPeers);
+        Assert.Equal(NodeMode.WithoutNode, plan.Mode);
     }
 
     [Theory]
@@ -86,7 +87,7 @@ public sealed class SiloPlanTests
             Name(options, hosts);
             options.Node = node;
         });
-        Assert.True(plan.HasSeeds);
+        Assert.Equal(NodeMode.Seeded, plan.Mode);
         Assert.True(plan.HostsNode);
         Assert.Null(plan.Node);
     }
@@ -96,7 +97,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(static options => Name(options, "127.0.0.1"));
         Assert.Equal("n1", plan.Node);
-        Assert.False(plan.HasSeeds);
+        Assert.Equal(NodeMode.Listed, plan.Mode);
     }
 
     [Theory]

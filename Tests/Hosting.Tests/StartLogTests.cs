@@ -9,6 +9,8 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The log of a healthy start: no error, no stack trace, and one line about each node's data.</summary>
+/// <remarks>These tests run alone, because the clusters of other tests would use up the timeouts of the same process.</remarks>
+[CollectionDefinition(nameof(StartLogTests), DisableParallelization = true), Collection(nameof(StartLogTests))]
 public sealed class StartLogTests
 {
     private const int PortsOfOne = 3;
@@ -18,32 +20,11 @@ public sealed class StartLogTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public Task Application_LogsNoError_AndSaysWhereItsDataIs_AtItsFirstStart_AndAtARollingRestart(int count) =>
-        RepeatIfStalledAsync((folder, log) => CheckApplicationAsync(folder, log, count));
-
-    [Fact]
-    public Task EmbeddedCluster_LogsNoError_AndSaysWhereItsDataIs() => RepeatIfStalledAsync(CheckEmbeddedAsync);
-
-    private static async Task RepeatIfStalledAsync(Func<string, RecordedLog, Task> check)
+    public async Task Application_LogsNoError_AndSaysWhereItsDataIs_AtItsFirstStart_AndAtARollingRestart(int count)
     {
-        for (int attempt = 1; ; attempt++)
-        {
-            using TestDirectory folder = TestDirectory.OnDisk();
-            using RecordedLog log = new();
-            try
-            {
-                await check(folder.Path, log);
-                return;
-            }
-            catch (Xunit.Sdk.XunitException) when (attempt < StalledStart.Attempts && log.Failures.Any(StalledStart.HasTimeouts))
-            {
-                // The next attempt has a folder and a log of its own.
-            }
-        }
-    }
-
-    private static async Task CheckApplicationAsync(string folder, RecordedLog log, int count)
-    {
+        using TestDirectory root = TestDirectory.OnDisk();
+        using RecordedLog log = new();
+        string folder = root.Path;
         int port = Ports.FindRun(count * PortsOfOne);
         string data = Path.Combine(folder, "quorleans");
         IHost[] silos = [.. Enumerable.Range(0, count).Select(i => Build(folder, log, port, i, count))];
@@ -73,8 +54,12 @@ public sealed class StartLogTests
         }
     }
 
-    private static async Task CheckEmbeddedAsync(string folder, RecordedLog log)
+    [Fact]
+    public async Task EmbeddedCluster_LogsNoError_AndSaysWhereItsDataIs()
     {
+        using TestDirectory root = TestDirectory.OnDisk();
+        using RecordedLog log = new();
+        string folder = root.Path;
         EmbeddedClusterOptions options = new()
         {
             DataDirectory = folder, SiloPort = 0, GatewayPort = 0, ConfigureLogging = logging => logging.AddProvider(log),
@@ -142,7 +127,9 @@ public sealed class StartLogTests
         {
             string text = formatter(state, exception);
             if (text.Contains(" store in ", StringComparison.Ordinal)) _storeLines.Enqueue(text);
-            if (logLevel >= LogLevel.Error || exception is not null) Failures.Enqueue($"{logLevel} {eventId.Id}: {text} {exception}");
+            // Orleans adds a stack trace to its warning about a late probe, which only says that the machine is busy.
+            if (logLevel >= LogLevel.Error || (exception is not null && !text.Contains("response for probe", StringComparison.Ordinal)))
+                Failures.Enqueue($"{logLevel} {eventId.Id}: {text} {exception}");
         }
 
         public void Dispose()

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using System.Text.Json;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -77,7 +78,7 @@ public sealed class StatusPageTests(WebSilo silo) : IClassFixture<WebSilo>
         {
             IsOfApplication: true, OmitsJobs: true, Shards: 64, Nodes: [{ Name: "n1" }],
             Groups: [{ Leader: "n1" }, { Leader: "n1" }, { Leader: "n1" }],
-        });
+        }, Expected.FailedRequest, Expected.Of<JsonException>);
 
     private static async Task<(HttpStatusCode Status, string Text)> GetAsync(WebApplication app, string path, bool isOperator)
     {

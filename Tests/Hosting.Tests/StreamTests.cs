@@ -65,7 +65,7 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
                 int[] got = [];
                 await Eventually.Holds(
                     $"the {kind} subscriber of s{stream} has the last event",
-                    async () => (got = await ReadAsync(cluster, kind, stream)).Contains(sent[^1]));
+                    async () => (got = await ReadAsync(cluster, kind, stream)).Contains(sent[^1]), Expected.FailedRequest);
                 output.WriteLine($"s{stream}, {kind}: {sent.Count} acknowledged, {got.Length} delivered");
                 Assert.Equal(sent, got.Distinct().Where(sent.Contains));
             }
@@ -79,7 +79,7 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
     {
         await guest.PostAsync(Text($"/events/s{stream}/subscribe"));
         return true;
-    });
+    }, Expected.FailedRequest);
 
     private static async Task<int[]> ReadAsync(GuestCluster cluster, string kind, int stream) =>
         Array.ConvertAll(

@@ -16,9 +16,6 @@ internal static partial class Page
 
     public static string Root { get; } = FindRoot();
 
-    // These pages draw formats and code paths, or hold measurements. Their blocks are not for users to run.
-    private static readonly string[] Internals = ["architecture", "benchmarks", "on-disk"];
-
     public static IEnumerable<string> All =>
         from file in (string[])
         [
@@ -27,8 +24,7 @@ internal static partial class Page
                 .Select(static folder => Path.Combine(folder, "README.md")).Where(File.Exists),
         ]
         let page = Path.GetRelativePath(Root, file).Replace('\\', '/')
-        where !Internals.Any(name => page.StartsWith($"docs/{name}", StringComparison.Ordinal))
-        where page is not ("Benchmarks/README.md" or "Samples/README.md")
+        where page is not ("docs/benchmarks.md" or "Benchmarks/README.md" or "Samples/README.md")
         select page;
 
     public static TheoryData<string> With(string language) => [.. All.Where(page => Examples(page, language).Any())];

@@ -30,7 +30,9 @@ internal static class Preludes
 
     /// <summary>The prelude of an example that is a part of a program.</summary>
     public static string OfFragment(string page) => ConsoleProject + WebProject + $$"""
+        global using System.Net.Http;
         global using System.Text;
+        global using Microsoft.AspNetCore.Mvc.Testing;
         global using Quorleans;
         global using Quorleans.Clerk;
         global using Quorleans.Hosting;

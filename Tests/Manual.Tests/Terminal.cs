@@ -67,7 +67,7 @@ internal sealed class Terminal : IAsyncDisposable
             {
                 await clerk.PutAsync(key, "changed", Cancel);
                 return command.IsCompleted || _out.Length > 0;
-            });
+            }, Expected.NoResponse);
             if (!own.Contains("--count")) interrupts.Interrupt();
         }
 
@@ -91,8 +91,18 @@ internal sealed class Terminal : IAsyncDisposable
     {
         if (_cluster is null)
         {
-            _cluster = new(new() { DataDirectory = _data.Path, Nodes = _nodes, SiloPort = 0, GatewayPort = 0 });
+            _cluster = new(new()
+            {
+                DataDirectory = _data.Path, Nodes = _nodes, SiloPort = 0, GatewayPort = 0,
+                // The pages show a cluster without elections, which the pauses of a busy machine would cause.
+                ConfigureNode = node => _nodes == 1 ? node : node with { Raft = node.Raft with { ElectionTicks = 200 } },
+            });
             await _cluster.StartAsync(Cancel);
+            foreach (NodeStatus node in _cluster.Nodes)
+            {
+                await Eventually.Holds($"{node.Node} is ready", async () =>
+                    (await ServingGroups.FindAsync(_cluster.GetServices(node.Node)!, Cancel)).Bad.Count == 0);
+            }
         }
 
         return _cluster.Gateways[0].ToString();

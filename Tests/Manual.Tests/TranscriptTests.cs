@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Quorleans.Client;
 using Quorleans.Client.Interactive;
-using Quorleans.Tests.Shared;
 
 namespace Quorleans.Manual.Tests;
 
@@ -11,13 +10,6 @@ namespace Quorleans.Manual.Tests;
 /// </summary>
 public sealed partial class TranscriptTests
 {
-    // These commands give a node one or a few seconds to answer, which a busy machine may exceed. A repetition does no harm.
-    private static readonly string[] Impatient =
-    [
-        "status", "doctor", "nodes", "node", "transfer-leader", "members", "add-replica", "replace-replica", "remove-replica", "shards",
-        "autopilot",
-    ];
-
     public static TheoryData<string> Pages => Page.With("console");
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -136,10 +128,7 @@ public sealed partial class TranscriptTests
             return await other.RunAsync(withPaths);
         }
 
-        (int Status, string, string) result = await terminal.RunAsync(words);
-        if (result.Status == ExitCode.Error && words.Intersect(Impatient).Any())
-            await Eventually.Holds($"{step.Command} succeeds: {result}", async () => (result = await terminal.RunAsync(words)).Status == 0);
-        return result;
+        return await terminal.RunAsync(words);
     }
 
     private static List<Step> Steps(Example example)

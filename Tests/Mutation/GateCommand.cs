@@ -89,7 +89,7 @@ internal static class GateCommand
             Catch one = hunter switch
             {
                 "simulation" => hunt.Simulation(folder),
-                "sharded" or "watch" or "transactions" or "captures" or "autopilot" => hunt.Simulation(folder, hunter),
+                "sharded" or "watch" or "transactions" or "captures" or "damage" or "autopilot" => hunt.Simulation(folder, hunter),
                 "crash-points" => hunt.CrashPoints(folder),
                 "labs" => hunt.Labs(folder, mutant.Labs),
                 _ when hunter.StartsWith("tests:", StringComparison.Ordinal) => hunt.Tests(folder, hunter["tests:".Length..]),

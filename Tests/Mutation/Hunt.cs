@@ -70,7 +70,8 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
         (string project, string name) = slash < 0 ? ("Raft.Tests", @class) : (@class[..slash], @class[(slash + 1)..]);
         string assembly = $"Quorleans.{project}";
         // The root namespace of a test project may differ from its name.
-        string[] arguments = ["-class", $"*.{name}", "-noLogo", "-noColor"];
+        string[] filter = name.Contains('.', StringComparison.Ordinal) ? ["-method", $"*.{name}*"] : ["-class", $"*.{name}"];
+        string[] arguments = [.. filter, "-noLogo", "-noColor"];
         (int status, string output, TimeSpan took) = Run(project, assembly, mutant, arguments);
         string[] failed = [.. output.Split('\n').Select(static line => line.Trim()).Where(static line => line.EndsWith(" [FAIL]", StringComparison.Ordinal)).Select(NameOf)];
         if (output.Contains("Total: 0", StringComparison.Ordinal)) throw new MutationException($"Tests/{project} has no class {name} with tests.");

@@ -20,7 +20,7 @@ commands() { block "$@" | sed -n 's/^\$ //p'; }
   mkdir -p "$folder/home" "$folder/job" && cd "$folder/job"
   dotnet new nugetconfig >/dev/null
   dotnet nuget add source "$packages" --configfile nuget.config >/dev/null
-  bash -ec "$(commands mapreduce.md 'dotnet new install')" | tee output
+  bash -ec "$(commands mapreduce.md 'dotnet new install' | sed "s#/tmp/packages#$packages#")" | tee output
   diff <(block mapreduce.md 'dotnet new install' | grep -v '^\$ ') <(tail -n 2 output)
 )
 echo "The first MapReduce job works."

@@ -13,13 +13,22 @@ cd "$folder"
 
 fail() { echo "$1"; tail -n 20 output*; exit 1; }
 console() { "$cli" --gateway "127.0.0.1:$((port + 10 + $1))" "${@:2}"; }
-# start PROCESS FOLDER [SETTING...] starts a process, and expects the next value of the counter.
-start() {
+# launch PROCESS FOLDER [SETTING...] starts a process.
+launch() {
   mkdir -p "$2" && : > "output$1"
   (cd "$2" && exec env "${@:3}" dotnet "$program/Counter.dll" --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 \
     --Orleans:Endpoints:SiloPort=$((port + $1)) --Orleans:Endpoints:GatewayPort=$((port + 10 + $1))) >> "output$1" 2>&1 &
-  pids[$1]=$! count=$((count + 1))
-  for _ in $(seq 1200); do grep -q '^The counter is' "output$1" && break; kill -0 $! 2>/dev/null || break; sleep 0.1; done
+  pids[$1]=$!
+}
+counts() {
+  for _ in $(seq 1200); do grep -q '^The counter is' "output$1" && return; kill -0 "${pids[$1]}" 2>/dev/null || break; sleep 0.1; done
+  fail "Process $1 does not count."
+}
+# Launches a process, and expects the next value of the counter.
+start() {
+  launch "$@"
+  counts "$1"
+  count=$((count + 1))
   grep -qx "The counter is $count." "output$1" || fail "Process $1 should count to $count."
 }
 # Waits until n$1 may stop, which needs current voters on both other nodes.
@@ -30,9 +39,12 @@ redundant() {
 addresses() { sed "s/THE-SECRET/${secret//\//\\/}/; $(for i in 1 2 3; do echo "s/shop-$i/127.0.0.1:$((port + 20 + i))/g;"; done)"; }
 machine() {
   local settings
-  settings=$(sed -n "s/^shop-$1\\$ \(.*\) dotnet Counter.dll$/\1/p" "$page" | addresses)
-  start "$1" "shop-$1" $settings "Orleans__Quorleans__Port=$((port + 20 + $1))" "${@:2}"
+  settings=$(sed -n 's/^shop\$ export //p' "$page" | addresses)
+  # All machines have the same address here, so each is told its node.
+  "${2:-start}" "$1" "shop-$1" $settings "Orleans__Quorleans__Node=n$1"
 }
+# Runs the page's line with this command of the CLI.
+follow() { console 1 --timeout 60 "$1" $(sed -n "s/^\$ quorleans --gateway shop-1:30000 $1 //p" "$page"); }
 
 for i in 1 2 3; do start $i shared "Orleans__Quorleans__Port=$((port + 20))"; done
 redundant 1
@@ -51,9 +63,21 @@ export QUORLEANS_SECRET=$secret
 redundant 1
 stop 1
 rm -r shop-1
-machine 1 "$(grep -o 'Orleans__Quorleans__Join=shop-1,[a-z0-9,-]*' "$page" | addresses)"
+machine 1
 redundant 2
 stop 2
 machine 2
 console 1 status
 echo "Three secured processes keep the first one's data, and repair a lost disk without a command."
+
+follow backup
+stop 1 2 3
+rm -r shop-[123]
+for i in 1 2 3; do machine $i launch; done
+for i in 1 2 3; do counts $i; done
+follow restore
+stop 1 2 3
+for i in 1 2 3; do machine $i launch; done
+for i in 1 2 3; do counts $i; done
+grep -qx "The counter is $((count + 3))." output[123] || fail "The restored counter should go on from $count."
+echo "A backup brings the data back after the loss of all disks."

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 using Quorleans.Processes.Tests.Processes;
 using Quorleans.Tests.Shared;
@@ -34,11 +35,20 @@ public sealed class AssessmentTests : IDisposable
             using JsonDocument page = JsonDocument.Parse(await web.GetStringAsync(new Uri(cluster.Http("n3"), "/status.json")));
             return page.RootElement.GetProperty("alarms").EnumerateArray()
                 .Any(static alarm => alarm.GetProperty("kind").GetString() == "no-vote");
-        });
+        }, Expected.FailedRequest);
 
-        await SaysAsync(cluster, 0, "", "node", "replace", "n2");
+        await MayStopAsync(HttpStatusCode.ServiceUnavailable, "Without n1, group g1 has 1 of the 2 votes that it needs");
+        ClientRun replaced = await cluster.ClientAsync("node", "replace", "n2");
+        Assert.True(replaced.Status == 0, replaced.Error);
+        await MayStopAsync(HttpStatusCode.OK, "n1 may stop");
         await SaysAsync(cluster, 0, "n1 may stop", "doctor", "--may-stop", "n1");
         await Eventually.Holds("n2 is ready", async () => (await cluster.AskReadyAsync("n2")).IsReady);
+
+        Task MayStopAsync(HttpStatusCode status, string text) => Eventually.Holds($"/may-stop says: {text}", async () =>
+        {
+            using HttpResponseMessage answer = await web.GetAsync(new Uri(cluster.Http("n1"), "/may-stop"));
+            return answer.StatusCode == status && (await answer.Content.ReadAsStringAsync()).Contains(text, StringComparison.Ordinal);
+        });
     }
 
     [SlowFact]
@@ -49,27 +59,25 @@ public sealed class AssessmentTests : IDisposable
         await cluster.StopAsync("n3");
         await cluster.StopAsync("n2");
 
-        const string noLeader = "Group g1 has no leader, so its 64 shards are not served. It needs 2 of its 3 votes, and has 1.";
-        Assert.DoesNotContain("only one replica", await SaysAsync(cluster, 1, noLeader, "doctor"), StringComparison.Ordinal);
-        Assert.DoesNotContain(
-            "only one replica", await SaysAsync(cluster, 0, "Group g1 has no leader", "status"), StringComparison.Ordinal);
         await Eventually.Holds("n1 logs why it is not ready", () => cluster["n1"].Error.Split('\n').Any(static line =>
             line.Contains("Node n1 has not been ready", StringComparison.Ordinal)
             && line.Contains("ctl does not answer", StringComparison.Ordinal)
             && ((string[])["n1 (", "n2 (", "n3 ("]).All(node => line.Contains(node, StringComparison.Ordinal))));
+
+        const string noLeader = "Group g1 has no leader, so its 64 shards are not served. It needs 2 of its 3 votes, and has 1.";
+        ClientRun[] runs = await Task.WhenAll(cluster.ClientAsync("doctor"), cluster.ClientAsync("status"));
+        Assert.Equal([1, 0], runs.Select(static run => run.Status));
+        Assert.Contains(noLeader, runs[0].Output, StringComparison.Ordinal);
+        Assert.Contains("Group g1 has no leader", runs[1].Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(runs, static run => run.Output.Contains("only one replica", StringComparison.Ordinal));
     }
 
-    // A node of a busy machine may answer too late for one survey.
-    private static async Task<string> SaysAsync(ClusterPlaces cluster, int status, string text, params string[] command)
-    {
-        ClientRun? run = null;
-        await Eventually.Holds($"{string.Join(' ', command)} says '{text}'", async () =>
+    // A view rightly shows an election or a replica that still catches up, so this waits. A survey that misses a running node is a fault.
+    private static Task<TimeSpan> SaysAsync(ClusterPlaces cluster, int status, string text, params string[] command) =>
+        Eventually.Holds($"{string.Join(' ', command)} says '{text}'", async () =>
         {
-            run = await cluster.ClientAsync(command);
-            return run.Status == status && run.Output.Contains(text, StringComparison.Ordinal)
-                ? true
-                : throw new InvalidOperationException($"{run}");
+            ClientRun run = await cluster.ClientAsync(command);
+            Assert.DoesNotContain(Hosting.FailedCall.TooLate, run.Output + run.Error, StringComparison.Ordinal);
+            return run.Status == status && run.Output.Contains(text, StringComparison.Ordinal) ? true : throw Eventually.NotYet($"{run}");
         });
-        return run!.Output;
-    }
 }

@@ -56,6 +56,29 @@ public sealed class ChaosTests(ITestOutputHelper output)
         await CleanUpAsync(chaos);
     }
 
+    [SlowFact]
+    public async Task AnApplicationWithPlantedFaults_ViolatesEveryChecker()
+    {
+        await using ChildProcess chaos = await ChildProcess.StartAsync(Programs.Chaos,
+        [
+            "--application", "--plant", "--minutes", "60", "--seed", "1", "--clients", "2",
+            "--without", "kill", "killall", "pause", "restart", "diskfull", "lostdisk", "cut", "cutoneway", "transfer", "shards",
+        ]);
+        foreach (string text in (string[])["VIOLATION: indexes", "VIOLATION: reminders", "all have stopped\n"])
+            await UntilAsync(chaos, text, () => chaos.Output.Contains(text, StringComparison.Ordinal));
+        await chaos.SignalAsync("INT");
+        int status = await chaos.WaitAsync(Timeout);
+        await CleanUpAsync(chaos);
+        output.WriteLine(chaos.Output);
+        Assert.True(status == 1, $"status {status}\n{chaos}");
+        string[] findings =
+        [
+            "states: .* was acknowledged at", "indexes: .* (0 entries under|belongs to)", "reminders: .* is not stored",
+            "events: .* lacks the acknowledged", "transfers: the payee .* has booked", "deactivations: .* is not stored",
+        ];
+        Assert.All(findings, finding => Assert.Matches($"VIOLATION: {finding}", chaos.Output));
+    }
+
     private static async Task UntilAsync(ChildProcess chaos, string what, Func<bool> condition)
     {
         bool isSo = await Poll.UntilAsync(() => Task.FromResult(condition() || chaos.HasExited), TimeSpan.FromMilliseconds(20), Timeout);

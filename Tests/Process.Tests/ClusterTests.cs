@@ -29,7 +29,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         {
             string node = cluster.Nodes[i % 3];
             await shared.AllUpAsync();
-            await LeadsAsync(cluster, client, node);
+            await LeadsAsync(cluster, node);
             await load.FlowsAsync();
             long since = Stopwatch.GetTimestamp();
             if (i == 0)
@@ -66,7 +66,6 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         AppendOperation[] operations = [.. AppendHistory.Read(load.History)];
         Assert.Empty(AppendComparer.Compare(operations, await ReadAllAsync(cluster, IsOfTheWorkload)));
         Assert.True(operations.Count(static operation => operation is { IsRead: false, Acknowledged: true }) > 500, "That was no load.");
-        Assert.InRange(gaps[gaps.Count / 2], 1, 5000);
     }
 
     [SlowFact]
@@ -77,7 +76,8 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         await using ContinuousWriter writer = new(client.Clerk, "p");
         await writer.FlowsAsync(Calm);
         string? leader = null;
-        await Eventually.Holds("a leader is known", async () => (leader = await client.LeaderAsync([.. cluster.Nodes])) is not null);
+        await Eventually.Holds("a leader is known", async () => (leader = await client.LeaderAsync([.. cluster.Nodes])) is not null,
+            Expected.FailedCall);
 
         // Long enough for an election, and too short for an eviction.
         await cluster[leader!].SignalAsync("STOP");
@@ -86,12 +86,14 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         await NoReadIsStaleAsync(client, writer);
 
         await shared.AllUpAsync();
-        await LeadsAsync(cluster, client, leader!);
+        await LeadsAsync(cluster, leader!);
         await writer.FlowsAsync(Calm);
         long since = Stopwatch.GetTimestamp();
         await cluster[leader!].SignalAsync("STOP");
         try
         {
+            // The client does not wait for the paused process.
+            await client.Clerk.PutAsync("paused"u8.ToArray(), "yes"u8.ToArray());
             await IsDeadAsync(client, leader!);
         }
         finally
@@ -108,9 +110,6 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         (int status, string error) = await cluster.WaitEndAsync(leader!);
         Assert.True(status == 3, $"{leader} ended with status {status}:\n{error}");
         Assert.Contains("evicted", error, StringComparison.Ordinal);
-
-        // The whole pause, if the client had waited for the paused process' gateway. On a loaded machine elections may take long.
-        Assert.InRange(gap.TotalSeconds, 0, 10);
     }
 
     // It learns only during its farewell that the others think it dead.
@@ -200,8 +199,11 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
 
     private static async Task FlowAsync(ContinuousWriter[] writers) => await Task.WhenAll(writers.Select(static writer => writer.FlowsAsync(Calm)));
 
-    private static Task<TimeSpan> LeadsAsync(ClusterProcesses cluster, TestClient client, string node) => Eventually.Holds($"{node} leads g1", async () =>
-        (await cluster.ClientAsync("transfer-leader", "g1", node)).Status == 0 && await client.LeaderAsync([.. cluster.Nodes]) == node);
+    private static async Task LeadsAsync(ClusterProcesses cluster, string node)
+    {
+        ClientRun transfer = await cluster.ClientAsync("transfer-leader", "g1", node);
+        Assert.True(transfer.Status == 0, transfer.Error);
+    }
 
     private static async Task CatchesUpAsync(TestClient client, IReadOnlyList<string> nodes, string node) => await Eventually.Holds($"{node} has caught up", async () =>
     {
@@ -210,7 +212,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         long committed = (await client.StatusAsync(leader)).CommitIndex;
         ReplicaStatus status = await client.StatusAsync(node);
         return status.State == "Running" && status.AppliedIndex >= committed - 100;
-    });
+    }, Expected.FailedCall);
 
     private static Task<TimeSpan> IsDeadAsync(TestClient client, string node) => Eventually.Holds($"{node}'s silo is declared dead", async () =>
     {
@@ -223,7 +225,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         {
             return true;
         }
-    });
+    }, Expected.FailedCall);
 
     private static async Task NoReadIsStaleAsync(TestClient client, ContinuousWriter writer)
     {

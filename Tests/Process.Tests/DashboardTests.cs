@@ -43,13 +43,14 @@ public sealed class DashboardTests
         using HttpClient web = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = cluster.Http("n1") };
 
         // The dashboard counts only while somebody looks at it, and only the last 100 periods.
-        await Eventually.Holds("the dashboard counts heartbeats", async () => await CountAppendsAsync(typeof(RaftReplicaGrain)) > 0);
+        await Eventually.Holds("the dashboard counts heartbeats", async () => await CountAppendsAsync(typeof(RaftReplicaGrain)) > 0,
+            Expected.FailedRequest);
         long before = await CountAppendsAsync(typeof(RaftReplicaGrain));
         await Eventually.Holds("the dashboard has counted a call for each write", async () =>
         {
             for (int i = 0; i < Writes; i++) await client.Clerk.PutAsync(FormattableString.Invariant($"key{i}"), "value");
             return await CountAppendsAsync(typeof(RaftReplicaGrain)) >= before + Writes;
-        });
+        }, Expected.FailedRequest, Expected.NoResponse);
         Assert.Equal(0, await CountAppendsAsync(typeof(NodeGrain)));
 
         async Task<long> CountAppendsAsync(Type grain)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using Quorleans.Clerk;
 using Quorleans.Processes.Tests.Processes;
 using Quorleans.Tests.Shared;
@@ -13,6 +14,7 @@ public sealed class DiskFullTests(ITestOutputHelper output)
     public async Task ASmallDisk_LastsForManyWrites_AndAFullOneTakesWritesAgainAfterDeletions_AlsoAfterARestart(int nodes, int mebibytes)
     {
         const int bytes = 600_000;
+        byte[] value = RandomNumberGenerator.GetBytes(bytes);
         int kept = 0;
         using TestDirectory home = TestDirectory.OnDisk();
         TestDirectory[] disks = [.. Enumerable.Range(0, nodes).Select(_ => TestDirectory.OnSmallFileSystem(mebibytes))];
@@ -25,7 +27,8 @@ public sealed class DiskFullTests(ITestOutputHelper output)
             {
                 // More than the disk's size, but only 3 MB are alive.
                 long start = Stopwatch.GetTimestamp();
-                for (int i = 0; i < 150; i += 5) await Task.WhenAll(Enumerable.Range(0, 5).Select(key => client.Clerk.PutAsync(Key(key), new byte[bytes])));
+                for (int i = 0; i < 150; i += 5)
+                    await Task.WhenAll(Enumerable.Range(0, 5).Select(key => client.Clerk.PutAsync(Key(key), value)));
                 output.WriteLine($"150 writes took {Stopwatch.GetElapsedTime(start).TotalSeconds:F1} s");
 
                 // A merge may free some space between a refusal and the status.
@@ -40,7 +43,7 @@ public sealed class DiskFullTests(ITestOutputHelper output)
                         || refusal.Contains($"Node {node.First}, which has a replica of", StringComparison.Ordinal)), refusal);
                     Assert.Equal(bytes, (await client.Clerk.GetAsync(Key(1))).Value.Length);
                     return (await cluster.ClientAsync("status")).Output.Contains("DiskFull", StringComparison.Ordinal);
-                });
+                }, Expected.NoResponse);
                 for (int i = 2; i < kept; i += 2) Assert.True(await client.Clerk.DeleteAsync(Key(i)));
             }
 
@@ -52,11 +55,11 @@ public sealed class DiskFullTests(ITestOutputHelper output)
                 for (int i = 3; i < kept; i += 2) Assert.True(await client.Clerk.DeleteAsync(Key(i)));
                 TimeSpan back = await Eventually.Holds("writes go on", async () =>
                 {
-                    await client.Clerk.PutAsync(Key(0), new byte[bytes]);
+                    await client.Clerk.PutAsync(Key(0), value);
                     return true;
-                });
+                }, Expected.NoResponse, IsDiskFull);
                 output.WriteLine($"writes went on after {back.TotalSeconds:F1} s");
-                for (int i = 0; i < 50; i++) await client.Clerk.PutAsync(Key(i % 5), new byte[bytes]);
+                for (int i = 0; i < 50; i++) await client.Clerk.PutAsync(Key(i % 5), value);
                 if (nodes == 1) await AnotherTakesTheSpaceAsync(client, disks[0]);
             }
         }
@@ -72,7 +75,7 @@ public sealed class DiskFullTests(ITestOutputHelper output)
                 Assert.InRange(kept, 0, 2 * mebibytes);
                 try
                 {
-                    await clerk.PutAsync(Key(kept), new byte[bytes]);
+                    await clerk.PutAsync(Key(kept), value);
                 }
                 catch (ClerkException e) when (e.Error == ClerkError.DiskFull)
                 {
@@ -95,7 +98,7 @@ public sealed class DiskFullTests(ITestOutputHelper output)
         foreach (int size in (int[])[256 * 1024, 16 * 1024, 1])
         {
             int taken;
-            (taken, refusal) = await WriteUntilRefusedAsync(client.Clerk, disk, new byte[size]);
+            (taken, refusal) = await WriteUntilRefusedAsync(client.Clerk, disk, RandomNumberGenerator.GetBytes(size));
             output.WriteLine($"{taken} values of {size} bytes taken, then: {refusal.Message}");
         }
 
@@ -106,11 +109,14 @@ public sealed class DiskFullTests(ITestOutputHelper output)
         {
             await client.Clerk.PutAsync("after", "space");
             return true;
-        });
+        }, Expected.NoResponse, IsDiskFull);
         output.WriteLine($"writes went on {back.TotalMilliseconds:F0} ms after space returned");
         Assert.Equal(("value", "space"), (await client.Clerk.GetStringAsync("kept"), await client.Clerk.GetStringAsync("after")));
-        await Eventually.Holds("the replica has space", async () => (await client.StatusAsync("n1")).State == "Running");
+        await Eventually.Holds("the replica has space", async () => (await client.StatusAsync("n1")).State == "Running",
+            Expected.FailedCall);
     }
+
+    private static bool IsDiskFull(Exception e) => e is ClerkException { Error: ClerkError.DiskFull };
 
     private static async Task<(int Taken, ClerkException Refusal)> WriteUntilRefusedAsync(IClerk clerk, TestDirectory disk, byte[] value)
     {

@@ -40,7 +40,7 @@ public sealed class MachineTests(ITestOutputHelper output) : IDisposable
 
         output.WriteLine(await RunAsync(cluster, "node", "drain", "n3"));
         await HostAsync(cluster, "n1 members ctl g1", "n2 members ctl g1", "n3", "n4 members ctl g1");
-        await Eventually.Holds("n4 leads g1", async () => (await cluster.ClientAsync("transfer-leader", "g1", "n4")).Status == 0);
+        await RunAsync(cluster, "transfer-leader", "g1", "n4");
         await RefusedAsync(cluster, "n4 hosts members, ctl, g1", "node", "remove", "n4");
         await load.FlowsAsync();
 

@@ -80,15 +80,11 @@ public sealed class MemoryFullTests(ITestOutputHelper output)
             await silo.KillAsync();
         }
 
-        // The runtime itself sometimes crashes when its heap is exhausted, before the program can say anything.
-        for (int attempt = 1; ; attempt++)
+        await using (SiloProcess silo = await SiloProcess.BeginAsync(WithHeap(setup, 80)))
         {
-            await using SiloProcess silo = await SiloProcess.BeginAsync(WithHeap(setup, 80));
             InvalidOperationException ended = await Assert.ThrowsAsync<InvalidOperationException>(silo.WaitReadyAsync);
             output.WriteLine(ended.Message);
-            if (attempt < 4 && silo.Error.Contains("Internal CLR error", StringComparison.Ordinal)) continue;
             Assert.Matches(@"needs about [\d.]+ MiB of memory to open its data", silo.Error);
-            break;
         }
 
         await using (await SiloProcess.StartAsync(setup))

@@ -55,7 +55,7 @@ public sealed class ShopRepairTests : IDisposable
     private static Task<TimeSpan> ShowsAsync(Browser page, string element, string text) =>
         Eventually.Holds($"{element} shows {text}", async () =>
             await page.EvaluateAsync($"document.querySelector('{element}')?.textContent ?? ''") is var shown
-            && (shown.Contains(text, StringComparison.Ordinal) ? true : throw new InvalidOperationException($"It shows: {shown}")));
+            && (shown.Contains(text, StringComparison.Ordinal) ? true : throw Eventually.NotYet($"It shows: {shown}")));
 
     private async Task<ChildProcess> StartAsync()
     {
@@ -69,7 +69,7 @@ public sealed class ShopRepairTests : IDisposable
         {
             Assert.False(shop.HasExited, shop.ToString());
             return (await _http.GetStringAsync(Page("/readyz"))).Length > 0;
-        });
+        }, Expected.FailedRequest);
         return shop;
     }
 

@@ -25,7 +25,7 @@ public sealed class SignalTests : IDisposable
                 using TcpClient client = new();
                 await client.ConnectAsync(IPAddress.Loopback, setup.SiloPort);
                 return true;
-            });
+            }, Expected.Of<SocketException>);
             await silo.StopAsync(signal);
             Assert.Equal("", silo.Error);
         }

@@ -4,6 +4,8 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>The output and the log of a healthy start of the silo program.</summary>
+/// <remarks>These tests run alone, because the clusters of other tests would use up the program's timeouts.</remarks>
+[CollectionDefinition(nameof(StartLogTests), DisableParallelization = true), Collection(nameof(StartLogTests))]
 public sealed class StartLogTests : IDisposable
 {
     // Without it, the program hides Orleans' errors.
@@ -15,41 +17,22 @@ public sealed class StartLogTests : IDisposable
     [SlowFact]
     public async Task EmbeddedCluster_LogsNoError_AndSaysWhetherItCreatedItsStore()
     {
-        for (int attempt = 1; ; attempt++)
+        SiloSetup setup = new(_data.Path) { Environment = Verbose, Dashboard = true };
+        foreach (string action in (string[])["created a new store", "opened the existing store"])
         {
-            SiloSetup setup = new(CreateFolder(attempt)) { Environment = Verbose, Dashboard = true };
-            if (await TryCheckAsync(setup, "created a new store", attempt)
-                && await TryCheckAsync(setup, "opened the existing store", attempt)) return;
+            await using SiloProcess silo = await SiloProcess.StartAsync(setup);
+            await CheckAsync(() => silo.Output, () => silo.Error, $"{setup.Data} ({action})");
+            await silo.StopAsync();
         }
     }
 
     [SlowFact]
     public async Task ThreeProcesses_LogNoError_AtTheirFirstStart()
     {
-        for (int attempt = 1; ; attempt++)
-        {
-            await using ClusterProcesses cluster = new(CreateFolder(attempt)) { Environment = static _ => Verbose };
-            await cluster.StartAsync([.. cluster.Nodes]);
-            Dictionary<string, string> logs = cluster.Nodes.ToDictionary(static node => node, node => cluster[node].Error);
-            if (attempt < StalledStart.Attempts && logs.Values.Any(StalledStart.HasTimeouts)) continue;
-            foreach (string node in cluster.Nodes)
-                await CheckAsync(() => cluster[node].Output, () => logs[node], $"{node} (created a new store)");
-            return;
-        }
-    }
-
-    private string CreateFolder(int attempt) => Directory.CreateDirectory(Path.Combine(_data.Path, $"attempt{attempt}")).FullName;
-
-    // Returns false if timeouts have spoilt the start, and another attempt is left.
-    private static async Task<bool> TryCheckAsync(SiloSetup setup, string action, int attempt)
-    {
-        await using SiloProcess silo = await SiloProcess.StartAsync(setup);
-        await Eventually.Holds("the greeting is printed", () => silo.Output.Contains("Stop with", StringComparison.Ordinal));
-        string log = silo.Error;
-        if (attempt < StalledStart.Attempts && StalledStart.HasTimeouts(log)) return false;
-        await CheckAsync(() => silo.Output, () => log, $"{setup.Data} ({action})");
-        await silo.StopAsync();
-        return true;
+        await using ClusterProcesses cluster = new(_data.Path) { Environment = static _ => Verbose };
+        await cluster.StartAsync([.. cluster.Nodes]);
+        foreach (string node in cluster.Nodes)
+            await CheckAsync(() => cluster[node].Output, () => cluster[node].Error, $"{node} (created a new store)");
     }
 
     private static async Task CheckAsync(Func<string> output, Func<string> log, string data)
@@ -57,13 +40,16 @@ public sealed class StartLogTests : IDisposable
         await Eventually.Holds("the greeting is printed", () => output().Contains("Stop with", StringComparison.Ordinal));
         Assert.Contains(data, output(), StringComparison.Ordinal);
         Assert.Contains("info: Orleans.", log(), StringComparison.Ordinal);
-        // With --verbose, ASP.NET Core logs each probe of /readyz that comes before the node is ready as an error.
-        string[] failures =
-        [
-            .. log().Split('\n').Where(static line => line.Contains("   at ", StringComparison.Ordinal)
-                || line.Contains(" crit: ", StringComparison.Ordinal)
-                || (line.Contains(" fail: ", StringComparison.Ordinal) && !line.Contains("HealthChecks", StringComparison.Ordinal))),
-        ];
+        string[] failures = Array.FindAll(log().Split('\n'), IsFailure);
         Assert.True(failures.Length == 0, string.Join('\n', failures));
+    }
+
+    // With --verbose, ASP.NET Core logs each probe of /readyz that comes before the node is ready as an error. Orleans adds a stack trace
+    // to its warning about a late probe of a silo, which only says that the machine is busy.
+    private static bool IsFailure(string line)
+    {
+        return Has(" crit: ") || (Has(" fail: ") && !Has("HealthChecks")) || (Has("   at ") && !Has("response for probe"));
+
+        bool Has(string text) => line.Contains(text, StringComparison.Ordinal);
     }
 }

@@ -51,10 +51,11 @@ public sealed partial class SurroundingsTests : IDisposable
 
         // Grafana's queries name metrics that the node has. The histograms appear with the operations of the first backup.
         string metrics = "";
-        await Eventually.Holds("the first backup is written", () => Directory.GetFiles(folder, "*.qbackup").Length > 0);
+        await Eventually.Holds("the first backup is written", () => Directory.GetFiles(folder, "*.qbackup").Length > 0,
+            Expected.Of<DirectoryNotFoundException>);
         await Eventually.Holds("its operations are counted", async () =>
             (metrics = await web.GetStringAsync(new Uri("/metrics", UriKind.Relative))).Contains("_backup_age", StringComparison.Ordinal)
-            && metrics.Contains("_clerk_duration", StringComparison.Ordinal));
+            && metrics.Contains("_clerk_duration", StringComparison.Ordinal), Expected.FailedRequest);
         string dashboard = await File.ReadAllTextAsync(Path.GetFullPath("../../Samples/grafana/quorleans.json", Path.GetDirectoryName(Programs.SiloProject)! + "/x"));
         string[] names = [.. MetricName().Matches(dashboard).Select(static match => match.Value).Distinct()];
         Assert.InRange(names.Length, 8, 100);

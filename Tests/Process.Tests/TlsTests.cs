@@ -145,7 +145,9 @@ public sealed class TlsTests : IDisposable
         foreach (string node in cluster.Nodes) own.Write(Certificates, node, isNode: true);
         using X509Certificate2 renewed = X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Certificates, "n2.crt"));
         foreach (int port in (int[])[silo, gateway, http, peer])
-            await Eventually.Holds($"port {port - silo} shows the new certificate", async () => await CertificateAsync(port, port == silo ? renewedNode : client) == renewed.Thumbprint);
+            await Eventually.Holds($"port {port - silo} shows the new certificate", async () =>
+                await CertificateAsync(port, port == silo ? renewedNode : client) == renewed.Thumbprint,
+                Expected.Of<IOException>);
         await SucceedsAsync(cluster, "get", "k");
 
         File.Delete(Path.Combine(Certificates, "client.crt"));
@@ -187,7 +189,7 @@ public sealed class TlsTests : IDisposable
         await AllowsAsync(cluster, shop, ["put", "k", "after"]);
         await cluster.StartAsync("n1");
         await AllowsAsync(cluster, ann, ["user", "remove", "shop"], ["user", "list"]);
-        await Eventually.Holds("n1 leads g1", async () => (await RunAsync(cluster, ann, "transfer-leader", "g1", "n1")).Status == 0);
+        await AllowsAsync(cluster, ann, ["transfer-leader", "g1", "n1"]);
         await Eventually.Holds("the removed user is refused", async () => (await RunAsync(cluster, shop, "get", "k")).Error.Contains("user shop", StringComparison.Ordinal));
         Assert.Equal(new ClientRun(0, "after\n", ""), await RunAsync(cluster, bob, "get", "k"));
     }

@@ -79,7 +79,7 @@ public sealed class FullMemoryTests : IDisposable
         Assert.InRange(memory.DataBytes, memory.DataLimitBytes, memory.DataLimitBytes + 300_000);
         for (int i = 4; i < 200; i++) await clerk.DeleteAsync($"fill/{i}");
         await Eventually.Holds("the shards have moved", async () =>
-            (await controller.GetMapAsync()).Shards.Count(static shard => shard.Owner == 2) == 32);
+            (await controller.GetMapAsync()).Shards.Count(static shard => shard.Owner == 2) == 32, Expected.NoResponse);
         for (int i = 0; i < 4; i++) Assert.Equal(200_000, (await clerk.GetAsync($"fill/{i}")).Value.Length);
         await Eventually.Holds("the source has dropped its copies", () => Task.FromResult(memory.DataBytes is > 800_000 and < 900_000));
     }
@@ -143,7 +143,7 @@ public sealed class FullMemoryTests : IDisposable
         });
         await cluster.StartAsync();
         IClerk clerk = Services(cluster).GetRequiredService<IClerk>();
-        await Eventually.Holds("the store serves", async () => (await clerk.GetAsync("any")).Version == 0);
+        await Eventually.Holds("the store serves", async () => (await clerk.GetAsync("any")).Version == 0, Expected.NoResponse);
         Assert.Equal(budget, Services(cluster).GetRequiredService<NodeService>().Raft!.Memory.BudgetBytes);
         return cluster;
     }

@@ -45,7 +45,7 @@ public sealed class DamageTests
         using RunStore store = Store(_disk);
         Entries entries = Empty();
         (entries["a"], entries["b"]) = (new Entry(new string('a', 92), 1), new Entry(new string('b', 92), 2));
-        Run[] runs = Write(store, entries);
+        Run[] runs = Write(store, RunFormat.Plain, entries);
         Overwrite(runs[0].Info.File, 100, _disk.ReadAll(runs[0].Info.File).AsSpan(0, 100));
 
         Assert.Equal(entries["a"], Find(runs, "a"));
@@ -73,8 +73,9 @@ public sealed class DamageTests
         using (IDiskFile file = _disk.Open(cut[0].Info.File)) file.Truncate(file.Length - 1);
         _disk.Delete(missing[0].Info.File);
 
-        Assert.Contains("ends too early", Assert.Throws<RunDamagedException>(() => Find(cut, "absent")).Message, StringComparison.Ordinal);
-        Assert.IsType<DiskException>(Assert.Throws<RunDamagedException>(() => Find(missing, "absent")).InnerException);
+        string message = Assert.Throws<RunDamagedException>(() => Find(cut, "key0001x")).Message;
+        Assert.Contains("ends too early", message, StringComparison.Ordinal);
+        Assert.IsType<DiskException>(Assert.Throws<RunDamagedException>(() => Find(missing, "key0001x")).InnerException);
     }
 
     [Fact]
@@ -151,7 +152,7 @@ public sealed class DamageTests
     {
         using RunStore store = Store(_disk);
         byte[] bytes = Write(store, Mixed(9))[0].Info.ToBytes();
-        foreach (byte[] bad in Enumerable.Range(0, bytes.Length).Select(length => bytes[..length]).Append([2, .. bytes[1..]]))
+        foreach (byte[] bad in Enumerable.Range(0, bytes.Length).Select(length => bytes[..length]).Append([3, .. bytes[1..]]))
         {
             int at = 0;
             Assert.Throws<InvalidDataException>(() => RunInfo.Read(bad, ref at));

@@ -42,9 +42,11 @@ internal static class Fixture
         return entries;
     }
 
-    public static Run[] Write(RunStore store, params Entries[] runs)
+    public static Run[] Write(RunStore store, params Entries[] runs) => Write(store, RunFormat.Compressed, runs);
+
+    public static Run[] Write(RunStore store, RunFormat format, params Entries[] runs)
     {
-        using RunFileWriter writer = store.Create("g1");
+        using RunFileWriter writer = store.Create("g1", format);
         foreach (Entries entries in runs)
         {
             long[] versions = [.. entries.Values.Select(entry => entry.Version).DefaultIfEmpty(1)];
@@ -84,7 +86,7 @@ internal static class Fixture
     /// <summary>Replaces the planned runs by their merge.</summary>
     public static Run[] Merge(Run[] runs, MergePlan plan, long stepBytes = 100)
     {
-        using var merge = new RunMerge("g1", runs, plan);
+        using var merge = new RunMerge("g1", runs, plan, RunFormat.Compressed);
         Run? merged;
         do merged = merge.Step(stepBytes);
         while (merged is null);

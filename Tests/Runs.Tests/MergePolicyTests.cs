@@ -44,7 +44,7 @@ public sealed class MergePolicyTests
     public void IdleShard_LeavesASharedFile_WhenTheRestIsDead()
     {
         using RunStore store = Store(new SimulatedDisk(1), new RunOptions());
-        Run[] written = Write(store, Mixed(4), Mixed(5000)), idle = written[..1];
+        Run[] written = Write(store, RunFormat.Plain, Mixed(4), Mixed(5000)), idle = written[..1];
         Assert.Null(MergePolicy.Choose(idle, idle[0].Info.Bytes));
 
         written[1].Release();

@@ -9,7 +9,7 @@ namespace Quorleans.Runs.Tests;
 public sealed class ModelTests
 {
     private static readonly Gen<string> Keys = Gen.Select(
-        OneOf("", "a", "grain/" + new string('x', 40), "\u00ff\u00ff"),
+        OneOf("", "a", "grain/" + new string('x', 120), "\u00ff\u00ff"),
         Gen.String[OneOf('\0', 'a', 'b', '\u00ff'), 0, 4],
         (prefix, rest) => prefix + rest);
 
@@ -81,11 +81,13 @@ public sealed class ModelTests
             Entries changed = Empty();
             foreach ((string key, int length, bool expires) in changes)
             {
-                string? value = length < 0 ? null : string.Concat(Enumerable.Range(0, length).Select(i => (char)(byte)(i + _revision)));
+                int period = length % 2 == 0 ? 3 : 256;
+                string? value = length < 0 ? null : Text([.. Enumerable.Range(0, length).Select(i => (byte)((i % period) + _revision))]);
                 _model[key] = changed[key] = new Entry(value, ++_revision, expires && value is not null);
             }
 
-            Run[] written = Write(_store, Mixed(changes.Length % 4), changed, Mixed(2));
+            RunFormat format = changes.Length % 3 == 0 ? RunFormat.Plain : RunFormat.Compressed;
+            Run[] written = Write(_store, format, Mixed(changes.Length % 4), changed, Mixed(2));
             Release([written[0], written[2]]);
             _runs = [written[1], .. _runs];
         }
@@ -135,6 +137,12 @@ public sealed class ModelTests
                 AssertSame(
                     later.Where(pair => probe.Length == 0 || string.CompareOrdinal(pair.Key, probe) < 0).Reverse(),
                     Drain(RunCursor.Backward(_runs, Bytes(probe), after)));
+
+                string end = probes[choice / 2 % probes.Length];
+                var within = _model.Where(pair =>
+                    string.CompareOrdinal(pair.Key, probe) >= 0 && (end.Length == 0 || string.CompareOrdinal(pair.Key, end) < 0)).ToArray();
+                AssertSame(within, Drain(RunCursor.Within(_runs, Bytes(probe), Bytes(end), backward: false)));
+                AssertSame(Enumerable.Reverse(within), Drain(RunCursor.Within(_runs, Bytes(probe), Bytes(end), backward: true)));
             }
 
             Assert.InRange(_store.Cache.Bytes, 0, _store.Options.CacheBytes);

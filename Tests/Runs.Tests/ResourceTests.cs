@@ -30,7 +30,7 @@ public sealed class ResourceTests
         using RunStore store = Store(_disk, new RunOptions());
         Entries entries = Empty();
         for (int i = 0; i < 300; i++) entries[$"key{i:d3}"] = new Entry(new string('v', 10_000), i + 1);
-        Run[] runs = Write(store, entries);
+        Run[] runs = Write(store, RunFormat.Plain, entries);
         UInt128 hash = Hash("key007"u8, Bytes(new string('v', 10_000)), 8);
 
         Assert.Equal(new RunItem(false, 8, false, 10_000, null, hash), Run.Find(runs, "key007"u8, withValue: false));
@@ -58,14 +58,14 @@ public sealed class ResourceTests
         writer.End();
         Run[] runs = writer.Commit();
 
-        // Seeking caches each index page on its way, and no data block.
+        // Seeking caches each index page on its way.
         for (int i = 0; i < Count; i += 20)
         {
             using var cursor = RunCursor.Forward(runs, Key(i));
             Assert.True(cursor.MoveNext());
         }
 
-        Assert.InRange(store.Cache.Bytes, Count * 10 / 8, Count * 8);
+        Assert.InRange(store.Cache.IndexBytes, Count * 10 / 8, Count * 8);
     }
 
     [Fact]
@@ -79,6 +79,37 @@ public sealed class ResourceTests
         long before = store.Handles.Reads;
         for (int i = 0; i < 10; i++) Assert.NotNull(Find(runs, "key5000"));
         Assert.InRange(store.Handles.Reads - before, 0, 2);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void ShortScan_ReadsOnlyRunsOfItsRange_AndNothingWhenRepeated(bool backward)
+    {
+        using RunStore store = Store(_disk, new RunOptions());
+        Run[] runs = Write(store, Mixed(100), Mixed(1000));
+        Assert.Equal((0, 0, 0L), (Scan("a", "key0000"), Scan("key1", "z"), store.Handles.Reads));
+        Assert.Equal((10, 2L), (Scan("key0990", "key1"), store.Handles.Reads));
+        Assert.Equal((10, 2L), (Scan("key0990", "key1"), store.Handles.Reads));
+
+        // Without bounds in the description, the index spares the data block.
+        runs = Write(store, RunFormat.Plain, Mixed(1000));
+        Assert.Equal((0, 3L), (Scan("a", "b"), store.Handles.Reads));
+
+        int Scan(string from, string to) => Drain(RunCursor.Within(runs, Bytes(from), Bytes(to), backward)).Count;
+    }
+
+    [Fact]
+    public void DataBlocks_DisplaceNoIndexPages()
+    {
+        using RunStore store = Store(_disk, new RunOptions { CacheBytes = 64 << 10 });
+        Run[] runs = Write(store, Mixed(9000));
+        for (int i = 0; i < 9000; i += 100) Assert.NotNull(Find(runs, $"key{i:d4}"));
+        long indexes = store.Cache.IndexBytes;
+        for (int i = 0; i < 9000; i += 100) Drain(RunCursor.Within(runs, Bytes($"key{i:d4}"), Bytes($"key{i + 1:d4}"), backward: false));
+
+        Assert.Equal(indexes, store.Cache.IndexBytes);
+        Assert.InRange(store.Cache.Bytes, 56 << 10, 64 << 10);
     }
 
     [Fact]
@@ -101,7 +132,7 @@ public sealed class ResourceTests
         using RunStore store = Store(_disk, new RunOptions());
         Entries entries = Empty();
         for (int i = 0; i < 4000; i++) entries[$"key{i:d4}"] = new Entry(new string('v', 1000), i + 1);
-        Run[] runs = Write(store, entries);
+        Run[] runs = Write(store, RunFormat.Plain, entries);
         using var merge = new RunMerge("g1", runs, new MergePlan(0, 1, IsWhole: true));
         using var scrub = new RunScrub(runs[0]);
 

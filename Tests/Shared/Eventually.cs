@@ -10,12 +10,13 @@ public static class Eventually
 
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10), LongestPause = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Asks until the answer is yes. The pause before the next question is as long as the question took: many conditions ask the processes that are to make them true.</summary>
+    /// <summary>Checks a condition until it is true. Each pause is as long as the check took, which leaves the cluster some CPU.</summary>
     /// <param name="what">The condition, for the failure's message.</param>
-    /// <param name="condition">Asked again a little after each no, or after each exception.</param>
+    /// <param name="condition">Checked at least once.</param>
+    /// <param name="expected">The exceptions that count as false, usually from the class <c>Expected</c>. Any other fails the test.</param>
     /// <returns>The time it took.</returns>
-    /// <exception cref="TimeoutException">It was no for <see cref="Timeout"/>.</exception>
-    public static async Task<TimeSpan> Holds(string what, Func<Task<bool>> condition)
+    /// <exception cref="TimeoutException">It was false for <see cref="Timeout"/>.</exception>
+    public static async Task<TimeSpan> Holds(string what, Func<Task<bool>> condition, params Predicate<Exception>[] expected)
     {
         ArgumentNullException.ThrowIfNull(condition);
         long start = Stopwatch.GetTimestamp();
@@ -28,23 +29,24 @@ public static class Eventually
                 if (await condition()) return Stopwatch.GetElapsedTime(start);
                 last = null;
             }
-            catch (Exception e) when (e is not Xunit.Sdk.XunitException)
+            catch (Exception e) when (e.Data.Contains(nameof(NotYet)) || Array.Exists(expected, isExpected => isExpected(e)))
             {
                 last = e;
             }
 
-            using PeriodicTimer pause = new(TimeSpan.FromTicks(Math.Clamp(Stopwatch.GetElapsedTime(asked).Ticks, ShortestPause.Ticks, LongestPause.Ticks)));
+            long ticks = Math.Clamp(Stopwatch.GetElapsedTime(asked).Ticks, ShortestPause.Ticks, LongestPause.Ticks);
+            using PeriodicTimer pause = new(TimeSpan.FromTicks(ticks));
             await pause.WaitForNextTickAsync();
         }
         while (Stopwatch.GetElapsedTime(start) < Timeout);
 
-        throw new TimeoutException($"Not within {Timeout.TotalSeconds} s: {what}.", last);
+        throw new TimeoutException($"Not within {Timeout.TotalSeconds} s: {what}. {last?.Message}".TrimEnd(), last);
     }
 
-    /// <summary>Asks until the answer is yes.</summary>
-    /// <param name="what">The condition, for the failure's message.</param>
-    /// <param name="condition">Asked again a little after each no, or after each exception.</param>
-    /// <returns>The time it took.</returns>
-    /// <exception cref="TimeoutException">It was no for <see cref="Timeout"/>.</exception>
-    public static Task<TimeSpan> Holds(string what, Func<bool> condition) => Holds(what, () => Task.FromResult(condition()));
+    /// <inheritdoc cref="Holds(string, Func{Task{bool}}, Predicate{Exception}[])"/>
+    public static Task<TimeSpan> Holds(string what, Func<bool> condition, params Predicate<Exception>[] expected) =>
+        Holds(what, () => Task.FromResult(condition()), expected);
+
+    /// <summary>Thrown by a condition instead of returning false, so that a failure shows what it saw last.</summary>
+    public static Exception NotYet(string? seen) => new InvalidOperationException(seen) { Data = { [nameof(NotYet)] = true } };
 }

@@ -1,13 +1,11 @@
-using System.Text;
 using Quorleans.Clerk;
-using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Xunit;
 
 namespace Quorleans.Simulation.Tests;
 
-// Writes that need a damaged block, in groups that have no majority without the damaged replica.
+// Writes that need a damaged block, in groups that have no majority without the damaged replica. Version 4 has no repairs.
 public sealed partial class EngineTests
 {
     [Theory]
@@ -17,8 +15,7 @@ public sealed partial class EngineTests
     [InlineData(true, true)]
     public void OneOfTwoVoters_ThatCannotApplyAnEntry_KeepsVotingUntilItIsRemoved(bool isLeader, bool restarts)
     {
-        // A leader that knows of its damage would refuse the writes.
-        Start(nodes: 2, scrubSeconds: isLeader ? null : 4);
+        Start(nodes: 2, version: 4, scrubSeconds: isLeader ? null : 4);
         SimulatedNode damaged = OverwriteDamagedKeys(isLeader);
         if (restarts)
         {
@@ -46,7 +43,7 @@ public sealed partial class EngineTests
     [Fact]
     public void OneOfTwoVoters_ThatCannotApplyAnEntry_StopsOnlyAfterAThirdVoterHasJoined()
     {
-        Start(nodes: 2, spares: 1);
+        Start(nodes: 2, version: 4, spares: 1);
         SimulatedNode damaged = OverwriteDamagedKeys(isLeader: false);
 
         // The joint configuration needs this vote, and lasts over several checks of the damage.
@@ -62,7 +59,7 @@ public sealed partial class EngineTests
     public void OneOfTwoVoters_ThatCannotApplyAnEntry_StopsTheWritesBeforeItsLogFillsTheMemory()
     {
         const long budget = 4_000_000;
-        Start(nodes: 2, timeoutSeconds: 5, budgetBytes: budget);
+        Start(nodes: 2, version: 4, timeoutSeconds: 5, budgetBytes: budget);
         SimulatedNode damaged = OverwriteDamagedKeys(isLeader: false);
         string? refusal = null;
         for (int i = 0; refusal is null; i++)
@@ -78,35 +75,6 @@ public sealed partial class EngineTests
         ReadAll();
         Change(new MembershipChange { Remove = [damaged.Core("g1")!.Self], Expected = default });
         Write(0, 50);
-    }
-
-    [Fact]
-    public void OnlyReplica_KeepsTheCachedKeysOfAWrite_UntilItIsApplied()
-    {
-        Start(nodes: 1, timeoutSeconds: 1);
-        Write(0, 400);
-        Settle();
-        SimulatedNode node = Leader;
-        EvictAll();
-        Assert.Equal(_values["k1"], Get("k1"));
-        foreach (string file in RunFiles(node))
-            for (long offset = 0; offset < node.Disk.LengthOf(file); offset += 100) node.Disk.Corrupt(file, offset, 4);
-        Assert.NotNull(Try(new(Do.Get("k2"))).ErrorMessage);
-        Assert.NotNull(node.ReplicaOf("g1")!.Damage);
-
-        node.DiskTimes.SyncUs = 50_000;
-        ClerkOperation put = new(OperationKind.Put, Encoding.ASCII.GetBytes("k1"), "new"u8.ToArray());
-        _clerk.Submit(put, static _ => { });
-        Assert.True(_world.RunUntil(() => node.Core("g1")!.PendingEntries > 0, Limit));
-        EvictAll();
-        Assert.True(_world.RunUntil(() => put.IsDone, Limit));
-        Assert.Null(node.Failure("g1"));
-        Assert.Equal("new", Get("k1"));
-
-        void EvictAll()
-        {
-            while (FilesOf(node).Evict(long.MaxValue)) FilesOf(node).Measure();
-        }
     }
 
     private SimulatedNode OverwriteDamagedKeys(bool isLeader)

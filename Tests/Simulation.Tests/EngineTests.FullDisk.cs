@@ -3,6 +3,7 @@ using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
+using Quorleans.Tests.Shared;
 using Xunit;
 
 namespace Quorleans.Simulation.Tests;
@@ -141,8 +142,11 @@ public sealed partial class EngineTests
     {
         SimulatedNode away = ReturnWithLittleSpace(missedBytes: Capacity / 3);
         _world.RunFor(TimeSpan.FromSeconds(10));
-        away.Disk.Capacity = away.Disk.List().Sum(away.Disk.LengthOf);
+
+        // Whatever its own checkpoints and merges free is taken, too.
+        _world.AfterEvent = () => away.Disk.Capacity = away.Disk.UsedBytes;
         _world.RunFor(TimeSpan.FromSeconds(70));
+        _world.AfterEvent = null;
         Assert.Null(away.ReplicaOf("g1")!.Describe().Failure);
         away.Disk.Capacity = 10 * Capacity;
         Settle();
@@ -202,7 +206,7 @@ public sealed partial class EngineTests
         int count = 0;
         while (count < bytes / LongValueBytes)
         {
-            string value = $"{++_writes}".PadRight(LongValueBytes);
+            string value = Filler.Text(++_writes, LongValueBytes);
             refusal = Try(new(OperationKind.Put, Encoding.ASCII.GetBytes($"k{count}"), Encoding.ASCII.GetBytes(value))).ErrorMessage;
             if (refusal is null) _values[$"k{count++}"] = value;
             else if (retries-- == 0) break;

@@ -110,7 +110,7 @@ public sealed partial class EngineTests
     {
         Start(budgetBytes: 2_000_000);
         string[] keys = [.. Enumerable.Range(0, 40).Select(static i => $"{{t}}{i}")];
-        foreach (string key in keys) Run([new ClerkOperation(Do.Put(key, _values[key] = new string('x', 50_000)))]);
+        foreach (string key in keys) Run([new ClerkOperation(Do.Put(key, _values[key] = Filler.Text(1, 50_000)))]);
         Settle();
         LogIndex last = Leader.Core("g1")!.Log.LastIndex;
 
@@ -138,9 +138,9 @@ public sealed partial class EngineTests
     }
 
     [Fact]
-    public void DamagedBlock_StopsItsReplicaWithFileAndOffset_AndTheOthersServe()
+    public void DamagedBlock_StopsItsReplicaWithFileAndOffset_BelowVersion5()
     {
-        Start();
+        Start(version: 4);
         Write(0, 1000);
         Settle();
         SimulatedNode damaged = Leader;
@@ -159,7 +159,7 @@ public sealed partial class EngineTests
         Damage(node, shard: 3);
 
         // No life is long enough for two shards.
-        for (int lives = 0; node.Failure("g1") is null; lives++)
+        for (int lives = 0; node.Engine!.Counters.Repairs.Value == 0; lives++)
         {
             Assert.InRange(lives, 0, 12);
             node.Crash(UnsyncedFate.Kept);
@@ -167,7 +167,7 @@ public sealed partial class EngineTests
             _world.RunFor(TimeSpan.FromSeconds(6.5));
         }
 
-        Assert.Contains("is damaged at offset", node.Failure("g1"), StringComparison.Ordinal);
+        Assert.True(IsIntact(node));
         Assert.Equal(0, node.Engine!.Counters.Misses.Value);
         ReadAll();
     }
@@ -188,7 +188,7 @@ public sealed partial class EngineTests
     {
         Start(scrubSeconds: 4);
         Write(0, 1000);
-        Settle();
+        Checkpoint();
         SimulatedNode node = Follower;
         RunSet set = FilesOf(node).Current!.Sets[1];
         set.Sums = set.Sums with { Hash = set.Sums.Hash + 1 };
@@ -197,7 +197,7 @@ public sealed partial class EngineTests
     }
 
     [Fact]
-    public void DamagedRun_DoesNotSpreadToAFollower()
+    public void DamagedRun_NeitherSpreadsToAFollower_NorBlocksItsTransfer()
     {
         Start();
         Assert.True(_world.RunUntil(() => _cluster.Nodes.All(static node => node.Core("g1") is not null), Limit));
@@ -207,48 +207,22 @@ public sealed partial class EngineTests
         _world.RunFor(TimeSpan.FromSeconds(5));
         Damage(damaged, shard: 2);
         Assert.True(_cluster.Start(late));
-        Assert.True(_world.RunUntil(() => damaged.Failure("g1") is not null, Limit));
+        Settle();
+        Assert.Equal(1, damaged.Engine!.Counters.Repairs.Value);
         ReadAll();
         foreach (RunSet set in FilesOf(late).Current!.Sets) Assert.All(set.Runs, RunScrub.Verify);
     }
 
     [Fact]
-    public void OnlyReplica_KeepsServingItsUndamagedKeys_AndNamesTheWayOut()
-    {
-        Start(nodes: 1, scrubSeconds: 4, timeoutSeconds: 1);
-        Write(0, 400);
-        Settle();
-        SimulatedNode node = Leader;
-        Damage(node, shard: 0);
-        Assert.True(_world.RunUntil(() => node.ReplicaOf("g1")!.Damage is not null, Limit));
-        Assert.Contains("Restore a backup", node.ReplicaOf("g1")!.Describe().Damage, StringComparison.Ordinal);
-
-        List<string> lost = [];
-        foreach ((string key, string value) in _values)
-        {
-            ClerkOperation get = Try(new(OperationKind.Get, Encoding.ASCII.GetBytes(key)));
-            if (get.ErrorMessage is null) Assert.Equal(value, Encoding.ASCII.GetString(get.ResultValue.Span));
-            else lost.Add(key);
-        }
-
-        Assert.InRange(lost.Count, 1, 10);
-        ClerkOperation put = Try(new(OperationKind.Put, Encoding.ASCII.GetBytes(lost[0]), "new"u8.ToArray()));
-        Assert.Contains("Restore a backup", put.ErrorMessage, StringComparison.Ordinal);
-        lost.ForEach(key => _values.Remove(key));
-        Write(5000, 1000);
-        ReadAll();
-        Assert.Null(node.Failure("g1"));
-    }
-
-    [Fact]
     public void OneOfTwoVoters_KeepsItsVote_WithADamagedBlock()
     {
-        Start(nodes: 2, scrubSeconds: 4);
+        Start(nodes: 2, version: 4, scrubSeconds: 4);
         Write(0, 400);
         Settle();
         SimulatedNode node = Follower;
         Damage(node, shard: 0);
         Assert.True(_world.RunUntil(() => node.ReplicaOf("g1")!.Damage is not null, Limit));
+        Settle();
         Assert.Contains($"remove-replica g1 {node.Name}", node.ReplicaOf("g1")!.Damage, StringComparison.Ordinal);
         Write(5000, 200);
         ReadAll();
@@ -340,7 +314,7 @@ public sealed partial class EngineTests
     {
         foreach (int[] keys in Enumerable.Range(first, count).Chunk(10))
         {
-            foreach (int i in keys) _values[$"k{i}"] = $"{++_writes}".PadRight(ValueBytes);
+            foreach (int i in keys) _values[$"k{i}"] = Filler.Text(++_writes, ValueBytes);
             Run([.. keys.Select(i => new ClerkOperation(OperationKind.Put, Bytes($"k{i}"), Bytes(_values[$"k{i}"])))]);
         }
 

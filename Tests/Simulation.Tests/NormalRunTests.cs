@@ -92,6 +92,21 @@ public sealed class NormalRunTests
     }
 
     [Fact]
+    public void DamagedRunsAndManifests_AreHealedWithoutLoss_OverRestartsTransfersAndMoves()
+    {
+        IEnumerable<ulong> seeds = Enumerable.Range(1, Depth.Of(60)).Select(seed => (ulong)seed);
+        IEnumerable<SimulationOptions> runs = SeedFile.Read(ShardedSimulator.DamageProfile).Concat(seeds)
+            .Select(seed => new SimulationOptions { Seed = seed, Profile = ShardedSimulator.DamageProfile });
+        Campaign campaign = new(runs, Math.Min(4, Environment.ProcessorCount), limit: null);
+        campaign.Run(TestContext.Current.CancellationToken);
+        if (campaign.Failed is { } failed) Assert.Fail($"{failed.Violation}\nTo see it again: {failed.Options.CommandLine()} --trace");
+        RequireMarks(campaign.Totals, [
+            .. RotFaults.All.Select(static fault => $"fault: {fault.Name}"),
+            "repair: a manifest is lost", "repair: an entry is blocked", "repair: a shard is merged with copies", "hand-off: Release, done",
+        ]);
+    }
+
+    [Fact]
     public void SameCaptureSeed_GivesTheSameTrace() =>
         Assert.Equal(Trace(3, ShardedSimulator.CaptureProfile), Trace(3, ShardedSimulator.CaptureProfile));
 

@@ -80,6 +80,12 @@ public sealed class SimulatedDisk : IDisk
     /// <summary>How many of the next attempts to open or create a file fail, because the process has too many open files.</summary>
     public int FailingOpens { get; set; }
 
+    /// <summary>The number of next reads that fail.</summary>
+    public int FailingReads { get; set; }
+
+    /// <summary>The number of next reads that return a wrong bit, although the file is intact.</summary>
+    public int WrongReads { get; set; }
+
     /// <inheritdoc/>
     public long AvailableBytes => Capacity == long.MaxValue ? long.MaxValue : Capacity - UsedBytes;
 
@@ -150,6 +156,22 @@ public sealed class SimulatedDisk : IDisk
     public void Corrupt(string name, long offset, byte flip)
     {
         lock (_lock) _names[name].Flip(offset, flip);
+    }
+
+    /// <summary>Shortens a file behind the node's back.</summary>
+    public void Cut(string name, long length)
+    {
+        lock (_lock)
+        {
+            _names[name].Truncate(length);
+            _names[name].Sync();
+        }
+    }
+
+    /// <summary>Deletes a file behind the node's back.</summary>
+    public void Remove(string name)
+    {
+        lock (_lock) Rename((name, null, null));
     }
 
     /// <summary>The length of a file as a reader sees it.</summary>
@@ -337,7 +359,9 @@ public sealed class SimulatedDisk : IDisk
             lock (disk._lock)
             {
                 ThrowIfDead();
+                if (disk.FailingReads > 0 && disk.FailingReads-- > 0) throw new DiskException($"'{name}' cannot be read.");
                 int read = inode.Read(offset, destination);
+                if (disk.WrongReads > 0 && disk.WrongReads-- > 0) destination[0] ^= 1;
                 disk.BytesRead += read;
                 return read;
             }

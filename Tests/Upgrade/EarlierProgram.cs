@@ -9,6 +9,8 @@ internal sealed record EarlierProgram(string Silo, string Client)
 {
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(10);
 
+    private static string Repository => Path.GetDirectoryName(Path.GetDirectoryName(Programs.SiloProject))!;
+
     /// <summary>Builds both, unless they are in the folder.</summary>
     /// <param name="commit">The commit.</param>
     /// <param name="folder">Where they belong.</param>
@@ -16,13 +18,27 @@ internal sealed record EarlierProgram(string Silo, string Client)
     {
         EarlierProgram program = new(Path.Combine(folder, "silo", "Quorleans.Silo"), Path.Combine(folder, "client", "Quorleans.Client"));
         if (File.Exists(program.Silo) && File.Exists(program.Client)) return program;
-        Console.WriteLine($"builds {commit} in {folder}");
-        string repository = Path.GetDirectoryName(Path.GetDirectoryName(Programs.SiloProject))!, source = Path.Combine(folder, "source"), archive = Path.Combine(folder, "source.tar");
-        Directory.CreateDirectory(source);
-        await RunAsync("git", "-C", repository, "archive", "--output", archive, commit);
-        await RunAsync("tar", "-x", "-f", archive, "-C", source);
-        await RunAsync("dotnet", "publish", Path.Combine(source, "Silo"), "-c", "Release", "-o", Path.Combine(folder, "silo"), "-v", "quiet", "--nologo");
-        await RunAsync("dotnet", "publish", Path.Combine(source, "Client"), "-c", "Release", "-o", Path.Combine(folder, "client"), "-v", "quiet", "--nologo");
+        string source = await ExtractAsync(commit, folder);
+        await PublishAsync(Path.Combine(source, "Silo"), program.Silo);
+        await PublishAsync(Path.Combine(source, "Client"), program.Client);
+        return program;
+    }
+
+    /// <summary>Builds today's Tests/ChaosApplication with an earlier commit's Quorleans and no outbox, unless it exists.</summary>
+    /// <returns>Its executable.</returns>
+    public static async Task<string> BuildApplicationAsync(string commit, string folder)
+    {
+        string program = Path.Combine(folder, "application", "Quorleans.ChaosApplication");
+        if (File.Exists(program)) return program;
+        string project = Directory.CreateDirectory(Path.Combine(await ExtractAsync(commit, folder), "Tests", "Upgraded")).FullName;
+        foreach (FileInfo file in new DirectoryInfo(Path.Combine(Repository, "Tests", "ChaosApplication")).EnumerateFiles())
+        {
+            if (file.Name == "Transfers.cs") continue;
+            string text = (await File.ReadAllTextAsync(file.FullName)).Replace("routes.MapTransfers();", "", StringComparison.Ordinal);
+            await File.WriteAllTextAsync(Path.Combine(project, file.Name), text);
+        }
+
+        await PublishAsync(project, program);
         return program;
     }
 
@@ -31,6 +47,18 @@ internal sealed record EarlierProgram(string Silo, string Client)
     /// <param name="arguments">The command.</param>
     /// <returns>Its output.</returns>
     public Task<string> ConsoleAsync(ClusterProcesses cluster, params string[] arguments) => RunAsync(Client, [.. arguments, "--config", cluster.Config]);
+
+    private static async Task<string> ExtractAsync(string commit, string folder)
+    {
+        Console.WriteLine($"builds {commit} in {folder}");
+        string source = Directory.CreateDirectory(Path.Combine(folder, "source")).FullName, archive = Path.Combine(folder, "source.tar");
+        await RunAsync("git", "-C", Repository, "archive", "--output", archive, commit);
+        await RunAsync("tar", "-x", "-f", archive, "-C", source);
+        return source;
+    }
+
+    private static Task<string> PublishAsync(string project, string program) => RunAsync(
+        "dotnet", "publish", project, "-c", "Release", "-o", Path.GetDirectoryName(program)!, "-p:RunAnalyzers=false", "-v", "quiet");
 
     private static async Task<string> RunAsync(string program, params string[] arguments)
     {

@@ -7,14 +7,19 @@ internal static class UpgradeCommand
 {
     public static RootCommand Create()
     {
-        Option<string> from = new("--from") { Description = "The commit of the earlier program", DefaultValueFactory = static _ => "ee343fb", HelpName = "COMMIT" };
+        Option<bool> application = new("--application") { Description = "Upgrade an application with states and streams, not the server" };
+        Option<string?> from = new("--from")
+        {
+            Description = "The commit of the earlier program [default: ee343fb; 3f8c6d94 for an application]", HelpName = "COMMIT",
+        };
         Option<string?> programs = new("--programs") { Description = "A folder with that program, built before: silo/ and client/. It is built there when it is missing [default: a temporary folder]", HelpName = "DIR" };
-        RootCommand root = new("Upgrades a cluster of three processes from an earlier commit to this program and back, one node at a time, under load.") { from, programs };
+        RootCommand root = new("Upgrades a cluster of three processes from an earlier commit to this program and back, one node at a time, under load.") { from, programs, application };
         root.SetAction(async (parsed, stop) =>
         {
             try
             {
-                await UpgradeRun.RunAsync(parsed.GetValue(from)!, parsed.GetValue(programs), stop);
+                string commit = parsed.GetValue(from) ?? (parsed.GetValue(application) ? "3f8c6d94" : "ee343fb");
+                await UpgradeRun.RunAsync(commit, parsed.GetValue(programs), parsed.GetValue(application), stop);
                 return 0;
             }
             catch (Exception e) when (e is not OutOfMemoryException)

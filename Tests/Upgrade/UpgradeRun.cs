@@ -24,17 +24,28 @@ internal sealed class UpgradeRun
     /// <summary>Runs all steps.</summary>
     /// <param name="commit">The commit of the earlier program.</param>
     /// <param name="programs">A folder for it, or null.</param>
+    /// <param name="isApplication">Whether the nodes are an application's silos, and not servers.</param>
     /// <param name="stop">Ends the run.</param>
-    public static async Task RunAsync(string commit, string? programs, CancellationToken stop)
+    public static async Task RunAsync(string commit, string? programs, bool isApplication, CancellationToken stop)
     {
         string folder = Directory.CreateTempSubdirectory("quorleans-upgrade-").FullName;
         NodePlace[] places = [.. NodePlace.OnLoopback(3).Select(place => place with { Log = Path.Combine(folder, $"{place.Name}.log") })];
         bool isDone = false;
         try
         {
-            EarlierProgram earlier = await EarlierProgram.BuildAsync(commit, Path.GetFullPath(programs ?? Path.Combine(folder, "programs")));
-            await using ClusterProcesses cluster = new(folder, places) { Timeout = NodeTimeout };
-            await new UpgradeRun(earlier, cluster).RunAsync(stop);
+            programs = Path.GetFullPath(programs ?? Path.Combine(folder, "programs"));
+            if (isApplication)
+            {
+                await using ApplicationUpgrade upgrade = new(await EarlierProgram.BuildApplicationAsync(commit, programs), folder, places);
+                await upgrade.RunAsync(stop);
+            }
+            else
+            {
+                EarlierProgram earlier = await EarlierProgram.BuildAsync(commit, programs);
+                await using ClusterProcesses cluster = new(folder, places) { Timeout = NodeTimeout };
+                await new UpgradeRun(earlier, cluster).RunAsync(stop);
+            }
+
             isDone = true;
         }
         finally

@@ -15,7 +15,14 @@ public sealed class JobsClient(IGrainFactory grains, TimeProvider time, INodeGat
     private readonly HedgedCalls _calls = new(grains, gateways, time);
 
     /// <summary>A coordinator that was lost with its silo is available again within seconds.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60), CallTimeout = TimeSpan.FromSeconds(12), Pause = TimeSpan.FromMilliseconds(200);
+    internal static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(60);
+
+    private static readonly TimeSpan LongestCall = TimeSpan.FromSeconds(12), Pause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The time for which a request is repeated.</summary>
+    internal TimeSpan Timeout { get; init; } = DefaultTimeout;
+
+    private TimeSpan CallTimeout => Timeout < LongestCall ? Timeout : LongestCall;
 
     /// <inheritdoc/>
     public async Task<JobView> SubmitAsync(JobSpec spec, CancellationToken cancellationToken = default)

@@ -12,11 +12,16 @@ namespace Quorleans.Clerk;
 public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<string> nodes, TimeProvider? time = null, INodeGateways? gateways = null) : IGroupAdministrator
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan StateTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan TimeForOthers = TimeSpan.FromSeconds(1);
     private const int RefusalsBelieved = 5, QuestionsForADisk = 5;
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly HedgedCalls _calls = new(grains, gateways, time);
+
+    /// <summary>The timeout of a change. The search for a leader is repeated for half of it.</summary>
+    internal TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time that a node has to report its state.</summary>
+    internal TimeSpan AnswerTimeout { get; init; } = TimeForOthers;
 
     /// <inheritdoc/>
     public async Task<ReplicaStatus> GetMembersAsync(string group, CancellationToken cancellationToken = default)
@@ -26,7 +31,7 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
         {
             (ReplicaStatus? leader, string seen) = await FindLeaderAsync(group, [], cancellationToken).ConfigureAwait(false);
             if (leader is not null) return leader;
-            if (_time.GetElapsedTime(start) > TimeSpan.FromSeconds(5)) throw new MembershipException($"{group} has no leader now: {seen}. Bring a majority of its nodes up.");
+            if (_time.GetElapsedTime(start) > Timeout / 2) throw new MembershipException($"{group} has no leader now: {seen}. Bring a majority of its nodes up.");
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -104,7 +109,7 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
         try
         {
             return await _calls.CallAsync(
-                leader.Node, route => Replica(route, leader.Group, leader.Node).ChangeMembership(request), HedgedCalls.ChangeSilence, ChangeTimeout, cancellationToken).ConfigureAwait(false);
+                leader.Node, route => Replica(route, leader.Group, leader.Node).ChangeMembership(request), HedgedCalls.ChangeSilence, Timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
         {
@@ -119,7 +124,7 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
         while (asking.Count > 0)
         {
             string[] batch = [.. asking.Distinct().Where(node => !known.ContainsKey(node))];
-            ReplicaStatus?[] answers = await Task.WhenAll(batch.Select(node => AskAsync(group, node, cancellationToken))).ConfigureAwait(false);
+            ReplicaStatus?[] answers = await AskAllAsync(group, batch, cancellationToken).ConfigureAwait(false);
             for (int i = 0; i < batch.Length; i++) known[batch[i]] = answers[i];
             if (ReplicaStatus.FindLeader(known.Values) is { } leader) return (leader, "");
             asking = [.. answers.SelectMany(static status => status is null ? [] : status.Members.Select(static member => member.Node).Append(status.Leader ?? "")).Where(node => node.Length > 0 && !known.ContainsKey(node))];
@@ -128,13 +133,34 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
         return (null, string.Join(", ", known.Select(static pair => $"{pair.Key} {(pair.Value is null ? "does not answer" : pair.Value.Role.Length > 0 ? pair.Value.Role.ToLowerInvariant() : pair.Value.State)}")));
     }
 
+    // A node that hangs must not delay each step by a long timeout, so the wait is short if a leader has answered.
+    private async Task<ReplicaStatus?[]> AskAllAsync(string group, string[] asked, CancellationToken cancellationToken)
+    {
+        Task<ReplicaStatus?>[] calls = Array.ConvertAll(asked, node => AskAsync(group, node, cancellationToken));
+        Task all = Task.WhenAll(calls);
+        do
+        {
+            await all.WaitAsync(TimeForOthers, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+        while (!all.IsCompleted && ReplicaStatus.FindLeader(Answers()) is null);
+
+        ReplicaStatus?[] answers = Answers();
+        // A user whom the nodes refuse must not be told that they are down.
+        if (Array.TrueForAll(answers, static answer => answer is null)) await all.ConfigureAwait(false);
+        return answers;
+
+        ReplicaStatus?[] Answers() => Array.ConvertAll(calls, static call => call.IsCompletedSuccessfully ? call.Result : null);
+    }
+
     private async Task<ReplicaStatus?> AskAsync(string group, string node, CancellationToken cancellationToken)
     {
         try
         {
-            return await _calls.CallAsync(node, route => Replica(route, group, node).GetState(), HedgedCalls.QuestionSilence, StateTimeout, cancellationToken).ConfigureAwait(false);
+            return await _calls.CallAsync(node, route => Replica(route, group, node).GetState(), HedgedCalls.QuestionSilence, AnswerTimeout, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
+        catch (Exception e)
+            when (!cancellationToken.IsCancellationRequested && e is not (OutOfMemoryException or UnauthorizedAccessException))
         {
             return null;
         }

@@ -41,7 +41,7 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
             client.Services.AddSingleton(time);
             if (loggers is not null) client.Services.AddSingleton(loggers);
             client.Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (options.ClusterId, options.ServiceId));
-            client.UseCluster(_ => Directory, security.Credentials is not null);
+            client.UseCluster(_ => Directory, security.NeedsLogin);
         })
         {
             TlsRemedy = $"Set the connection's option {nameof(options.Secret)} or {nameof(options.Tls)}",
@@ -58,6 +58,9 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
 
     /// <summary>The services of the Orleans client; null until it is connected.</summary>
     public IServiceProvider? Services => _host?.Services;
+
+    /// <summary>Why the attempts to connect have failed, or null while that is unknown.</summary>
+    public string? Cause => _connector.Cause;
 
     /// <summary>Begins to connect, unless an operation has done that.</summary>
     public void Open() => _ = _opened.Value;
@@ -79,7 +82,7 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
 
     private string Explain(ClerkConnectionOptions options) =>
         $"No silo could be reached through {string.Join(", ", options.Gateways)} with the ClusterId '{options.ClusterId}'"
-        + (_connector.Cause is { } cause ? $": {cause}" : "") + ". Check the addresses, the ClusterId, and whether the silos run.";
+        + (Cause is { } cause ? $": {cause}" : "") + ". Check the addresses, the ClusterId, and whether the silos run.";
 
     private async Task<IClerk> OpenAsync(ClerkOptions options)
     {

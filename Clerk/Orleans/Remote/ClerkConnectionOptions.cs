@@ -25,6 +25,12 @@ public sealed class ClerkConnectionOptions
     public string? Secret { get; set; }
 
     /// <summary>
+    /// A file with the <see cref="Secret"/>, instead of that option. A relative path begins at the current directory, as those of
+    /// <see cref="Tls"/> do. A secret that is plainly not random is refused. Default: null.
+    /// </summary>
+    public string? SecretFile { get; set; }
+
+    /// <summary>
     /// The files with the client's certificate, its key and the authority of the silos. With a <see cref="Secret"/> too, the files are for
     /// the gateways and the secret is for direct connections. Default: null, none.
     /// </summary>
@@ -52,9 +58,8 @@ public sealed class ClerkConnectionOptions
             throw Wrong($"{nameof(Tls)} needs the paths {nameof(files.Authority)}, {nameof(files.Certificate)} and {nameof(files.Key)}");
         if (Credentials is { } user && (string.IsNullOrEmpty(user.User) || user.User.Contains(':', StringComparison.Ordinal)))
             throw Wrong($"{nameof(Credentials)} needs a {nameof(user.User)} without a colon");
-        (ClusterSecret? secret, TlsMode mode) = Secret is null && Tls is null ? inherited
-            : string.IsNullOrEmpty(Secret) ? default
-            : (ClusterSecret.Parse(Secret, $"The connection's option {nameof(Secret)}"), TlsMode.Require);
+        (ClusterSecret? secret, TlsMode mode) = Secret is null && Tls is null && string.IsNullOrEmpty(SecretFile) ? inherited
+            : (ClusterSecret.FromOptions(Secret is "" ? null : Secret, SecretFile, "", "The connection's option "), TlsMode.Require);
         return ClientSecurity.Open(secret, Tls, Credentials ?? ClusterCredentials.FromEnvironment(), mode);
 
         static ClusterException Wrong(string what) => new(ClusterError.Configuration, $"The connection's option {what}.");

@@ -18,15 +18,15 @@ internal static class ClusterClientSetup
     /// <summary>Adds TLS, the login, the gateway list, a gateway for each node and direct connections.</summary>
     /// <param name="client">The client's builder.</param>
     /// <param name="makeDirectory">Creates the directory. It must not resolve the Orleans client.</param>
-    /// <param name="hasUser">Whether the directory may have a user. Any call filter slows all calls, so others get none.</param>
-    public static void UseCluster(this IClientBuilder client, Func<IServiceProvider, ClusterDirectory> makeDirectory, bool hasUser)
+    /// <param name="needsLogin">Whether calls may need <see cref="ClientLogin"/>. Any filter slows all calls, so others get none.</param>
+    public static void UseCluster(this IClientBuilder client, Func<IServiceProvider, ClusterDirectory> makeDirectory, bool needsLogin)
     {
         IServiceCollection services = client.Services;
         services.AddSingleton(makeDirectory);
         services.AddSingleton(static provider => provider.GetRequiredService<ClusterDirectory>().GatewayList);
         services.AddOptions<ClientConnectionOptions>().Configure<IServiceProvider>(Secure);
         services.AddOptions<ClerkOptions>().PostConfigure<ClusterDirectory>(static (clerk, directory) => directory.Complete(clerk));
-        if (hasUser)
+        if (needsLogin)
         {
             services.AddSingleton<IOutgoingGrainCallFilter>(
                 static provider => new ClientLogin(provider.GetRequiredService<ClusterDirectory>().Security));
@@ -47,7 +47,7 @@ internal static class ClusterClientSetup
     private static void Secure(ClientConnectionOptions options, IServiceProvider provider)
     {
         if (provider.GetRequiredService<ClusterDirectory>().Security.Gateways is not { } certificates) return;
-        certificates.Refusals.Logger ??= provider.GetRequiredService<ILogger<ClusterCertificates>>();
+        certificates.ReportTo(provider.GetRequiredService<ILogger<ClusterCertificates>>());
         if (!ClientTls.HasUseTls<ClientConnectionOptions>(provider))
             options.ConfigureConnection(port => ClientTls.Connect(port, certificates));
     }

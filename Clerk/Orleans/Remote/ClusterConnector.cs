@@ -25,7 +25,7 @@ internal sealed class ClusterConnector(GatewayAddresses gateways, ClientSecurity
 
     /// <summary>
     /// Whether the ClusterId is only a guess. With <see cref="FailsFast"/>, a gateway that closes the connection at once then counts as
-    /// another cluster's. Such a gateway sends its id, too, but on a busy machine it may lose those bytes dozens of times in a row.
+    /// another cluster's. Before version 0.5, such a gateway may close every connection before it has sent its id.
     /// </summary>
     public bool IsGuess { get; init; }
 
@@ -60,6 +60,8 @@ internal sealed class ClusterConnector(GatewayAddresses gateways, ClientSecurity
             if (otherCluster.IsCompleted)
                 throw new ClusterException(ClusterError.OtherCluster, Cause ?? "the gateway closed the connection");
             if (_tlsProblem is { } problem) throw new ClusterException(ClusterError.Configuration, problem);
+            if (FailsFast && _guard.ClosedEarly.IsCompleted && !_guard.Connected.IsCompleted)
+                throw new ClusterException(ClusterError.OtherCluster, Cause!);
         }
 
         IHost host = await start.ConfigureAwait(false);

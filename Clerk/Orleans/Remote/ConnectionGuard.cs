@@ -26,7 +26,7 @@ internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
     public Task Connected => _connected.Task;
 
     /// <summary>The cause of the last failure; null if there was none.</summary>
-    /// <remarks>On a busy machine, a gateway of another cluster closes the connection before it has sent its id.</remarks>
+    /// <remarks>Before version 0.5, a gateway of another cluster may close the connection before it has sent its id.</remarks>
     public string? Cause => _isClosedEarly
         ? "the gateway closed the connection at once, which it does if its ClusterId is another one"
         : _lastFailure?.GetBaseException().Message;
@@ -46,7 +46,6 @@ internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
         client.Services.AddSingleton<IClusterConnectionStatusObserver>(this);
         client.Configure<ClientConnectionOptions>(options => options.ConfigureConnection(port => port.Use(next => async connection =>
         {
-            _isClosedEarly = false;
             try
             {
                 await next(connection).ConfigureAwait(false);
@@ -72,7 +71,9 @@ internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
     /// <inheritdoc/>
     public void NotifyGatewayCountChanged(int currentNumberOfGateways, int previousNumberOfGateways, bool connectionRecovered)
     {
-        if (currentNumberOfGateways > 0) _connected.TrySetResult();
+        if (currentNumberOfGateways == 0) return;
+        _isClosedEarly = false;
+        _connected.TrySetResult();
     }
 
     /// <inheritdoc/>

@@ -26,6 +26,10 @@ internal interface IOperatorGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("RemoveNode")]
     Task<OperatorReply> RemoveNode(string node);
 
+    /// <summary>Drops the keys that a group's only replica cannot read. Answers null until that is done, then their ranges.</summary>
+    [AlwaysInterleave, Alias("AcceptLoss")]
+    Task<OperatorReply> AcceptLoss(string group);
+
     /// <summary>Answers the users.</summary>
     [AlwaysInterleave, Alias("ListUsers")]
     Task<OperatorReply> ListUsers();

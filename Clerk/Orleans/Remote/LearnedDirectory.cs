@@ -17,7 +17,7 @@ internal sealed class LearnedDirectory(IGatewayListProvider gateways, ClientSecu
 {
     // Orleans chooses the gateway by the grain's key, and one gateway may be paused.
     private const int Keys = 8;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5), TimeForAnnounced = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan TimeForAnnounced = TimeSpan.FromSeconds(3);
     private static readonly ClerkOptions Defaults = new();
 
     // The nodes that have a gateway, and whether it is at the announced address.
@@ -25,6 +25,9 @@ internal sealed class LearnedDirectory(IGatewayListProvider gateways, ClientSecu
     private volatile ClusterLayout? _layout;
     private long _firstAskedAt;
     private int _calls;
+
+    /// <summary>The timeout of a refresh.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The last answer of a silo; null if there is none yet.</summary>
     public ClusterLayout? Layout => _layout;

@@ -14,6 +14,9 @@ internal sealed record ClientSecurity(ClusterCertificates? Gateways, ClusterCert
     /// <summary>The certificates with which the client connects to gateways; null if those connections have no TLS.</summary>
     public ClusterCertificates? GatewayTls => Gateways is { SendsTls: true } ? Gateways : null;
 
+    /// <summary>Whether calls need <see cref="ClientLogin"/>: for a user, or for a secret that the gateways' TLS ignores.</summary>
+    public bool NeedsLogin => Credentials is not null || (Peers?.Secret is not null && Gateways != Peers);
+
     /// <summary>Opens the certificates. With a secret and files, the files are for the gateways: an application has its own TLS.</summary>
     /// <exception cref="ClusterException">A file is missing or wrong.</exception>
     public static ClientSecurity Open(

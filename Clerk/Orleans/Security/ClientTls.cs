@@ -11,10 +11,18 @@ internal static class ClientTls
 {
     /// <summary>Whether the application has called Orleans' <c>UseTls</c>.</summary>
     /// <typeparam name="T">The options of a client's or a silo's connections.</typeparam>
-    /// <remarks><c>UseTls</c> leaves no trace but the delegate with which it configures these options.</remarks>
     public static bool HasUseTls<T>(IServiceProvider services)
-        where T : class => services.GetServices<IConfigureOptions<T>>().OfType<ConfigureNamedOptions<T>>()
-        .Any(static configure => configure.Action?.Method.Module == typeof(TlsOptions).Module);
+        where T : class => FindUseTls<T>(services).Any();
+
+    /// <summary>The options of each call of Orleans' <c>UseTls</c>; null where they cannot be found.</summary>
+    /// <typeparam name="T">The options of a client's or a silo's connections.</typeparam>
+    /// <remarks><c>UseTls</c> leaves no trace but the delegate with which it configures these options.</remarks>
+    public static IEnumerable<TlsOptions?> FindUseTls<T>(IServiceProvider services)
+        where T : class =>
+        from configure in services.GetServices<IConfigureOptions<T>>().OfType<ConfigureNamedOptions<T>>()
+        where configure.Action?.Method.Module == typeof(TlsOptions).Module
+        let closure = configure.Action!.Target
+        select closure?.GetType().GetFields().Select(field => field.GetValue(closure)).OfType<TlsOptions>().FirstOrDefault();
 
     /// <summary>Secures outgoing connections, unless the certificates' mode says otherwise. The peer must be a node.</summary>
     public static void Connect(IConnectionBuilder port, ClusterCertificates certificates)

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Logging;
 using Quorleans.Hosting;
 
 namespace Quorleans;
@@ -11,7 +12,7 @@ namespace Quorleans;
 /// The certificates of this process, from files or from the cluster's secret, and its TLS handshakes. New files are used from the next
 /// connection on, without a restart.
 /// </summary>
-internal sealed class ClusterCertificates
+internal sealed partial class ClusterCertificates
 {
     /// <summary>The time that a peer has for its part of a handshake.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
@@ -19,6 +20,7 @@ internal sealed class ClusterCertificates
     private const string Renew = "Samples/cluster/make-certs.sh makes a new one";
     private readonly TlsConfiguration? _files;
     private readonly Func<OwnCertificate> _current;
+    private int _hasReported;
 
     /// <summary>Reads the certificates from files.</summary>
     /// <exception cref="ClusterException">A file is missing or wrong.</exception>
@@ -36,8 +38,11 @@ internal sealed class ClusterCertificates
     {
         using X509Certificate2 issued = secret.Issue(isNode ? "silo" : "client", isNode);
         OwnCertificate own = new(issued, [], secret.GetAuthorities());
-        (_current, Refusals) = (() => own, new RefusalLog(time));
+        (_current, Refusals, Secret) = (() => own, new RefusalLog(time), secret);
     }
+
+    /// <summary>The cluster's secret; null if the certificates come from files.</summary>
+    public ClusterSecret? Secret { get; }
 
     /// <summary>The mode of this process. Default: <see cref="TlsMode.Require"/>.</summary>
     public TlsMode Mode { get; init; }
@@ -59,6 +64,13 @@ internal sealed class ClusterCertificates
 
     /// <summary>Receives the reasons for refused connections.</summary>
     public RefusalLog Refusals { get; }
+
+    /// <summary>Sets the log for refusals unless there is one, and reports a weak secret once.</summary>
+    public void ReportTo(ILogger logger)
+    {
+        Refusals.Logger ??= logger;
+        if (Secret is { IsWeak: true } && Interlocked.Exchange(ref _hasReported, 1) == 0) LogWeakSecret(logger, ClusterSecret.HowToRotate);
+    }
 
     /// <summary>Whether a certificate is valid and belongs to a node of this cluster.</summary>
     /// <param name="certificate">The certificate.</param>
@@ -199,4 +211,8 @@ internal sealed class ClusterCertificates
         Refusals.ReportCertificate(problem);
         return problem;
     }
+
+    [LoggerMessage(9200, LogLevel.Error, "The cluster's secret is not random: it looks like a path, a placeholder or a phrase. Anyone who "
+        + "guesses it can read and change all data. A path belongs in the option SecretFile. {Remedy}")]
+    private static partial void LogWeakSecret(ILogger logger, string remedy);
 }

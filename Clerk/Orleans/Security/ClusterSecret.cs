@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -14,8 +15,11 @@ internal sealed class ClusterSecret
     /// <summary>The environment variable that the CLI reads.</summary>
     public const string Variable = "QUORLEANS_SECRET";
 
-    // 32 bytes in Base64. Anybody who connects sees a certificate, and can try secrets against it offline.
-    private const int ShortestText = 43, KeyBytes = 32, MostSecrets = 8, LargestFile = 64 << 10;
+    /// <summary>The steps that replace a secret in a running cluster.</summary>
+    public const string HowToRotate = "Make a new one with `quorleans secret new`. To rotate, restart all silos and clients one by one "
+        + "with each of these lists as the secret: OLD,NEW then NEW,OLD then NEW.";
+
+    private const int ShortestText = SecretStrength.ShortestText, KeyBytes = 32, MostSecrets = 8, LargestFile = 64 << 10;
     private const string HowToMake = "`quorleans secret new` makes one";
 
     // No wrong clock reaches these dates.
@@ -25,10 +29,43 @@ internal sealed class ClusterSecret
     private static readonly byte[] Order = Convert.FromHexString("FFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551");
     private readonly byte[][] _keys;
 
-    private ClusterSecret(byte[][] keys) => _keys = keys;
+    private readonly string[] _proofs;
+
+    private ClusterSecret(string[] secrets) => (_keys, _proofs, IsWeak) =
+        (Array.ConvertAll(secrets, DeriveKey), Array.ConvertAll(secrets, DeriveProof), Array.Exists(secrets, SecretStrength.IsWeak));
+
+    /// <summary>Whether one of the secrets is plainly not random.</summary>
+    public bool IsWeak { get; }
+
+    /// <summary>A text that shows knowledge of the first secret, without revealing it. It must be sent only with TLS.</summary>
+    public string Proof => _proofs[0];
 
     /// <summary>Makes the text of a new secret.</summary>
-    public static string Create() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes));
+    public static string Create()
+    {
+        string secret;
+        do secret = Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes));
+        while (SecretStrength.IsWeak(secret));
+        return secret;
+    }
+
+    /// <summary>Reads the options <c>Secret</c> and <c>SecretFile</c>.</summary>
+    /// <param name="text">The first option.</param>
+    /// <param name="file">The second option; null or empty if it is not set.</param>
+    /// <param name="root">The base of a relative path.</param>
+    /// <param name="prefix">The words before an option's name in a message.</param>
+    /// <returns>Null if neither is set.</returns>
+    /// <exception cref="ClusterException">Both are set, or the one that is set is wrong.</exception>
+    /// <remarks>Only the file must be random. Clusters run with any text in <c>Secret</c>, and must start in order to rotate it.</remarks>
+    public static ClusterSecret? FromOptions(string? text, string? file, string root, string prefix)
+    {
+        if (string.IsNullOrEmpty(file)) return text is null ? null : Parse(text, $"{prefix}Secret");
+        if (!string.IsNullOrEmpty(text)) throw Wrong($"{prefix}SecretFile is set, and so is Secret; set one of them.");
+        ClusterSecret secret = ReadFile(Path.Combine(root, file));
+        return !secret.IsWeak ? secret
+            : throw Wrong($"{prefix}SecretFile names a file with a secret that is not random, such as a path or a placeholder; "
+                + $"{HowToMake}. If the cluster already runs with that value, rotate it in the option Secret first.");
+    }
 
     /// <summary>Reads secrets that are separated by commas or white space. The first one signs; all are trusted.</summary>
     /// <param name="text">The text.</param>
@@ -41,7 +78,7 @@ internal sealed class ClusterSecret
         if (secrets.Length > MostSecrets) throw Wrong($"{source} has {secrets.Length} secrets; at most {MostSecrets} are possible.");
         if (Array.Exists(secrets, static secret => secret.Length < ShortestText))
             throw Wrong($"{source} has a secret that is too short. It needs {ShortestText} random characters or more; {HowToMake}.");
-        return new ClusterSecret(Array.ConvertAll(secrets, DeriveKey));
+        return new ClusterSecret(secrets);
     }
 
     /// <summary>Reads a file with secrets.</summary>
@@ -63,9 +100,14 @@ internal sealed class ClusterSecret
         {
             throw Wrong(cause is FileNotFoundException or DirectoryNotFoundException
                 ? $"{name} does not exist; {HowToMake}."
+                : Directory.Exists(path) ? $"{name} is a folder; name the file in it."
                 : $"{name} cannot be read. Check its permissions.");
         }
     }
+
+    /// <summary>Whether a text is the <see cref="Proof"/> of one of the secrets.</summary>
+    public bool Accepts(string? proof) => Array.Exists(_proofs, own =>
+        CryptographicOperations.FixedTimeEquals(MemoryMarshal.AsBytes(own.AsSpan()), MemoryMarshal.AsBytes(proof.AsSpan())));
 
     /// <summary>Returns the certificates of all authorities, without their keys.</summary>
     public X509Certificate2Collection GetAuthorities() =>
@@ -118,6 +160,9 @@ internal sealed class ClusterSecret
             if (key.AsSpan().SequenceCompareTo(Order) < 0 && key.AsSpan().ContainsAnyExcept((byte)0)) return key;
         }
     }
+
+    private static string DeriveProof(string secret) => Convert.ToBase64String(HKDF.DeriveKey(
+        HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), KeyBytes, salt: [], [.. "Quorleans client proof v1"u8]));
 
     // Each process signs its own copy. All copies have the same name and key, so each verifies the others' certificates.
     private static X509Certificate2 MakeAuthority(byte[] privateKey)

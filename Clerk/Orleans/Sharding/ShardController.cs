@@ -14,14 +14,20 @@ namespace Quorleans.Clerk;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardController(IGrainFactory grains, INodeGateways? gateways = null, TimeProvider? time = null) : IShardController, IDisposable
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10), Pause = TimeSpan.FromMilliseconds(200);
-    // Three times the time for which a command is repeated: log time may run faster than this client's clock.
-    private const long DeadlineMs = 30_000;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    // The grain looks for a leader for this long before it reports that there is none.
+    private static readonly TimeSpan GrainTimeout = TimeSpan.FromSeconds(5);
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly ClientId _client = ClientId.Read(RandomNumberGenerator.GetBytes(ClientId.Size));
     private readonly HedgedCalls _calls = new(grains, gateways, time);
     private readonly SemaphoreSlim _one = new(1, 1);
     private long _sequence;
+
+    /// <summary>The time for which a request is repeated.</summary>
+    internal TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    // Three times the time for which a command is repeated: log time may run faster than this client's clock.
+    private long DeadlineMs => Math.Max(30_000, 3 * (long)Timeout.TotalMilliseconds);
 
     /// <inheritdoc/>
     public Task<ControllerResult> JoinAsync(ImmutableArray<JoiningGroup> groups, CancellationToken cancellationToken = default) =>
@@ -86,9 +92,14 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
     {
         SubmitReply reply = await CallAsync(new SubmitRequest(0, isQuery, payload), cancellationToken).ConfigureAwait(false);
         if (reply.Status == OutcomeStatus.Ok) return reply;
-        string fate = isQuery || reply.Status is not OutcomeStatus.Unknown ? "" : " The command may have been executed; check the configuration.";
+        if (reply.IsForbidden) throw new ShardControllerException(reply.Error ?? "The user may not call the shard controller.");
+        // An earlier attempt may have had another outcome than the last one.
+        string fate = isQuery || !IsTransient(reply) ? "" : " The command may have been executed; check the configuration.";
         throw new ShardControllerException($"The shard controller does not answer: {reply.Error ?? reply.Status.ToString()} Bring a majority of its nodes up.{fate}");
     }
+
+    private static bool IsTransient(SubmitReply reply) =>
+        reply.Status is OutcomeStatus.NotLeader or OutcomeStatus.Unavailable or OutcomeStatus.Unknown or OutcomeStatus.Busy;
 
     // When a silo fails, its grain is unavailable briefly and then activated on another one. So failed calls are repeated. The command's number prevents a second execution.
     private async Task<SubmitReply> CallAsync(SubmitRequest request, CancellationToken cancellationToken)
@@ -96,20 +107,21 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
         long start = _time.GetTimestamp();
         while (true)
         {
-            Exception cause;
+            Exception? cause = null;
             TimeSpan left = Timeout - _time.GetElapsedTime(start);
             try
             {
-                return await _calls.CallAsync(
+                SubmitReply reply = await _calls.CallAsync(
                     node: null, route => route.GetGrain<IShardControllerGrain>(IShardControllerGrain.Key).Submit(request),
                     request.IsQuery ? HedgedCalls.QuestionSilence : HedgedCalls.ChangeSilence, left, cancellationToken).ConfigureAwait(false);
+                if (!IsTransient(reply) || _time.GetElapsedTime(start) + Pause + GrainTimeout >= Timeout) return reply;
             }
             catch (Exception e) when (e is not OutOfMemoryException && !cancellationToken.IsCancellationRequested)
             {
                 cause = e;
             }
 
-            if (cause is TimeoutException || _time.GetElapsedTime(start) + Pause >= Timeout)
+            if (_time.GetElapsedTime(start) + Pause >= Timeout)
                 throw new ShardControllerException("The shard controller does not answer in time. A command may have been executed; check the configuration.", cause);
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
         }

@@ -12,7 +12,7 @@ namespace Quorleans.Clerk;
 /// </summary>
 /// <remarks>
 /// Orleans has no option for that, and an application may add the filters after the store. So they are wrapped in the runtime's own
-/// lists, before the silo or client starts. See docs/decisions/0024-untraced-grain-calls.md.
+/// lists, before the silo or client starts. See docs/internals/decisions/0024-untraced-grain-calls.md.
 /// </remarks>
 /// <param name="services">The host's services.</param>
 internal sealed partial class UntracedCalls(IServiceProvider services) : IHostedLifecycleService

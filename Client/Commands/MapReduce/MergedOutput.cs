@@ -77,6 +77,7 @@ internal sealed class MergedOutput : IDisposable
     public void Write(ClientOutput output)
     {
         if (!Directory.Exists(Folder)) throw new ClientException($"the output cannot be merged here: this machine does not see {Folder}; name a file in a folder that it shares with the nodes");
+        PrivateFiles.Restrict(Folder);
         string[] parts = [.. Directory.EnumerateFiles(Folder, OutputNames.Prefix + "*").OrderBy(NumberOf)];
         try
         {
@@ -132,6 +133,7 @@ internal sealed class MergedOutput : IDisposable
                 FileSync.Sync(to.SafeFileHandle);
             }
 
+            PrivateFiles.KeepMode(Target, whole);
             File.Move(whole, Target, _overwrite);
             // The parts are deleted next.
             FileSync.SyncName(Target);

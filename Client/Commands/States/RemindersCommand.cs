@@ -9,7 +9,11 @@ namespace Quorleans.Client.Commands;
 internal sealed class RemindersCommand : Command
 {
     public RemindersCommand(ClientContext context)
-        : base("reminders", "List the reminders of grains.") => Add(new RemindersListCommand(context));
+        : base("reminders", "List and delete the reminders of grains.")
+    {
+        Add(new RemindersListCommand(context));
+        Add(new RemindersDeleteCommand(context));
+    }
 }
 
 /// <summary><c>reminders list [TYPE [KEY]]</c>.</summary>

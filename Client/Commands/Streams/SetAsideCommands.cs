@@ -36,7 +36,7 @@ internal abstract class SetAsideCommand : ClusterCommand
 /// <summary><c>streams failed</c>.</summary>
 internal sealed class StreamsFailedCommand(ClientContext context) : SetAsideCommand(
     context, "failed", "List the events that were set aside, with the subscriber and its error.",
-    "The events of one OnNextBatchAsync are set aside together, and have one id.", "streams failed", "streams failed --provider orders")
+    "The events of one OnNextBatchAsync that have failed share one id.", "streams failed", "streams failed --provider orders")
 {
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)

@@ -14,13 +14,15 @@ internal sealed class StreamsCommand : ClusterCommand
     public StreamsCommand(ClientContext context)
         : base(context, "streams", "Show the backlog of Orleans streams, and handle events that were set aside.",
             "The backlog of a queue counts from its oldest event that a subscriber still needs, and Age is the age of that event. Kept "
-            + "events are delivered, and remain for rewinding. Events that a subscriber kept failing on are set aside.",
+            + "events are delivered, and remain for rewinding. Events that a subscriber kept failing on are set aside. Events in "
+            + "the outbox are committed with a grain's state, and wait to enter the queue.",
             "streams", "streams --provider orders --json", "streams failed")
     {
         Add(_provider);
         Add(new StreamsFailedCommand(context));
         Add(new StreamsResendCommand(context));
         Add(new StreamsDiscardCommand(context));
+        Add(new StreamsForgetCommand(context));
     }
 
     /// <inheritdoc/>
@@ -28,11 +30,11 @@ internal sealed class StreamsCommand : ClusterCommand
     {
         Table table = new Table { Border = Output.IsTerminal ? TableBorder.Rounded : TableBorder.Ascii2 }.BorderColor(Color.Grey);
         table.AddColumn("Provider");
-        foreach (string name in (string[])["Queue", "Backlog", "Backlog size", "Age", "Set aside", "Kept", "Kept size"])
+        foreach (string name in (string[])["Queue", "Backlog", "Backlog size", "Age", "Set aside", "Kept", "Kept size", "Outbox"])
             table.AddColumn(new TableColumn(name).RightAligned());
         foreach (StreamStore provider in await StreamProviders.FindAsync(Context, cluster, parsed.GetValue(_provider), cancellationToken))
         {
-            foreach (Figures queue in await Task.WhenAll(provider.Queues.Select(queue => ReadAsync(queue, cancellationToken))))
+            foreach (Figures queue in await Task.WhenAll(provider.Outboxes.Select(queue => ReadAsync(queue, cancellationToken))))
             {
                 if (Json(parsed)) WriteJson(provider.Name, queue);
                 else AddRow(table, provider.Name, queue);
@@ -47,7 +49,8 @@ internal sealed class StreamsCommand : ClusterCommand
 
     private static void AddRow(Table table, string provider, Figures queue) => table.AddRow(
         Markup.Escape(provider), Text(queue.Number), Text(queue.Backlog.Events), JobReports.Size(queue.Backlog.Bytes),
-        queue.Age is { } age ? AgeText(age) : "", Text(queue.SetAside), Text(queue.Kept.Events), JobReports.Size(queue.Kept.Bytes));
+        queue.Age is { } age ? AgeText(age) : "", Text(queue.SetAside), Text(queue.Kept.Events), JobReports.Size(queue.Kept.Bytes),
+        Text(queue.Outbox));
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
@@ -58,21 +61,24 @@ internal sealed class StreamsCommand : ClusterCommand
         _ => string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:F0} h"),
     };
 
-    private async Task<Figures> ReadAsync(QueueLog queue, CancellationToken cancellationToken)
+    private async Task<Figures> ReadAsync(QueueOutbox outbox, CancellationToken cancellationToken)
     {
+        // In this order, an event that moves meanwhile is counted twice rather than not at all.
+        (QueueLog queue, OutboxBacklog waiting) = (outbox.Log, await outbox.ReadBacklogAsync([], cancellationToken));
         (QueuePosition trimmed, QueuePosition delivered, QueuePosition end) = await queue.ReadPositionsAsync(cancellationToken);
         TimeSpan? age = null;
         if (await queue.ReadAsync(delivered.Sequence, end.Sequence, 1, cancellationToken) is [{ } oldest])
             age = TimeSpan.FromTicks(Math.Max(0, (Context.Time.GetUtcNow() - oldest.SentAt).Ticks));
         long setAside = 0;
         await foreach (SetAsideRecord failure in queue.ListAsideAsync(end.Sequence, cancellationToken)) setAside += failure.Events;
-        return new Figures(queue.Number, end.Since(delivered), age, setAside, delivered.Since(trimmed));
+        return new Figures(queue.Number, waiting.Events, end.Since(delivered), age, setAside, delivered.Since(trimmed));
     }
 
     private void WriteJson(string provider, Figures queue) => Output.WriteJson(line =>
     {
         line.WriteString("provider", provider);
         line.WriteNumber("queue", queue.Number);
+        line.WriteNumber("outbox", queue.Outbox);
         line.WriteNumber("backlog", queue.Backlog.Events);
         line.WriteNumber("backlogBytes", queue.Backlog.Bytes);
         line.WriteNumber("ageMs", (long)queue.Age.GetValueOrDefault().TotalMilliseconds);
@@ -82,7 +88,7 @@ internal sealed class StreamsCommand : ClusterCommand
     });
 
     private sealed record Figures(
-        int Number, (long Events, long Bytes) Backlog, TimeSpan? Age, long SetAside, (long Events, long Bytes) Kept);
+        int Number, long Outbox, (long Events, long Bytes) Backlog, TimeSpan? Age, long SetAside, (long Events, long Bytes) Kept);
 }
 
 /// <summary>Selects stream providers.</summary>

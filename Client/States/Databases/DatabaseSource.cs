@@ -31,6 +31,9 @@ internal abstract class DatabaseSource(DatabaseSelection selection) : IImportSou
     /// <inheritdoc/>
     public bool IsFile => false;
 
+    /// <inheritdoc/>
+    public virtual string? Remark => null;
+
     /// <summary>The part to copy.</summary>
     protected DatabaseSelection Selection => selection;
 

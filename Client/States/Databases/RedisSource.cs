@@ -36,6 +36,9 @@ internal sealed class RedisSource : DatabaseSource
     public override string Name { get; }
 
     /// <inheritdoc/>
+    public override string? Remark => _layout.Remark;
+
+    /// <inheritdoc/>
     protected override string? Password => _options.Password;
 
     /// <inheritdoc/>

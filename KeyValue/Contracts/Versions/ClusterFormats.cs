@@ -14,7 +14,7 @@ namespace Quorleans.KeyValue;
 /// <item>If <see cref="Newest"/> has been released, add one to it. All changes between two releases share one version.</item>
 /// <item>Append the version to the list of the message below. The position in the list is the message's format number.</item>
 /// <item>Write the new format only for entries that need it. Keep the old format for all others.</item>
-/// <item>Add a row to the table in docs/on-disk.md.</item>
+/// <item>Add a row to the table in docs/internals/on-disk.md.</item>
 /// </list>
 /// <para>A state machine that changes its behaviour without a new format compares its version with a constant of this class, as the shard controller does with
 /// <see cref="SessionsEnd"/>. Then all replicas change at the same entry.</para>
@@ -26,7 +26,7 @@ public sealed record ClusterFormats
     public const int First = 1;
 
     /// <summary>The newest version that this program supports.</summary>
-    public const int Newest = 4;
+    public const int Newest = 5;
 
     /// <summary>From this version on, the shard controller forgets commands without a deadline, and snapshots name the cluster version.</summary>
     public const int SessionsEnd = 2;
@@ -53,6 +53,12 @@ public sealed record ClusterFormats
     /// soon as no group is on the old one.
     /// </summary>
     public const int Autopilot = 4;
+
+    /// <summary>From this version on, the blocks of runs are compressed. Followers receive runs as they are.</summary>
+    internal const int Compression = 5;
+
+    /// <summary>From this version on, a damaged replica asks the others for copies.</summary>
+    internal const int Repairs = 5;
 
     /// <summary>The formats of this program.</summary>
     public static ClusterFormats Own { get; } = new();

@@ -10,14 +10,12 @@ internal readonly struct Block
 {
     private readonly int _filterAt, _filterBytes, _firstKeyAt, _entriesAt, _slotsAt;
 
-    /// <param name="bytes">The array with the block.</param>
-    /// <param name="start">The position of the block's frame.</param>
-    /// <param name="length">The length with the frame.</param>
+    /// <param name="content">The block without its frame.</param>
     /// <param name="kind">An index page begins with a filter.</param>
-    public Block(byte[] bytes, int start, int length, BlockKind kind)
+    public Block(ArraySegment<byte> content, BlockKind kind)
     {
-        Bytes = bytes;
-        int at = start + BlockFrame.HeaderBytes;
+        byte[] bytes = Bytes = content.Array!;
+        int at = content.Offset;
         if (kind == BlockKind.Index)
         {
             _filterBytes = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(at));
@@ -28,7 +26,7 @@ internal readonly struct Block
         int firstKeyBytes = (int)Leb128.Read(bytes, ref at);
         _firstKeyAt = at;
         _entriesAt = at + firstKeyBytes;
-        int countAt = start + length - sizeof(uint) - sizeof(ushort);
+        int countAt = content.Offset + content.Count - sizeof(ushort);
         Count = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(countAt));
         _slotsAt = countAt - (Count * sizeof(ushort));
     }

@@ -21,8 +21,12 @@ internal static class BlockFrame
     public const int Overhead = HeaderBytes + sizeof(uint);
     public const int MaxBytes = (1 << KindShift) - 1;
     private const int KindShift = 28;
+    private const uint CompressedFlag = 1u << 31;
 
-    public static uint Header(BlockKind kind, int length) => ((uint)kind << KindShift) | (uint)length;
+    public static uint Header(BlockKind kind, int length, bool isCompressed) =>
+        (isCompressed ? CompressedFlag : 0) | ((uint)kind << KindShift) | (uint)length;
+
+    public static bool IsCompressed(ReadOnlySpan<byte> block) => (BinaryPrimitives.ReadUInt32LittleEndian(block) & CompressedFlag) != 0;
 
     public static int LengthOf(uint header) => (int)(header & MaxBytes);
 
@@ -31,6 +35,6 @@ internal static class BlockFrame
 
     public static bool IsIntact(ReadOnlySpan<byte> block, BlockKind kind, ulong salt, long offset) =>
         block.Length >= Overhead
-        && BinaryPrimitives.ReadUInt32LittleEndian(block) == Header(kind, block.Length)
+        && BinaryPrimitives.ReadUInt32LittleEndian(block) == Header(kind, block.Length, IsCompressed(block))
         && BinaryPrimitives.ReadUInt32LittleEndian(block[^sizeof(uint)..]) == Crc32C.Update(Seed(salt, offset), block[..^sizeof(uint)]);
 }

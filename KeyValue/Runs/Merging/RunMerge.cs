@@ -8,6 +8,7 @@ internal sealed class RunMerge : IDisposable
 {
     private readonly RunStore _store;
     private readonly string _owner;
+    private readonly RunFormat _format;
     private readonly RunCursor _cursor;
     private readonly bool _dropsMarks;
     private readonly long _afterRevision = long.MaxValue, _lastRevision;
@@ -17,8 +18,9 @@ internal sealed class RunMerge : IDisposable
     /// <param name="owner">The owner of the new file; see <see cref="RunStore.Create"/>.</param>
     /// <param name="runs">All runs of the shard, the newest first.</param>
     /// <param name="plan">The runs to merge.</param>
+    /// <param name="format">The format of the new run.</param>
     /// <exception cref="ArgumentException">The plan is empty, or would drop marks that hide items in other runs.</exception>
-    public RunMerge(string owner, ReadOnlySpan<Run> runs, MergePlan plan)
+    public RunMerge(string owner, ReadOnlySpan<Run> runs, MergePlan plan, RunFormat format = RunFormat.Plain)
     {
         ReadOnlySpan<Run> inputs = runs.Slice(plan.Start, plan.Count);
         if (inputs.IsEmpty) throw new ArgumentException("A merge needs a run.", nameof(plan));
@@ -30,7 +32,7 @@ internal sealed class RunMerge : IDisposable
             InputBytes += run.Info.Length;
         }
 
-        (_store, _owner, _dropsMarks) = (inputs[0].Store, owner, plan.IsWhole);
+        (_store, _owner, _dropsMarks, _format) = (inputs[0].Store, owner, plan.IsWhole, format);
         _cursor = RunCursor.Whole(inputs);
     }
 
@@ -50,15 +52,16 @@ internal sealed class RunMerge : IDisposable
         _unusable = true;
         if (_writer is null)
         {
-            _writer = _store.Create(_owner);
+            _writer = _store.Create(_owner, _format);
             _writer.Begin(_afterRevision, _lastRevision);
         }
 
-        long start = BytesPassed;
+        long start = BytesPassed, expanded = 0;
         while (_cursor.MoveNext())
         {
             if (!(_dropsMarks && _cursor.IsMark)) _writer.Add(_cursor);
-            if (BytesPassed - start < bytes) continue;
+            expanded += _cursor.Length;
+            if (Math.Max(BytesPassed - start, expanded) < bytes) continue;
             _unusable = false;
             return null;
         }

@@ -3,6 +3,9 @@ namespace Quorleans.KeyValue.Runs;
 /// <summary>Reads the entries of one run in one direction. It holds a reference to the run.</summary>
 internal sealed class EntryCursor : IDisposable
 {
+    /// <summary>Only the first data blocks, and the pages above them, enter the cache. So a long scan displaces little.</summary>
+    private const int MostCachedBlocks = 4;
+
     private readonly ReadWindow _blocks, _values;
     private readonly ByteBuffer _key = new();
     private readonly CacheUse _use;
@@ -13,13 +16,13 @@ internal sealed class EntryCursor : IDisposable
 
     private Block _block;
     private EntryHead _head;
-    private int _index;
+    private int _index, _blocksRead;
     private bool _disposed;
 
     /// <param name="run">The run.</param>
     /// <param name="backward">The direction.</param>
     /// <param name="readBytes">The limit of reading ahead.</param>
-    /// <param name="use">Applies to the pages on the way to the first entry. Later pages are never added to the cache.</param>
+    /// <param name="use">How the first blocks use the cache.</param>
     public EntryCursor(Run run, bool backward, int readBytes, CacheUse use)
     {
         Run = run.AddReference();
@@ -31,6 +34,9 @@ internal sealed class EntryCursor : IDisposable
     }
 
     public Run Run { get; }
+
+    /// <summary>Forward, only keys below this one are read. Backward, none below it. Empty for no limit.</summary>
+    public ReadOnlyMemory<byte> End { get; init; }
 
     public ReadOnlySpan<byte> Key => _key.Span;
 
@@ -48,12 +54,8 @@ internal sealed class EntryCursor : IDisposable
     public UInt128 Hash => _head.IsLarge ? _head.HashIn(_block.Bytes) : Run.Store.Hash(Key, ReadValue(), _head.Version);
 
     /// <summary>The value, valid until the cursor moves. A large one is read from the disk.</summary>
-    public ReadOnlySpan<byte> ReadValue()
-    {
-        if (!_head.IsLarge) return _block.Bytes.AsSpan(_head.RestAt, _head.Length);
-        int start = _values.Read(_head.ValueBlock, BlockKind.Value);
-        return _values.Bytes.AsSpan(start + BlockFrame.HeaderBytes, _head.Length);
-    }
+    public ReadOnlySpan<byte> ReadValue() =>
+        _head.IsLarge ? _values.Read(_head.ValueBlock, BlockKind.Value).AsSpan() : _block.Bytes.AsSpan(_head.RestAt, _head.Length);
 
     /// <summary>Moves to the first entry at or beyond a key, in the cursor's direction.</summary>
     /// <param name="key">The key; null for the run's first or last entry.</param>
@@ -61,7 +63,7 @@ internal sealed class EntryCursor : IDisposable
     public bool Seek(byte[]? key, bool inclusive)
     {
         if (_path.Length == 0) return false;
-        Descend(_path.Length - 1, Run.Root, key, _use);
+        if (!Descend(_path.Length - 1, Run.Root, key)) return false;
         if (key is not null)
         {
             int found = _block.Search(key);
@@ -80,7 +82,7 @@ internal sealed class EntryCursor : IDisposable
 
         _head = new EntryHead(_block.Bytes, _block.ReadKey(_index, _key));
         if (_head.IsLarge) BytesPassed += _head.ValueBlock.Length;
-        return true;
+        return End.IsEmpty || (Key.SequenceCompareTo(End.Span) < 0) == (_step > 0);
     }
 
     public void Dispose()
@@ -99,30 +101,42 @@ internal sealed class EntryCursor : IDisposable
         {
             ref (Block Page, int Index) place = ref _path[level];
             if ((uint)(place.Index + _step) >= (uint)place.Page.Count) continue;
+            if (_step < 0 && !End.IsEmpty && CompareWithEnd(place.Page, place.Index) <= 0) return false;
             place.Index += _step;
-            Descend(level - 1, place.Page.PointerAt(place.Index), null, _use == CacheUse.Fill ? CacheUse.Peek : _use);
-            return true;
+            return !IsAfterEnd(place.Page, place.Index) && Descend(level - 1, place.Page.PointerAt(place.Index), null);
         }
 
         return false;
     }
 
     /// <summary>Follows the index down to a data block, and stops before the block's first entry in the cursor's direction.</summary>
-    private void Descend(int level, BlockPointer at, byte[]? key, CacheUse use)
+    /// <returns>False if the index shows that no wanted key is left.</returns>
+    private bool Descend(int level, BlockPointer at, byte[]? key)
     {
+        CacheUse use = _use == CacheUse.Fill && ++_blocksRead > MostCachedBlocks ? CacheUse.Peek : _use;
         for (; level >= 0; level--)
         {
             Block page = Run.ReadIndex(at, use);
-            int index = key is not null ? Math.Max(0, page.Floor(key)) : _step > 0 ? 0 : page.Count - 1;
+            int index = key is not null ? page.Floor(key) : _step > 0 ? 0 : page.Count - 1;
+            if (_step > 0) index = Math.Max(0, index);
+            if (index < 0 || IsAfterEnd(page, index)) return false;
             _path[level] = (page, index);
             BytesPassed += at.Length;
             at = page.PointerAt(index);
         }
 
-        int start = _blocks.Read(at, BlockKind.Data);
-        _block = new Block(_blocks.Bytes, start, at.Length, BlockKind.Data);
+        _block = new Block(_blocks.Read(at, BlockKind.Data, use == CacheUse.Fill ? use : CacheUse.Bypass), BlockKind.Data);
         _index = _step > 0 ? -1 : _block.Count;
         BlockOffset = at.Offset;
         BytesPassed += at.Length;
+        return true;
+    }
+
+    private bool IsAfterEnd(in Block page, int index) => _step > 0 && !End.IsEmpty && CompareWithEnd(page, index) >= 0;
+
+    private int CompareWithEnd(in Block page, int index)
+    {
+        page.ReadKey(index, _key);
+        return Key.SequenceCompareTo(End.Span);
     }
 }

@@ -16,18 +16,22 @@ internal enum CacheUse
 }
 
 /// <summary>
-/// Checked blocks of all runs of a node: index pages with their filters, and data blocks that lookups read repeatedly. Thread-safe. A page
-/// that was not used since the eviction last passed it is evicted (second chance). Arrays are never reused, so readers need no pins.
+/// Checked and expanded blocks of all runs of a node: index pages with their filters, and the data blocks at which scans begin or that
+/// lookups read repeatedly. Thread-safe. A page that was not used since the eviction last passed it is evicted (second chance). Arrays are
+/// never reused, so readers need no pins.
 /// </summary>
 internal sealed class PageCache
 {
     /// <summary>The memory of a page beyond its bytes: three objects and an entry of a dictionary.</summary>
     private const int PageOverhead = 160;
 
+    /// <summary>Data blocks displace index pages only while they have less than this part of the capacity.</summary>
+    private const int DataPart = 4;
+
     private readonly Lock _lock = new();
-    private readonly LinkedList<Page> _pages = new();
+    private readonly LinkedList<Page> _indexes = new(), _data = new();
     private readonly uint[] _recent;
-    private long _capacity, _bytes, _hits, _misses;
+    private long _capacity, _bytes, _indexBytes, _hits, _misses;
 
     public PageCache(long capacity, int blockBytes)
     {
@@ -52,6 +56,9 @@ internal sealed class PageCache
 
     /// <summary>The memory that the pages take.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>The part of <see cref="Bytes"/> that index pages take.</summary>
+    public long IndexBytes => Volatile.Read(ref _indexBytes);
 
     public long Hits => Volatile.Read(ref _hits);
 
@@ -86,15 +93,16 @@ internal sealed class PageCache
         return seen;
     }
 
-    internal void Add(Run run, long offset, byte[] bytes)
+    internal void Add(Run run, long offset, BlockKind kind, byte[] bytes)
     {
         long size = bytes.Length + PageOverhead;
         lock (_lock)
         {
             if (size > _capacity || run.Pages?.ContainsKey(offset) == true) return;
             Evict(_capacity - size);
-            (run.Pages ??= []).Add(offset, _pages.AddLast(new Page(run, offset, bytes)));
+            (run.Pages ??= []).Add(offset, (kind == BlockKind.Index ? _indexes : _data).AddLast(new Page(run, offset, bytes)));
             _bytes += size;
+            if (kind == BlockKind.Index) _indexBytes += size;
         }
     }
 
@@ -110,14 +118,16 @@ internal sealed class PageCache
 
     private void Evict(long limit)
     {
-        while (_bytes > limit && _pages.First is { } node)
+        while (_bytes > limit)
         {
+            LinkedList<Page> queue = _indexes.Count == 0 || _bytes - _indexBytes > _capacity / DataPart ? _data : _indexes;
+            LinkedListNode<Page> node = queue.First!;
             ref Page page = ref node.ValueRef;
             if (page.IsUsed)
             {
                 page.IsUsed = false;
-                _pages.RemoveFirst();
-                _pages.AddLast(node);
+                queue.RemoveFirst();
+                queue.AddLast(node);
                 continue;
             }
 
@@ -131,8 +141,10 @@ internal sealed class PageCache
 
     private void Unlink(LinkedListNode<Page> node)
     {
-        _pages.Remove(node);
-        _bytes -= node.ValueRef.Bytes.Length + PageOverhead;
+        long size = node.ValueRef.Bytes.Length + PageOverhead;
+        _bytes -= size;
+        if (node.List == _indexes) _indexBytes -= size;
+        node.List!.Remove(node);
     }
 
     internal record struct Page(Run Run, long Offset, byte[] Bytes)

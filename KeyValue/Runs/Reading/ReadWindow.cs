@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Quorleans.KeyValue.Runs;
 
 /// <summary>
@@ -8,28 +6,46 @@ namespace Quorleans.KeyValue.Runs;
 /// </summary>
 internal sealed class ReadWindow(Run run, int maxBytes, bool backward) : IDisposable
 {
-    /// <summary>The pool would keep larger arrays for long.</summary>
-    private const int MaxPooledBytes = 2 << 20;
-
+    private PooledBytes _stored, _expanded;
     private long _start, _end;
 
-    public byte[] Bytes { get; private set; } = [];
-
-    /// <summary>Reads and checks a block.</summary>
-    /// <returns>Its position in <see cref="Bytes"/>, valid until the next call.</returns>
-    public int Read(BlockPointer at, BlockKind kind)
+    /// <summary>Takes a block from the cache, or reads, checks and expands it.</summary>
+    /// <returns>Its content, valid until the next call.</returns>
+    public ArraySegment<byte> Read(BlockPointer at, BlockKind kind, CacheUse use = CacheUse.Bypass)
     {
-        if (at.Offset < _start || at.Offset + at.Length > _end) Move(at);
-        int position = (int)(at.Offset - _start);
-        run.Check(at, kind, Bytes.AsSpan(position, at.Length));
-        return position;
+        if (use != CacheUse.Bypass && run.Store.Cache.Find(run, at.Offset) is { } cached) return cached;
+        ArraySegment<byte> block;
+        try
+        {
+            block = ReadChecked(at, kind);
+        }
+        catch (RunDamagedException)
+        {
+            // Once more, and alone: the fault may pass, or lie in the bytes that were read ahead.
+            _start = _end = 0;
+            block = ReadChecked(at, kind);
+        }
+
+        ArraySegment<byte> content = block[BlockFrame.HeaderBytes..^sizeof(uint)];
+        if (BlockFrame.IsCompressed(block) && !BlockCompressor.TryExpand(content, ref _expanded, out content))
+            throw run.Damaged(at.Offset, "the block cannot be decompressed");
+        if (use == CacheUse.Fill) run.Store.Cache.Add(run, at.Offset, kind, content.ToArray());
+        return content;
     }
 
     public void Dispose()
     {
-        if (Bytes.Length is > 0 and <= MaxPooledBytes) ArrayPool<byte>.Shared.Return(Bytes);
-        Bytes = [];
+        _stored.Release();
+        _expanded.Release();
         _start = _end = 0;
+    }
+
+    private ArraySegment<byte> ReadChecked(BlockPointer at, BlockKind kind)
+    {
+        if (at.Offset < _start || at.Offset + at.Length > _end) Move(at);
+        ArraySegment<byte> block = new(_stored.Bytes, (int)(at.Offset - _start), at.Length);
+        run.Check(at, kind, block);
+        return block;
     }
 
     private void Move(BlockPointer at)
@@ -40,15 +56,9 @@ internal sealed class ReadWindow(Run run, int maxBytes, bool backward) : IDispos
         long ahead = gap <= 2L * run.Store.Options.BlockBytes ? Math.Min(maxBytes, 2 * (_end - _start)) : 0;
         long room = backward ? end : run.Info.Length - at.Offset;
         int length = (int)Math.Max(at.Length, Math.Min(ahead, room));
-        if (length > Bytes.Length)
-        {
-            Dispose();
-            Bytes = length <= MaxPooledBytes ? ArrayPool<byte>.Shared.Rent(length) : GC.AllocateUninitializedArray<byte>(length);
-        }
-
         long start = backward ? end - length : at.Offset;
         _start = _end = 0;
-        run.ReadBytes(start, Bytes.AsSpan(0, length));
+        run.ReadBytes(start, _stored.Reserve(length).AsSpan(0, length));
         (_start, _end) = (start, start + length);
     }
 }

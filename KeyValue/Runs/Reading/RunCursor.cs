@@ -22,7 +22,9 @@ internal sealed class RunCursor : IDisposable
     private int _count = -1;
     private bool _unusable;
 
-    private RunCursor(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> start, bool inclusive, bool backward, long afterRevision, bool merges)
+    private RunCursor(
+        ReadOnlySpan<Run> runs, ReadOnlySpan<byte> start, bool inclusive, bool backward, long afterRevision, bool merges,
+        ReadOnlyMemory<byte> end = default)
     {
         _start = start.IsEmpty && (backward || inclusive) ? null : start.ToArray();
         (_inclusive, _backward, _afterRevision) = (inclusive, backward, afterRevision);
@@ -33,8 +35,9 @@ internal sealed class RunCursor : IDisposable
             {
                 // A key's versions rise, so a run without later entries hides none in older runs.
                 if (run.Info.MaxVersion <= afterRevision) continue;
+                if (!(backward ? run.Info.Bounds.MayOverlap(end.Span, start) : run.Info.Bounds.MayOverlap(start, end.Span))) continue;
                 int readBytes = run.Store.Options.BufferBytes / (merges ? 1 : 4);
-                _cursors.Add(new EntryCursor(run, backward, readBytes, merges ? CacheUse.Peek : CacheUse.Fill));
+                _cursors.Add(new EntryCursor(run, backward, readBytes, merges ? CacheUse.Peek : CacheUse.Fill) { End = end });
             }
         }
         catch (ObjectDisposedException)
@@ -80,6 +83,14 @@ internal sealed class RunCursor : IDisposable
     /// <param name="afterRevision">Only keys whose newest entry is later than this revision are returned.</param>
     public static RunCursor Backward(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> below = default, long afterRevision = AllRevisions) =>
         new(runs, below, inclusive: false, backward: true, afterRevision, merges: false);
+
+    /// <summary>Reads a range of keys, from only those runs and blocks that can hold it.</summary>
+    /// <param name="runs">The runs, the newest first.</param>
+    /// <param name="from">The lowest key.</param>
+    /// <param name="to">The end, exclusive; empty for none.</param>
+    /// <param name="backward">The direction.</param>
+    public static RunCursor Within(ReadOnlySpan<Run> runs, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> to, bool backward) =>
+        new(runs, (backward ? to : from).Span, inclusive: !backward, backward, AllRevisions, merges: false, backward ? from : to);
 
     /// <summary>Reads everything with large reads, and adds nothing to the cache.</summary>
     public static RunCursor Whole(ReadOnlySpan<Run> runs) =>

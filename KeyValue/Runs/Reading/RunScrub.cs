@@ -29,14 +29,14 @@ internal sealed class RunScrub(Run run) : IDisposable
     {
         if (_unusable) throw new InvalidOperationException("The scrub has failed or was disposed.");
         _unusable = true;
-        long start = BytesPassed;
+        long start = BytesPassed, expanded = _bytes;
         while (!_done)
         {
             bool first = _items + _marks == 0;
             _done = !(first ? _cursor.Seek(null, inclusive: true) : _cursor.MoveNext());
             if (_done) CheckCounts();
             else CheckEntry(first);
-            if (BytesPassed - start >= bytes) break;
+            if (Math.Max(BytesPassed - start, _bytes - expanded) >= bytes) break;
         }
 
         _unusable = false;
@@ -55,6 +55,7 @@ internal sealed class RunScrub(Run run) : IDisposable
         EntryHead head = _cursor.Head;
         if (!first && key.SequenceCompareTo(_previous.Span) <= 0) throw run.Damaged(_cursor.BlockOffset, "the keys are out of order");
         if (!KeyFilter.MayContain(_cursor.Filter, KeyFilter.HashOf(key))) throw run.Damaged(_cursor.BlockOffset, "the filter lacks a key");
+        if (!run.Info.Bounds.MayContain(key)) throw run.Damaged(_cursor.BlockOffset, "a key is outside the run's bounds");
         if (head.IsLarge && run.Store.Hash(key, _cursor.ReadValue(), head.Version) != _cursor.Hash)
             throw run.Damaged(head.ValueBlock.Offset, "the value does not match its hash");
         _previous.Set(key);

@@ -36,11 +36,11 @@ internal sealed class FileOutput(RunStore store, IDiskFile file) : IDisposable
 
     /// <summary>Appends a block with its frame. Its content is the two spans.</summary>
     /// <returns>The block's length.</returns>
-    public int AppendBlock(BlockKind kind, uint seed, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    public int AppendBlock(BlockKind kind, bool isCompressed, uint seed, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         int length = first.Length + second.Length + BlockFrame.Overhead;
         Span<byte> word = stackalloc byte[sizeof(uint)];
-        BinaryPrimitives.WriteUInt32LittleEndian(word, BlockFrame.Header(kind, length));
+        BinaryPrimitives.WriteUInt32LittleEndian(word, BlockFrame.Header(kind, length, isCompressed));
         uint crc = Crc32C.Update(Crc32C.Update(Crc32C.Update(seed, word), first), second);
         Append(word);
         Append(first);

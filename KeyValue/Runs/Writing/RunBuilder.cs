@@ -6,7 +6,7 @@ namespace Quorleans.KeyValue.Runs;
 /// Turns sorted entries into the blocks of one run after another. Each index page is written as soon as it is full, so the builder keeps
 /// one data block and one page for each level.
 /// </summary>
-internal sealed class RunBuilder(FileOutput output, int blockBytes)
+internal sealed class RunBuilder(FileOutput output, int blockBytes, RunFormat format) : IDisposable
 {
     /// <summary>A data block grows until its index entry costs at most this for each key. The filter adds 1.25 bytes.</summary>
     private const int IndexBytesPerKey = 6;
@@ -21,6 +21,8 @@ internal sealed class RunBuilder(FileOutput output, int blockBytes)
     private readonly List<BlockBuilder> _levels = [new()];
     private readonly List<uint> _hashes = [];
     private readonly ByteBuffer _lastKey = new(), _separator = new(), _filter = new();
+    private readonly BlockCompressor _compressor = new();
+    private byte[] _firstKey = [];
     private ulong _salt;
     private long _start, _items, _marks, _bytes, _maxVersion;
     private int _lastBlockBytes;
@@ -49,7 +51,7 @@ internal sealed class RunBuilder(FileOutput output, int blockBytes)
     public void AddLarge(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long version, bool expires, UInt128 hash)
     {
         Prepare(key, version, value.Length);
-        EntryHead.WriteLarge(_data.Add(key), version, expires, Write(BlockKind.Value, value, default), hash);
+        EntryHead.WriteLarge(_data.Add(key), version, expires, value.Length, Compress(BlockKind.Value, value), hash);
         _items++;
     }
 
@@ -70,15 +72,19 @@ internal sealed class RunBuilder(FileOutput output, int blockBytes)
         return info with
         {
             Offset = _start, Length = output.Position - _start, Salt = _salt, RootBytes = _lastBlockBytes, Height = height,
-            MaxVersion = _maxVersion, Items = _items, Marks = _marks, Bytes = _bytes,
+            MaxVersion = _maxVersion, Items = _items, Marks = _marks, Bytes = _bytes, Format = format,
+            Bounds = format == RunFormat.Plain || height == 0 ? KeyBounds.Unknown : new(_firstKey, KeyBounds.BeginningOf(_lastKey.Span)),
         };
     }
+
+    public void Dispose() => _compressor.Dispose();
 
     private void Prepare(ReadOnlySpan<byte> key, long version, int valueBytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(version);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, RunFileWriter.MaxKeyBytes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(valueBytes, RunFileWriter.MaxValueBytes);
+        if (_items + _marks == 0) _firstKey = KeyBounds.BeginningOf(key);
         if (_data.Count == 0) _separator.Set(key);
         else if (key.SequenceCompareTo(_lastKey.Span) <= 0) throw new ArgumentException("The keys of a run must ascend.", nameof(key));
         else if (_data.Size >= blockBytes) EndBlockBefore(key);
@@ -100,7 +106,7 @@ internal sealed class RunBuilder(FileOutput output, int blockBytes)
 
     private void WriteData()
     {
-        BlockPointer block = Write(BlockKind.Data, _data.Finish(), default);
+        BlockPointer block = Compress(BlockKind.Data, _data.Finish());
         _data.Clear();
         AddPointer(0, _separator.Span, block);
     }
@@ -124,15 +130,20 @@ internal sealed class RunBuilder(FileOutput output, int blockBytes)
         KeyFilter.Fill(_filter.Extend(filterBytes), CollectionsMarshal.AsSpan(_hashes));
         _hashes.Clear();
         BlockBuilder page = _levels[level];
-        BlockPointer block = Write(BlockKind.Index, _filter.Span, page.Finish());
+        BlockPointer block = Write(BlockKind.Index, isCompressed: false, _filter.Span, page.Finish());
         AddPointer(level + 1, page.FirstKey, block);
         page.Clear();
     }
 
-    private BlockPointer Write(BlockKind kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    private BlockPointer Compress(BlockKind kind, ReadOnlySpan<byte> content) =>
+        format == RunFormat.Compressed && _compressor.TryCompress(content, out ReadOnlySpan<byte> stored)
+            ? Write(kind, isCompressed: true, stored, default)
+            : Write(kind, isCompressed: false, content, default);
+
+    private BlockPointer Write(BlockKind kind, bool isCompressed, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         long offset = output.Position - _start;
-        _lastBlockBytes = output.AppendBlock(kind, BlockFrame.Seed(_salt, offset), first, second);
+        _lastBlockBytes = output.AppendBlock(kind, isCompressed, BlockFrame.Seed(_salt, offset), first, second);
         return new BlockPointer(offset, _lastBlockBytes);
     }
 }

@@ -21,11 +21,11 @@ internal sealed class RunFileWriter : IDisposable
     private FrameChecker? _copy;
     private State _state;
 
-    internal RunFileWriter(RunStore store, RunFile file, IDiskFile handle, ulong salt)
+    internal RunFileWriter(RunStore store, RunFile file, IDiskFile handle, ulong salt, RunFormat format)
     {
         (_store, _file, _salt) = (store, file, salt);
         _output = new FileOutput(store, handle);
-        _builder = new RunBuilder(_output, store.Options.BlockBytes);
+        _builder = new RunBuilder(_output, store.Options.BlockBytes, format);
     }
 
     private enum State
@@ -146,6 +146,7 @@ internal sealed class RunFileWriter : IDisposable
     private void Close()
     {
         _state = State.Closed;
+        _builder.Dispose();
         _output.Dispose();
         _store.Release(_file, 0);
     }

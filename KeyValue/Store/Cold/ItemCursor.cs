@@ -4,27 +4,25 @@ namespace Quorleans.KeyValue.Store;
 
 /// <summary>
 /// A position among a shard's keys. It merges the tree with the items on disk, where the tree wins, and skips deleted keys. It caches
-/// nothing, and is valid until the shard changes. Only one copy of it may move.
+/// no item, and is valid until the shard changes. Only one copy of it may move.
 /// </summary>
 internal struct ItemCursor
 {
     private readonly StoredCursor? _stored;
     private readonly bool _isReverse;
-    private readonly KeyRange _range;
     private CowTree<Item>.Cursor _tree;
-    private bool _hasLeftRange;
 
     // Below 0: only the tree has the key. 0: both have it. Above 0: only the disk has it.
     private int _order;
 
-    internal ItemCursor(CowTree<Item>.Cursor tree, StoredCursor? stored, bool isReverse, KeyRange range)
+    internal ItemCursor(CowTree<Item>.Cursor tree, StoredCursor? stored, bool isReverse)
     {
-        (_tree, _stored, _isReverse, _range) = (tree, stored, isReverse, range);
+        (_tree, _stored, _isReverse) = (tree, stored, isReverse);
         Settle();
     }
 
     /// <summary>Whether no key is left.</summary>
-    public readonly bool IsEnd => (_order < 0 && _tree.IsEnd) || _hasLeftRange;
+    public readonly bool IsEnd => _order < 0 && _tree.IsEnd;
 
     /// <summary>The key; never written to.</summary>
     public readonly Slice Key => _order > 0 ? _stored!.Key : _tree.Key;
@@ -66,16 +64,11 @@ internal struct ItemCursor
 
     private void Settle()
     {
-        while (true)
-        {
-            if (_stored is null || _stored.IsEnd) _order = -1;
-            else if (_tree.IsEnd) _order = 1;
-            else _order = Math.Sign(_tree.Key.Span.SequenceCompareTo(_stored.Key.Span)) * (_isReverse ? -1 : 1);
-            if (_order > 0 || _tree.IsEnd || !_tree.Value.IsMark) return;
-            _hasLeftRange = !_range.Contains(_tree.Key.Span);
-            if (_hasLeftRange) return;
-            Step();
-        }
+        // The cursor on disk skips the keys of these marks itself.
+        if (!_tree.IsEnd && _tree.Value.IsMark) _tree.SkipMarks(static item => item.IsMark, _isReverse);
+        if (_stored is null || _stored.IsEnd) _order = -1;
+        else if (_tree.IsEnd) _order = 1;
+        else _order = Math.Sign(_tree.Key.Span.SequenceCompareTo(_stored.Key.Span)) * (_isReverse ? -1 : 1);
     }
 }
 

@@ -4,9 +4,9 @@ namespace Quorleans.KeyValue.Store;
 
 /// <summary>Reads the keys that one command or read lacks, and holds all its keys in memory (<see cref="KeyNeeds"/>).</summary>
 /// <param name="cache">The cache that receives the items.</param>
-/// <param name="files">A reference to the state's files, which the fetch owns; null if it only holds keys.</param>
-/// <param name="isAhead">Whether to leave long values on disk.</param>
-internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles? files, bool isAhead) : IFetch
+/// <param name="files">A reference to the state's files, which the fetch owns.</param>
+/// <param name="purpose">The reason for the fetch.</param>
+internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles files, FetchPurpose purpose) : IFetch
 {
     private const int KeysInPart = 16;
     private const int ShortValueBytes = 4 << 10;
@@ -35,10 +35,11 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles? files, bool isA
     /// <param name="key">The key.</param>
     /// <param name="needsValue">Whether the head is not enough.</param>
     /// <param name="length">The length of its value; -1 if the head is not in memory either.</param>
-    public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue, int length)
+    /// <param name="expected">The version with which the operation would succeed.</param>
+    public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue, int length, long expected)
     {
         if (!_byHash.TryGetValue(_held[^1], out Wanted? wanted) || !key.SequenceEqual(wanted.Key))
-            _wanted.Add(_byHash[_held[^1]] = wanted = new Wanted(shard, key.ToArray(), length));
+            _wanted.Add(_byHash[_held[^1]] = wanted = new Wanted(shard, key.ToArray(), length) { Expected = expected });
         if (needsValue && !wanted.NeedsValue && length < 0) _unknownValues++;
         wanted.NeedsValue |= needsValue;
     }
@@ -52,7 +53,14 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles? files, bool isA
         {
             Wanted wanted = _wanted[i];
             int most = !wanted.NeedsValue ? 0 : wanted.Length >= 0 ? wanted.Length : share;
-            wanted.Item = wanted.Stored.Find(wanted.Key, isAhead ? Math.Min(most, ShortValueBytes) : most);
+            try
+            {
+                wanted.Item = wanted.Stored.Find(wanted.Key, purpose == FetchPurpose.Ahead ? Math.Min(most, ShortValueBytes) : most);
+            }
+            catch (IOException e) when (purpose == FetchPurpose.Assume && wanted.Stored.IsDamage(e))
+            {
+                wanted.IsLost = true;
+            }
         }
     }
 
@@ -62,7 +70,9 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles? files, bool isA
         foreach (Wanted wanted in _wanted)
         {
             // A shard that was loaded completely meanwhile removes keys without a mark.
-            if (wanted.Shard.Completions == wanted.Completions) wanted.Shard.Accept(wanted.Key, wanted.Item);
+            if (wanted.Shard.Completions != wanted.Completions) continue;
+            if (wanted.IsLost) wanted.Shard.Assume(wanted.Key, wanted.Expected);
+            else wanted.Shard.Accept(wanted.Key, wanted.Item);
         }
 
         cache.CountFetched(_wanted.Count);
@@ -98,7 +108,11 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles? files, bool isA
 
         public int Completions { get; } = shard.Completions;
 
+        public long Expected { get; init; }
+
         public bool NeedsValue { get; set; }
+
+        public bool IsLost { get; set; }
 
         public Item Item { get; set; }
     }

@@ -39,6 +39,9 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
     /// <summary>The cluster's shard function.</summary>
     public ShardFunction Shards => shards;
 
+    /// <summary>Whether the cached keys of damaged shards count as missing.</summary>
+    public bool DistrustsCache { get; set; }
+
     /// <summary>The number of a batch's operations that stay within <see cref="MostValueBytes"/>; at least 1.</summary>
     public int CountAdmitted(StoreState state, ReadOnlySpan<byte> payload, bool isQuery) => Walk(state, payload, isQuery, Mode.Count);
 
@@ -77,8 +80,8 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
         return _heaviest;
     }
 
-    /// <summary>Notes that a key is needed.</summary>
-    public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue)
+    /// <summary>Notes that a key is needed. <paramref name="expected"/> is the version with which its operation would succeed.</summary>
+    public void Add(Shard shard, ReadOnlySpan<byte> key, bool needsValue, long expected = 0)
     {
         if (_mode is Mode.Count or Mode.CountAll)
         {
@@ -99,9 +102,10 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
         ref readonly Item item = ref shard.Touch(key);
         if (needsValue) Count(key, item);
         bool isKnown = !Unsafe.IsNullRef(in item);
-        if (isKnown ? !(needsValue && item.IsHead) : !shard.MayBeStored(key)) return;
+        bool isTrusted = isKnown && !(DistrustsCache && shard.Stored?.Damage is not null);
+        if (isTrusted ? !(needsValue && item.IsHead) : !shard.MayBeStored(key)) return;
         _isMissing = true;
-        _fetch?.Add(shard, key, needsValue, isKnown ? item.Length : -1);
+        _fetch?.Add(shard, key, needsValue, isKnown ? item.Length : -1, expected);
     }
 
     /// <summary>Notes the keys of a write.</summary>
@@ -123,10 +127,16 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
                 // Their key only selects the shard.
                 break;
             default:
-                Add(shard, operation.Key, OperationTable.Of(operation.Kind).UsesValue);
+                Add(shard, operation.Key, OperationTable.Of(operation.Kind).UsesValue, ExpectedBy(operation.Operation));
                 break;
         }
     }
+
+    private static long ExpectedBy(in OperationView operation) =>
+        operation.Kind == OperationKind.CompareAndSet ? operation.Number : operation.Kind == OperationKind.Delete ? 1 : 0;
+
+    private static long ExpectedBy(in TransactionCompareView compare) =>
+        compare.Operator == CompareOperator.Less ? 0 : compare.Version + (compare.Operator == CompareOperator.Equal ? 0 : 1);
 
     private int Walk(StoreState state, ReadOnlySpan<byte> payload, bool isQuery, Mode mode)
     {
@@ -188,13 +198,13 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
         if (body.IsEmpty) return;
         var reader = new TransactionReader(body);
         for (int i = reader.Count(); i > 0 && reader.ReadCompare(out TransactionCompareView compare) is null; i--)
-            Add(shard, compare.Key, compare.Target == CompareTarget.Value);
+            Add(shard, compare.Key, compare.Target == CompareTarget.Value, ExpectedBy(compare));
         for (int part = 1; part < TransactionReader.Parts; part++)
         {
             // The heads suffice to answer ResultTooLarge.
             bool needsValues = !isRead || KnownResultBytes(shard, reader) <= limits.MaxTransactionResultBytes;
             for (int i = reader.Count(); i > 0 && reader.ReadStep(out OperationView step) is null; i--)
-                Add(shard, step.Key, needsValues && OperationTable.Of(step.Kind).UsesValue);
+                Add(shard, step.Key, needsValues && OperationTable.Of(step.Kind).UsesValue, ExpectedBy(step));
         }
     }
 

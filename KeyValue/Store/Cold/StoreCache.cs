@@ -34,24 +34,17 @@ internal sealed class StoreCache(ShardFunction shards, KeyValueLimits limits)
     {
         if (!state.IsPartial) return null;
         bool isQuery = purpose == FetchPurpose.Query;
+        _needs.DistrustsCache = purpose == FetchPurpose.Verify;
         if (!_needs.IsMissing(state, payload, isQuery))
         {
             if (purpose != FetchPurpose.Ahead) Hits++;
             return null;
         }
 
-        var fetch = new KeyFetch(this, state.Files!.Retain(), purpose == FetchPurpose.Ahead);
+        var fetch = new KeyFetch(this, state.Files!.Retain(), purpose);
         _needs.Collect(state, payload, isQuery, fetch);
         Misses++;
         return fetch;
-    }
-
-    /// <inheritdoc cref="IDiskState.Hold"/>
-    public IDisposable Hold(StoreState state, ReadOnlySpan<byte> payload)
-    {
-        var unread = new KeyFetch(this, files: null, isAhead: true);
-        _needs.Collect(state, payload, isQuery: false, unread);
-        return unread;
     }
 
     /// <inheritdoc cref="IDiskState.WeighValues"/>

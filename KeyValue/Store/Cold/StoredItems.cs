@@ -11,17 +11,23 @@ internal abstract class StoredItems
     /// <summary>No key on disk is above this one. Empty if there are no keys.</summary>
     public abstract byte[] HighestKey { get; }
 
+    /// <summary>The first error of a damaged block, or null.</summary>
+    public abstract Exception? Damage { get; }
+
+    /// <summary>Whether a read has failed because of a damaged block.</summary>
+    public abstract bool IsDamage(Exception failure);
+
     /// <summary>Finds a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="mostValueBytes">A longer value may be left on disk; the item is then a head.</param>
     /// <returns>The item, without <see cref="Item.Expires"/>; <see cref="Item.Mark"/> if the key has no value.</returns>
     public abstract Item Find(ReadOnlySpan<byte> key, int mostValueBytes);
 
-    /// <summary>Starts reading in key order. The cursor ends at the first mark outside <paramref name="range"/>.</summary>
-    public abstract StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default);
+    /// <summary>Starts reading a range in key order, without the keys that <paramref name="reader"/> has removed since.</summary>
+    public abstract StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default, Shard? reader = null);
 
     /// <summary>Starts reading backwards below a bound; an empty one is above all keys.</summary>
-    public abstract StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default);
+    public abstract StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default, Shard? reader = null);
 
     /// <summary>Keeps the files of these items until the result is disposed.</summary>
     public abstract IDisposable Retain();

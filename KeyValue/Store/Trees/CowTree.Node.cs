@@ -10,7 +10,7 @@ internal sealed partial class CowTree<TValue>
     /// </summary>
     private sealed class Node
     {
-        /// <summary>The maximum number of keys in a leaf, and of children in an inner node.</summary>
+        /// <summary>The maximum number of keys in a leaf, and of children in an inner node: the bits of <see cref="Marks"/>.</summary>
         public const int Capacity = 64;
 
         /// <summary>The fill level of nodes when keys arrive in order. Some space remains, so that the first inserts do not split every node.</summary>
@@ -49,6 +49,9 @@ internal sealed partial class CowTree<TValue>
         public TValue[]? Values { get; private set; }
 
         public Node[]? Children { get; private set; }
+
+        /// <summary>A bit for each position that is known to have only marks. Readers set them; a race only loses a bit.</summary>
+        public ulong Marks { get; set; }
 
         public bool IsLeaf => Children is null;
 

@@ -46,7 +46,8 @@ internal sealed partial class RecordReader
         // The separator determines which quotes open a field, and so where the header ends.
         TryPeek(out ReadOnlySpan<byte> record);
         header = record.ToArray();
-        if (table.CountFields(header, out _) is { } problem) throw Malformed($"has a malformed header{InLine(_position)}: {problem}");
+        if ((table.HasReturnAsLineEnd(header) ? CsvFormat.MixedLineEnds : table.CountFields(header, out _)) is { } problem)
+            throw Malformed($"has a malformed header{InLine(_position)}: {problem}");
         Row row = new();
         table.Split(header, null, row);
         string[] names = [.. Enumerable.Range(0, row.Count).Select(i => row[i].Trim())];

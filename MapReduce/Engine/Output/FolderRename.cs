@@ -25,6 +25,7 @@ internal static partial class FolderRename
     /// <exception cref="MapReduceException">The target must not be replaced, or the rename failed. Nothing has changed.</exception>
     public static void Publish(string content, string target, IReadOnlyList<string>? replacing, string old)
     {
+        if (replacing is not null) PrivateFiles.KeepMode(target, content);
         if (!OperatingSystem.IsLinux())
         {
             Move(content, target, replacing, old);

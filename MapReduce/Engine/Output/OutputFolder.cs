@@ -63,6 +63,8 @@ public sealed partial class OutputFolder : IDisposable
         OutputFolder folder = new(target, overwrite ? inputs ?? [] : null);
         try
         {
+            // The output itself gets the usual modes, because other programs read it. They apply once it leaves this folder.
+            PrivateFiles.CreateFolder(folder._staging);
             Directory.CreateDirectory(folder.Content);
             Directory.CreateDirectory(folder.Work);
             folder._lock = Hold(folder._staging);

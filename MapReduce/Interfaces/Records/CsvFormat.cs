@@ -13,6 +13,10 @@ namespace Quorleans.MapReduce;
 /// <param name="hasQuotes">Whether fields may be quoted.</param>
 internal sealed class CsvFormat(byte separator, int headerRecord, bool hasQuotes) : IFieldFormat
 {
+    /// <summary>The reason for refusing a record for which <see cref="HasReturnAsLineEnd"/> holds.</summary>
+    public const string MixedLineEnds =
+        "the line ends are mixed: a carriage return ends a row here, but line feeds end others; convert them with tr '\\r' '\\n'";
+
     private const byte Quote = (byte)'"', Space = (byte)' ', Return = (byte)'\r', LineFeed = (byte)'\n';
     private const string NotClosed = "a quoted field is not closed: a quote is missing or not doubled, or the file ends within a record";
     private const string TextAfterQuote = "text follows the closing quote of a field: a quote is missing or not doubled";
@@ -65,8 +69,10 @@ internal sealed class CsvFormat(byte separator, int headerRecord, bool hasQuotes
     public string? Check(ReadOnlySpan<byte> record, FieldNames? names, out bool isShort)
     {
         isShort = false;
-        if (CountFields(record, out int fields) is { } problem) return problem;
-        if (names is null) return null;
+        string? problem = CountFields(record, out int fields);
+        // Merged rows have another number of fields than the header, so most rows need no search.
+        if ((problem is not null || fields == 1 || fields != names?.Count) && HasReturnAsLineEnd(record)) return MixedLineEnds;
+        if (problem is not null || names is null) return problem;
         if (fields == names.Count) return fields > 1 && IsHeader(record, names.Header) ? "the row repeats the header" : null;
         if (fields > names.Count)
             return fields - names.Count <= Math.Min(names.EmptyFieldsAtEnd, EmptyFieldsAtEnd(record)) ? null : TooMany(fields, names);
@@ -84,6 +90,21 @@ internal sealed class CsvFormat(byte separator, int headerRecord, bool hasQuotes
         if (hasQuotes && record.Contains(Quote)) return Walk(record, null, out fields);
         fields = record.Count(SeparatorOrDefault) + 1;
         return null;
+    }
+
+    /// <summary>Whether a record has a carriage return outside of quotes that is followed by the start of another row.</summary>
+    public bool HasReturnAsLineEnd(ReadOnlySpan<byte> record)
+    {
+        if (!record.Contains(Return)) return false;
+        for (int at = 0; at < record.Length - 1; at++)
+        {
+            // A column that was pasted from a Windows file keeps its carriage return before the separator.
+            if (record[at] == Return && record[at + 1] != Return && !IsSeparator(record[at + 1])) return true;
+            if (!hasQuotes || record[at] != Quote || !IsAtFieldStart(record[..at])) continue;
+            if ((at = Close(record, at + 1) - 1) < 0) return false;
+        }
+
+        return false;
     }
 
     /// <summary>The number of empty, unquoted fields at the end of a record.</summary>

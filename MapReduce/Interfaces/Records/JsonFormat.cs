@@ -38,8 +38,9 @@ internal sealed class JsonFormat(bool isByLine) : IFieldFormat
             Utf8JsonReader json = new(record, Options);
             json.Read();
             json.Skip();
-            return IsBlank(record[(int)json.BytesConsumed..])
-                ? null
+            ReadOnlySpan<byte> rest = record[(int)json.BytesConsumed..];
+            return IsBlank(rest) ? null
+                : rest[0] == '\r' ? CsvFormat.MixedLineEnds
                 : "more follows the JSON value in its line; --format json reads several objects in a line";
         }
         catch (JsonException e)

@@ -59,7 +59,7 @@ public sealed class AttemptLog : IDisposable
     {
         try
         {
-            _file ??= new FileStream(_path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            _file ??= PrivateFiles.Open(_path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferBytes: 0);
             if (_written + bytes.Length > MostBytes)
             {
                 bytes = "… the log is full\n"u8.ToArray();

@@ -11,6 +11,9 @@ namespace Quorleans.MapReduce.Tasks;
 /// of one.</param>
 internal sealed record ProgramCommand(string Role, string Line, string Folder, IReadOnlyDictionary<string, string> Environment, long? MemoryBytes)
 {
+    // A small input fits into the pipe, so no write fails if the program dies early. An outer shell looks for the rest.
+    private const string ReportUnread = $"/bin/sh -c \"$1\"; set -- $?; read -r _ && echo {ProgramMessages.Unread} >&2; exit $1";
+
     /// <summary>Starts it with all three standard streams redirected.</summary>
     /// <exception cref="IOException">Its folder does not exist.</exception>
     /// <exception cref="System.ComponentModel.Win32Exception">There is no shell.</exception>
@@ -30,7 +33,7 @@ internal sealed record ProgramCommand(string Role, string Line, string Folder, I
     /// <exception cref="InvalidOperationException">The shell cannot run the command.</exception>
     public static ProcessStartInfo ShellFor(string line, bool isWindows)
     {
-        if (!isWindows) return new ProcessStartInfo("/bin/sh", ["-c", line]);
+        if (!isWindows) return new ProcessStartInfo("/bin/sh", ["-c", ReportUnread, "/bin/sh", line]);
         line = line.Trim();
         if (line.AsSpan().ContainsAny('\r', '\n'))
             throw new InvalidOperationException("cmd.exe would run only its first line; join the lines with &&, or put them into a script");

@@ -10,6 +10,9 @@ namespace Quorleans.MapReduce.Tasks;
 /// </summary>
 internal sealed class ProgramMessages(StreamReader from)
 {
+    /// <summary>The last line of the shell if the program has left input in the pipe.</summary>
+    public const string Unread = "reporter:unread";
+
     private const string Counter = "reporter:counter:";
     private const string Status = "reporter:status:";
     private const int MostKept = 5;
@@ -17,6 +20,9 @@ internal sealed class ProgramMessages(StreamReader from)
     private readonly ConcurrentQueue<(string Name, long By)> _counts = new();
     private readonly Queue<string> _last = new();
     private string? _status;
+
+    /// <summary>Whether the shell has reported <see cref="Unread"/>.</summary>
+    public bool HasUnread { get; private set; }
 
     /// <summary>The last lines, as the end of an error message; empty if there are none.</summary>
     public string Last
@@ -53,6 +59,13 @@ internal sealed class ProgramMessages(StreamReader from)
 
     private void Take(string line)
     {
+        // The program's last message may have no line end.
+        if (line.EndsWith(Unread, StringComparison.Ordinal))
+        {
+            HasUnread = true;
+            if ((line = line[..^Unread.Length]).Length == 0) return;
+        }
+
         if (line.StartsWith(Status, StringComparison.Ordinal))
         {
             Volatile.Write(ref _status, line[Status.Length..]);

@@ -39,6 +39,7 @@ internal sealed class ProgramPipe : IDisposable
     private bool _isInputClosed;
     private bool _isOutputOver;
     private volatile string? _killedBecause;
+    private volatile bool _hasUnread;
     private bool _hasStatus;
     private long _lines;
     private long _linesTold;
@@ -108,6 +109,10 @@ internal sealed class ProgramPipe : IDisposable
         Report();
         if (_killedBecause is { } reason) throw new MapReduceException(JobFailure.UserCode, $"{_command} was ended: {reason}");
         if (_process.ExitCode != 0) throw new MapReduceException(JobFailure.UserCode, string.Create(CultureInfo.InvariantCulture, $"{_command} exited with status {_process.ExitCode}{_messages.Last}"));
+
+        // `head` stops early on purpose, but so does a program that fails in a pipeline, whose status is that of its last program.
+        if (_hasUnread || _messages.HasUnread)
+            _context.Count($"warning: tasks whose {_command.Role} left input unread; a program in its pipeline may have failed");
         if (_partOfLine.WrittenCount == 0) return;
 
         // The last line may have no end.
@@ -232,6 +237,7 @@ internal sealed class ProgramPipe : IDisposable
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
             // It does not read any more. Its exit status says whether that is a failure.
+            _hasUnread = true;
         }
 
         lock (_lock)

@@ -44,7 +44,7 @@ public sealed class JobOutput
         CheckOld(spec, FixedInputs(spec));
         try
         {
-            Directory.CreateDirectory(JobPaths.Staging(spec));
+            PrivateFiles.CreateFolder(JobPaths.Staging(spec));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -21,8 +21,10 @@ internal sealed class TrackerFolder
         _logs = Path.Combine(Path.GetFullPath(options.Folder), "logs");
         _keptLogs = options.KeptLogs;
         TryDelete(work);
-        Directory.CreateDirectory(Work);
-        Directory.CreateDirectory(_logs);
+        PrivateFiles.CreateFolder(options.Folder);
+        PrivateFiles.CreateFolder(work);
+        PrivateFiles.CreateFolder(Work);
+        PrivateFiles.CreateFolder(_logs);
     }
 
     /// <summary>The folder of this start's attempts.</summary>
@@ -32,7 +34,7 @@ internal sealed class TrackerFolder
     public string Begin(AttemptKey key)
     {
         string folder = FolderOf(key);
-        Directory.CreateDirectory(folder);
+        PrivateFiles.CreateFolder(folder);
         return folder;
     }
 
@@ -42,7 +44,7 @@ internal sealed class TrackerFolder
         string folder = Path.Combine(_logs, key.Job);
         if (!Directory.Exists(folder))
         {
-            Directory.CreateDirectory(folder);
+            PrivateFiles.CreateFolder(folder);
             PruneLogs();
         }
 

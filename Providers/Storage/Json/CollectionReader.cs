@@ -27,7 +27,7 @@ internal sealed class CollectionReader(StateModel model, bool mayFill) : Reading
         Type type = unnamed;
         if (reader.Value is "$type")
         {
-            type = ((StateTypeNames)serializer.SerializationBinder).Parse(reader.ReadAsString() ?? "");
+            type = ((ReadTypes)serializer.SerializationBinder).Parse(reader.ReadAsString() ?? "");
             if (!objectType.IsAssignableFrom(type)) throw Unexpected(reader, objectType);
             Advance(reader);
         }
@@ -70,6 +70,7 @@ internal sealed class CollectionReader(StateModel model, bool mayFill) : Reading
             if (value == typeof(string)) reader.ReadAsString();
             else if (value == typeof(decimal)) reader.ReadAsDecimal();
             else if (value == typeof(DateTimeOffset)) reader.ReadAsDateTimeOffset();
+            else if (value == typeof(DateTime)) reader.ReadAsDateTime();
             else Advance(reader);
             shape.Put(target, key, serializer.Deserialize(reader, shape.ItemType));
         }

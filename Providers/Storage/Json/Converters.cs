@@ -99,7 +99,7 @@ internal sealed class ComplexKeyWriter(CollectionShape shape) : WritingConverter
         }
 
         writer.WritePropertyName("$type");
-        writer.WriteValue(((StateTypeNames)serializer.SerializationBinder).Format(value!.GetType()));
+        writer.WriteValue(((WrittenTypes)serializer.SerializationBinder).Format(value!.GetType()));
         foreach (DictionaryEntry entry in shape.Entries(value))
         {
             using StringWriter name = new(CultureInfo.InvariantCulture);

@@ -7,13 +7,10 @@ namespace Quorleans.Providers.Storage.Json;
 /// <summary>Finds the members of a state's type, and the fields behind them.</summary>
 internal static class MemberReflection
 {
-    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
-    private const byte Nop = 0x00, LoadThis = 0x02, LoadField = 0x7B, Return = 0x2A, StoreLocal = 0x0A, Branch = 0x2B, LoadLocal = 0x06;
+    /// <summary>Selects the instance members that one class declares.</summary>
+    public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    /// <summary>The fields and properties with Orleans' <c>[Id]</c>, including those of base classes.</summary>
-    public static List<MemberInfo> WithId(Type type) => [.. Hierarchy(type)
-        .SelectMany(static level => level.GetFields(Declared).Concat<MemberInfo>(level.GetProperties(Declared)))
-        .Where(static member => member.IsDefined(typeof(IdAttribute), inherit: false))];
+    private const byte Nop = 0x00, LoadThis = 0x02, LoadField = 0x7B, Return = 0x2A, StoreLocal = 0x0A, Branch = 0x2B, LoadLocal = 0x06;
 
     /// <summary>All instance fields, including those of base classes.</summary>
     public static FieldInfo[] Fields(Type type) => [.. Hierarchy(type).SelectMany(static level => level.GetFields(Declared))];
@@ -44,7 +41,20 @@ internal static class MemberReflection
     /// <summary>Whether the compiler has added the member.</summary>
     public static bool IsGenerated(this MemberInfo member) => member.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
-    private static MemberInfo BaseOf(MemberInfo member) => (member as PropertyInfo)?.GetMethod?.GetBaseDefinition() ?? member;
+    /// <summary>The automatic property of a backing field; any other member itself.</summary>
+    public static MemberInfo OwnerOf(MemberInfo member) =>
+        member.Name is ['<', ..] ? member.DeclaringType!.GetProperty(NameOf(member), Declared) ?? member : member;
 
-    private static IEnumerable<Type> Hierarchy(Type type) => type.BaseType is { } parent ? Hierarchy(parent).Append(type) : [type];
+    /// <summary>The name of a member in the source code.</summary>
+    public static string NameOf(MemberInfo member) =>
+        member.Name is ['<', ..] ? member.Name[1..member.Name.IndexOf('>', StringComparison.Ordinal)] : member.Name;
+
+    /// <summary>Reads a field or property.</summary>
+    public static object? GetValue(this MemberInfo member, object target) =>
+        member is FieldInfo field ? field.GetValue(target) : ((PropertyInfo)member).GetValue(target);
+
+    /// <summary>A type after all of its base classes.</summary>
+    public static IEnumerable<Type> Hierarchy(Type type) => type.BaseType is { } parent ? Hierarchy(parent).Append(type) : [type];
+
+    private static MemberInfo BaseOf(MemberInfo member) => (member as PropertyInfo)?.GetMethod?.GetBaseDefinition() ?? member;
 }

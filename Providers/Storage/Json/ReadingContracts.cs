@@ -6,12 +6,15 @@ using Newtonsoft.Json.Serialization;
 namespace Quorleans.Providers.Storage.Json;
 
 /// <summary>Gives each member the value in the record. A member that the record lacks keeps its initial value.</summary>
-internal sealed class ReadingContracts(StateModel model) : DefaultContractResolver
+/// <param name="model">Describes the types.</param>
+/// <param name="runsCallbacks">Whether <c>[OnDeserialized]</c> methods are called.</param>
+internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : DefaultContractResolver
 {
     /// <inheritdoc/>
     protected override JsonContract CreateContract(Type objectType)
     {
         JsonContract contract = base.CreateContract(objectType);
+        if (!runsCallbacks) contract.OnDeserializedCallbacks.Clear();
         contract.Converter ??= model.OrleansConverterOf(objectType);
         if (model.HasConverter(objectType)) return contract;
         if (contract is JsonObjectContract members) AdaptMembers(members);
@@ -40,7 +43,7 @@ internal sealed class ReadingContracts(StateModel model) : DefaultContractResolv
         // Orleans creates such objects in the same way for grain calls.
         Type type = contract.CreatedType;
         bool lacksConstructor = contract is { DefaultCreator: null, OverrideCreator: null, CreatorParameters.Count: 0 } && !type.IsAbstract;
-        if (lacksConstructor && type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false))
+        if (lacksConstructor && OrleansMembers.HasSerializer(type))
             contract.DefaultCreator = () => RuntimeHelpers.GetUninitializedObject(type);
 
         foreach (StateMember member in model.MembersOf(type))
@@ -58,6 +61,8 @@ internal sealed class ReadingContracts(StateModel model) : DefaultContractResolv
                 property.DefaultValueHandling ??= DefaultValueHandling.Include;
             }
         }
+
+        if (ProtobufMessages.IsMessage(type)) ProtobufMessages.KeepPresence(contract, model.MembersOf(type));
     }
 
     private void AdaptFilled(JsonObjectContract contract, JsonProperty property, StateMember member)
@@ -65,7 +70,7 @@ internal sealed class ReadingContracts(StateModel model) : DefaultContractResolv
         if (member.InitialType is { } initial && IsMutable(initial) && model.CollectionOf(initial) is { } shape)
         {
             property.Writable = true;
-            property.ValueProvider = new Access(member, (target, items) => shape.TryRefill(member.Get(target), items));
+            property.ValueProvider = new MemberAccess(member, (target, items) => shape.TryRefill(member.Get(target), items));
             ChooseCollectionReader(property, member, mayFill: true);
         }
         else if (StateModel.HasParameters(contract)) property.Ignored = true;
@@ -81,7 +86,7 @@ internal sealed class ReadingContracts(StateModel model) : DefaultContractResolv
         CollectionShape? filled = mayFill && StateModel.HasParameters(contract) ? model.CollectionOf(member.InitialType!) : null;
         bool hasCode = member.Info is System.Reflection.PropertyInfo { SetMethod: { } setter } && !setter.IsGenerated();
         property.Writable = true;
-        property.ValueProvider = new Access(member, (target, value) =>
+        property.ValueProvider = new MemberAccess(member, (target, value) =>
         {
             value ??= member.Default;
             // A setter may refuse the null that its field begins with.
@@ -161,12 +166,5 @@ internal sealed class ReadingContracts(StateModel model) : DefaultContractResolv
             // The getter needs members that are read later.
             return false;
         }
-    }
-
-    private sealed class Access(StateMember member, Action<object, object?> set) : IValueProvider
-    {
-        public object? GetValue(object target) => member.Get(target);
-
-        public void SetValue(object target, object? value) => set(target, value);
     }
 }

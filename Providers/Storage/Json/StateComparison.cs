@@ -21,6 +21,12 @@ internal sealed class StateComparison(StateModel model)
     // The copy may have two objects for one of the state, such as a shared array.
     private readonly HashSet<(object, object)> _visited = new(new PairComparer());
 
+    /// <summary>Whether a compared value had an <c>[OnDeserialized]</c> method.</summary>
+    public bool MetCallback { get; private set; }
+
+    // Set for values that Orleans' serializer has made. They have only the fields that it keeps.
+    private bool IsOfOrleans { get; init; }
+
     /// <summary>Returns the first difference, or null.</summary>
     public Difference? Compare(object? state, object? copy)
     {
@@ -34,16 +40,45 @@ internal sealed class StateComparison(StateModel model)
         if (type != copy.GetType() && StateTypeNames.Substitute(type) != StateTypeNames.Substitute(copy.GetType()))
             return new Difference($"is of type {type.Name}, but would be read back as {copy.GetType().Name}");
         if (plan.Method == ComparedBy.Equality) return Changed;
-        if (plan.Method == ComparedBy.None || (!type.IsValueType && !_visited.Add((state, copy)))) return null;
+        if (plan is { Method: ComparedBy.None, CodecFields: [] } || (!type.IsValueType && !_visited.Add((state, copy)))) return null;
+        MetCallback |= plan.HasCallback;
         // The default of ImmutableArray cannot be enumerated.
         if (plan.Method == ComparedBy.Items && type.IsValueType && state.Equals(copy)) return null;
-        return plan.Method switch
+        Difference? difference = plan.Method switch
         {
             ComparedBy.Members => CompareMembers(model.MembersOf(type), state, copy),
             ComparedBy.Items => CompareCollections((IEnumerable)state, (IEnumerable)copy, plan)
                 ?? CompareFields(plan.Fields, state, copy),
             _ => CompareFields(plan.Fields, state, copy),
         };
+        if (difference is not null || plan.CodecFields.Length == 0) return difference;
+        return IsOfOrleans ? CompareFields(plan.CodecFields, state, copy) : CompareByCodec(plan.CodecFields, state, copy);
+    }
+
+    private Difference? CompareByCodec(MemberInfo[] fields, object state, object copy)
+    {
+        byte[] expected;
+        try
+        {
+            expected = model.Binary.SerializeToArray(state);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Orleans keeps nothing of this value.
+            return null;
+        }
+
+        byte[] actual = model.Binary.SerializeToArray(copy);
+        if (expected.AsSpan().SequenceEqual(actual)) return null;
+
+        // Equal values have other bytes if they share other objects. A field that differs between two reads of one value is no state.
+        object first = Read(expected), second = Read(expected), other = Read(actual);
+        return fields.Where(field => Differ(field, second) is null).Select(field => Differ(field, other))
+            .FirstOrDefault(static difference => difference is not null);
+
+        object Read(byte[] bytes) => model.Binary.Deserialize<object>(bytes)!;
+        Difference? Differ(MemberInfo field, object value) =>
+            new StateComparison(model) { IsOfOrleans = true }.CompareFields([field], first, value);
     }
 
     private static bool AreEqual(object state, object copy) => (state, copy) switch
@@ -59,21 +94,20 @@ internal sealed class StateComparison(StateModel model)
     {
         foreach (StateMember member in members)
         {
-            if (member.IsCompared && member.IsWritten(state) && Compare(member.Get(state), member.Get(copy)) is { } difference)
-                return difference.In("." + member.Info.Name);
+            if (!member.IsCompared || !(member.IsKept || member.IsWritten(state))) continue;
+            if (Compare(member.Get(state), member.Get(copy)) is { } difference) return difference.In("." + member.Info.Name);
         }
 
         return null;
     }
 
-    private Difference? CompareFields(FieldInfo[] fields, object state, object copy)
+    private Difference? CompareFields(MemberInfo[] fields, object state, object copy)
     {
-        foreach (FieldInfo field in fields)
+        foreach (MemberInfo field in fields)
         {
             if (Compare(field.GetValue(state), field.GetValue(copy)) is not { } difference) continue;
-            if (field.IsPublic) return difference.In("." + field.Name);
-            string name = field.IsGenerated() ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
-            return new Difference($"is of type {state.GetType().Name}, whose member {name} is lost in JSON");
+            if (field is FieldInfo { IsPublic: true }) return difference.In("." + field.Name);
+            return new Difference($"is of type {state.GetType().Name}, whose member {MemberReflection.NameOf(field)} is lost in JSON");
         }
 
         return null;

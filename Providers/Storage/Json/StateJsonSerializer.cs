@@ -3,6 +3,8 @@ using System.Runtime.Serialization;
 using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
 using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
+using Orleans.Serialization.TypeSystem;
 using Orleans.Storage;
 
 namespace Quorleans.Providers.Storage.Json;
@@ -18,54 +20,75 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     public const int MaxDepth = 256;
 
     private readonly StateModel _model;
-    private readonly JsonSerializerSettings _writing, _reading;
-    private readonly OrleansJsonSerializer _orleans;
-    private readonly Serializer _binary;
+    private readonly StateTypeNames _names;
+    private readonly TypeAliases _aliases;
+    private readonly PlainTypes _plain;
+    private readonly JsonSerializerSettings _writing, _reading, _readingWithoutCallbacks, _orleans;
 
     /// <summary>Creates the serializer with its own copies of Orleans' settings.</summary>
     /// <param name="options">The settings, with the converters that Orleans' packages have added.</param>
-    /// <param name="binary">Reads states that were imported from a provider with Orleans' binary serializer.</param>
-    public StateJsonSerializer(IOptions<OrleansJsonSerializerOptions> options, Serializer binary)
+    /// <param name="binary">Orleans' serializer for calls. It also reads states that were imported from a provider that uses it.</param>
+    /// <param name="manifest">Has the aliases of types.</param>
+    /// <param name="resolver">Finds types by their names.</param>
+    public StateJsonSerializer(
+        IOptions<OrleansJsonSerializerOptions> options, Serializer binary, IOptions<TypeManifestOptions> manifest, TypeResolver resolver)
     {
-        _binary = binary;
-        _orleans = new OrleansJsonSerializer(options);
-        _writing = new JsonSerializerSettings(options.Value.JsonSerializerSettings);
-        _model = new StateModel([.. _writing.Converters.Select(static converter => new OrleansConverter(converter))]);
+        _orleans = options.Value.JsonSerializerSettings;
+        _writing = new JsonSerializerSettings(_orleans);
+        _model = new StateModel([.. _writing.Converters.Select(static converter => new OrleansConverter(converter))], binary);
+        _names = new StateTypeNames(_orleans.SerializationBinder!);
+        _aliases = new TypeAliases(manifest.Value, resolver);
         // The contracts name the converters. Json.NET would search this list for each value.
         _writing.Converters = [];
-        _writing.SerializationBinder = new StateTypeNames(_writing.SerializationBinder!);
         _writing.MaxDepth = MaxDepth;
         // The search for loops takes equal records for the same one. References resolve cycles, and MaxDepth ends the remaining ones.
         _writing.ReferenceLoopHandling = ReferenceLoopHandling.Serialize;
         _writing.EqualityComparer = ReferenceEqualityComparer.Instance;
-        _reading = new JsonSerializerSettings(_writing) { ContractResolver = new ReadingContracts(_model) };
+        _reading = new(_writing) { ContractResolver = new ReadingContracts(_model, runsCallbacks: true) };
+        _readingWithoutCallbacks = new(_writing) { ContractResolver = new ReadingContracts(_model, runsCallbacks: false) };
         _writing.ContractResolver = new WritingContracts(_model);
+        _plain = new PlainTypes(_model, _writing.ContractResolver, _names, _aliases);
     }
 
     /// <inheritdoc/>
     /// <exception cref="StateRefusedException">The state cannot be written, or would be read back differently.</exception>
-    public BinaryData Serialize<T>(T? input)
+    public BinaryData Serialize<T>(T? input) => TryWritePlain(input) ?? WriteAndCheck(input);
+
+    /// <summary>Writes a state that needs no check; returns null for any other.</summary>
+    internal BinaryData? TryWritePlain<T>(T? input) => new PlainWriter(_plain).TryWrite(input, typeof(T));
+
+    /// <summary>Writes any state, reads it back, and compares the two.</summary>
+    /// <exception cref="StateRefusedException">They differ.</exception>
+    internal BinaryData WriteAndCheck<T>(T? input)
     {
         BinaryData json = Write(input, typeof(T));
-        ReadReferences references = new(json.ToMemory(), JsonSerializer.Create(_reading));
-        using StateJsonReader reader = references.Open();
-        try
-        {
-            object? copy = references.Serializer.Deserialize<T>(reader);
-            if (new StateComparison(_model).Compare(input, copy) is not { } difference) return json;
-            throw new StateRefusedException($"{NameOf(typeof(T), difference.Path)} {difference.Problem}.");
-        }
-        catch (Exception e) when (e is not (StateRefusedException or OutOfMemoryException))
-        {
-            throw new StateRefusedException($"{NameOf(typeof(T), MembersOf(reader.Path))} could not be read back. {CauseOf(e)}");
-        }
+        StateComparison comparison = new(_model);
+        if (Check(input, json, _reading, comparison) is not { } problem) return json;
+
+        // [OnDeserialized] may change a value on purpose, as in a migration. The record is right if the value was equal before.
+        if (comparison.MetCallback && Check(input, json, _readingWithoutCallbacks, new(_model)) is null) return json;
+        throw new StateRefusedException(problem);
     }
 
     /// <inheritdoc/>
     public T? Deserialize<T>(BinaryData input)
     {
-        if (IsBinary(input.ToMemory().Span)) return _binary.Deserialize<T>(input.ToMemory());
-        ReadReferences references = new(input.ToMemory(), JsonSerializer.Create(_reading));
+        if (IsBinary(input.ToMemory().Span)) return _model.Binary.Deserialize<T>(input.ToMemory());
+        ReadTypes types = new(_names, _aliases, _model, input.ToMemory(), typeof(T));
+        try
+        {
+            return Read<T>(input, types);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && types.Missing is { } name)
+        {
+            throw new JsonSerializationException($"The stored {NameOf(typeof(T))} has a value of the type {name}, which this application "
+                + $"lacks. If the type was moved or renamed, add [Alias(\"{name}\")] to it, after any alias that it has.", e);
+        }
+    }
+
+    private T? Read<T>(BinaryData json, ReadTypes types)
+    {
+        ReadReferences references = Prepare(json, _reading, types);
         using StateJsonReader reader = references.Open();
         try
         {
@@ -74,8 +97,31 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
         catch (Exception e) when (e is not OutOfMemoryException && references.IsOfOrleans)
         {
             // Nobody has checked this record. It may have unreadable content in a member that Orleans' serializer skips.
-            return (T?)_orleans.Deserialize(typeof(T), input.ToString());
+            return JsonConvert.DeserializeObject<T>(json.ToString(), new JsonSerializerSettings(_orleans) { SerializationBinder = types });
         }
+    }
+
+    /// <returns>Null if the JSON is read as the state; otherwise the member and the reason.</returns>
+    private string? Check<T>(T? state, BinaryData json, JsonSerializerSettings settings, StateComparison comparison)
+    {
+        ReadReferences references = Prepare(json, settings, new(_names, _aliases, _model, json.ToMemory(), typeof(T)));
+        using StateJsonReader reader = references.Open();
+        try
+        {
+            Difference? difference = comparison.Compare(state, references.Serializer.Deserialize<T>(reader));
+            return difference is null ? null : $"{NameOf(typeof(T), difference.Path)} {difference.Problem}.";
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return $"{NameOf(typeof(T), MembersOf(reader.Path))} could not be read back. {CauseOf(e)}";
+        }
+    }
+
+    private static ReadReferences Prepare(BinaryData json, JsonSerializerSettings settings, ReadTypes types)
+    {
+        JsonSerializer serializer = JsonSerializer.Create(settings);
+        serializer.SerializationBinder = types;
+        return new(json.ToMemory(), serializer);
     }
 
     // Orleans' binary format begins with the header of field 0, whose lowest three bits are zero. Only a space, 0 and 8 begin both
@@ -86,7 +132,8 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     private BinaryData Write(object? state, Type type)
     {
         JsonSerializer serializer = JsonSerializer.Create(_writing);
-        serializer.ReferenceResolver = new WrittenReferences(_model);
+        WrittenTypes types = new(_names, _aliases, _model);
+        (serializer.ReferenceResolver, serializer.SerializationBinder) = (new WrittenReferences(_model), types);
 #pragma warning disable SYSLIB0050 // Json.NET passes nothing else to the callbacks of a contract.
         serializer.Context = new StreamingContext(default, serializer.ReferenceResolver);
 #pragma warning restore SYSLIB0050
@@ -103,11 +150,13 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
             throw new StateRefusedException($"{NameOf(type, path)} cannot be converted to JSON. {CauseOf(e)}");
         }
 
-        return new BinaryData(text.ToString());
+        return new BinaryData(types.AddAliases(text.ToString()));
     }
 
+    private static string NameOf(Type state) => state.Name.Split('`')[0];
+
     private static string NameOf(Type state, string path) =>
-        $"The {(path.Length == 0 ? "state" : "member")} {state.Name.Split('`')[0]}{(path.Length > 200 ? path[..200] + "…" : path)}";
+        $"The {(path.Length == 0 ? "state" : "member")} {NameOf(state)}{(path.Length > 200 ? path[..200] + "…" : path)}";
 
     // "#items.$values[2].$type" becomes ".items[2]".
     private static string MembersOf(string path) => path.Length == 0 ? "" : ("." + path)
@@ -142,20 +191,5 @@ internal sealed class StateJsonWriter(TextWriter text) : JsonTextWriter(text)
     {
         if (Top < StateJsonSerializer.MaxDepth) return;
         throw new JsonWriterException($"It has more than {StateJsonSerializer.MaxDepth} levels of nested objects and lists.");
-    }
-}
-
-/// <summary>Leaves the text of a <c>$value</c> as it is, because the <c>$type</c> before it says whether it is a date.</summary>
-internal sealed class StateJsonReader(TextReader text) : JsonTextReader(text)
-{
-    /// <inheritdoc/>
-    public override bool Read()
-    {
-        if (TokenType != JsonToken.PropertyName || Value is not "$value") return base.Read();
-        DateParseHandling dates = DateParseHandling;
-        DateParseHandling = DateParseHandling.None;
-        bool hasToken = base.Read();
-        DateParseHandling = dates;
-        return hasToken;
     }
 }

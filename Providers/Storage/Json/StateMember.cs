@@ -55,7 +55,7 @@ internal sealed class StateMember(MemberInfo info, JsonProperty original)
         ? RuntimeHelpers.GetUninitializedObject(type)
         : null;
 
-    /// <summary>Whether Orleans' serializer does not know the member: it has an <c>[Id]</c>, and is not public.</summary>
+    /// <summary>Whether Orleans' serializer does not know the member: it has an id, but is not public or no data member.</summary>
     public bool IsHidden { get; init; }
 
     /// <summary>
@@ -72,6 +72,9 @@ internal sealed class StateMember(MemberInfo info, JsonProperty original)
 
     /// <summary>Whether a parameter of the type's constructor has its name.</summary>
     public bool IsParameter { get; init; }
+
+    /// <summary>Whether it is one of the <see cref="OrleansMembers"/>, and so is stored even if not <see cref="IsWritten"/>.</summary>
+    public bool IsKept { get; init; }
 
     /// <summary>Whether its value must be the same after it was written and read.</summary>
     public bool IsCompared { get; init; }
@@ -91,7 +94,17 @@ internal sealed class StateMember(MemberInfo info, JsonProperty original)
     /// <summary>Reads its value.</summary>
     public object? Get(object target) => original.ValueProvider!.GetValue(target);
 
-    /// <summary>Whether the application's own <c>ShouldSerialize…</c> or <c>…Specified</c> lets it be written.</summary>
+    /// <summary>Whether the application's own <c>ShouldSerialize…</c> or <c>…Specified</c> lets Json.NET write it.</summary>
     public bool IsWritten(object target) =>
         original.ShouldSerialize?.Invoke(target) != false && original.GetIsSpecified?.Invoke(target) != false;
+}
+
+/// <summary>Reads a member, and sets it by a function.</summary>
+internal sealed class MemberAccess(StateMember member, Action<object, object?> set) : IValueProvider
+{
+    /// <inheritdoc/>
+    public object? GetValue(object target) => member.Get(target);
+
+    /// <inheritdoc/>
+    public void SetValue(object target, object? value) => set(target, value);
 }

@@ -2,17 +2,22 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
+using Orleans.Serialization;
 
 namespace Quorleans.Providers.Storage.Json;
 
 /// <summary>Describes the types of states. Its contracts are Json.NET's default ones, which Orleans' serializer uses.</summary>
 /// <param name="converters">Orleans' converters.</param>
-internal sealed class StateModel(JsonConverter[] converters) : DefaultContractResolver
+/// <param name="binary">Orleans' serializer for calls. It is the reference for the members that are state.</param>
+internal sealed class StateModel(JsonConverter[] converters, Serializer binary) : DefaultContractResolver
 {
     private readonly ConcurrentDictionary<JsonProperty, MemberInfo> _sources = [];
     private readonly ConcurrentDictionary<Type, StateMember[]> _members = [];
     private readonly ConcurrentDictionary<Type, CollectionShape?> _collections = [];
     private readonly ConcurrentDictionary<Type, ComparisonPlan> _plans = [];
+
+    /// <summary>Orleans' serializer for calls.</summary>
+    public Serializer Binary => binary;
 
     /// <summary>Whether a type belongs to .NET.</summary>
     public static bool IsFramework(Type type) =>
@@ -40,6 +45,24 @@ internal sealed class StateModel(JsonConverter[] converters) : DefaultContractRe
     public StateMember[] MembersOf(Type type) =>
         _members.GetOrAdd(Nullable.GetUnderlyingType(type) ?? type, static (type, model) => model.FindMembers(type), this);
 
+    /// <summary>Whether the application has excluded a member, with <c>[JsonIgnore]</c> or <c>[NonSerialized]</c>.</summary>
+    public bool IsExcluded(MemberInfo member) =>
+        base.CreateProperty(member, MemberSerialization.Fields).Ignored && !OrleansMembers.IsOnlyNoDataMember(member);
+
+    /// <summary>Whether <see cref="Binary"/> has a codec for a type.</summary>
+    public bool CanOrleansSerialize(Type type)
+    {
+        try
+        {
+            return binary.CanSerialize(type);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The codec of a member or a base class is missing.
+            return false;
+        }
+    }
+
     /// <inheritdoc/>
     protected override JsonProperty CreateProperty(MemberInfo member, MemberSerialization memberSerialization)
     {
@@ -51,7 +74,7 @@ internal sealed class StateModel(JsonConverter[] converters) : DefaultContractRe
     private StateMember[] FindMembers(Type type)
     {
         JsonObjectContract contract = (JsonObjectContract)ResolveContract(type);
-        List<MemberInfo> ids = MemberReflection.WithId(type);
+        List<MemberInfo> ids = OrleansMembers.Of(type);
         (JsonProperty Property, MemberInfo Info, FieldInfo? Field)[] known = [.. contract.Properties.Select(property =>
         {
             MemberInfo info = _sources[property];
@@ -65,7 +88,7 @@ internal sealed class StateModel(JsonConverter[] converters) : DefaultContractRe
         List<StateMember> members = [];
         foreach ((JsonProperty property, MemberInfo info, FieldInfo? field) in known)
         {
-            if (property.Ignored) unnamed.RemoveAll(id => id.IsSame(info) || (id.IsSame(field) && id.IsGenerated()));
+            if (property.Ignored && IsExcluded(info)) unnamed.RemoveAll(id => id.IsSame(info) || (id.IsSame(field) && id.IsGenerated()));
             if (property.Ignored || !property.Readable) continue;
             bool isTaken = !property.Writable && taken.Exists(other => other.IsSame(field));
             StateMember member = Describe(contract, property, info, isTaken ? null : field, ids);
@@ -74,14 +97,21 @@ internal sealed class StateModel(JsonConverter[] converters) : DefaultContractRe
             if (field is not null) taken.Add(field);
             member.HiddenNames.Add(HiddenName(info, ids));
             if (unnamed.Find(id => id.IsSame(field) && !id.IsSame(info)) is { } backing) member.HiddenNames.Add(HiddenName(backing, ids));
-            unnamed.RemoveAll(id => id.IsSame(info) || id.IsSame(field));
+            unnamed.RemoveAll(id => IsHeldBy(id, info, field));
         }
 
-        // With the other modes, the application has listed the members.
-        if (contract.MemberSerialization == MemberSerialization.OptOut) members.AddRange(DescribeHidden(unnamed, ids));
+        members.AddRange(DescribeHidden(unnamed, ids));
         InitialValues.Find(type, contract, members);
         return [.. members];
     }
+
+    private static bool IsHeldBy(MemberInfo id, MemberInfo info, FieldInfo? field) =>
+        id.IsSame(info) || id.IsSame(field) || (info is FieldInfo && info.IsSame(MemberReflection.FieldOf(id)));
+
+    // A converter of a number or a time may round it on purpose.
+    private static bool HasIdsWithin(Type type) => type.HasElementType
+        ? HasIdsWithin(type.GetElementType()!)
+        : OrleansMembers.Of(type).Count > 0 || type.GenericTypeArguments.Any(HasIdsWithin);
 
     private StateMember Describe(
         JsonObjectContract contract, JsonProperty property, MemberInfo info, FieldInfo? field, List<MemberInfo> ids)
@@ -91,36 +121,40 @@ internal sealed class StateModel(JsonConverter[] converters) : DefaultContractRe
         bool isParameter = HasParameters(contract) && (contract.CreatorParameters.GetClosestMatchProperty(property.PropertyName!)
             ?? contract.CreatorParameters.GetClosestMatchProperty(info.Name)) is not null;
 
-        // In a class with ids, they say which members are state. In another class, all automatic properties and public fields are.
-        bool usesIds = ids.Exists(id => id.DeclaringType == info.DeclaringType);
+        // In a class with ids, they say which members are state. In another class, all automatic or settable members are.
+        bool usesIds = ids.Exists(id => id.DeclaringType == info.DeclaringType && OrleansMembers.HasId(id));
+        bool isKept = ids.Exists(id => IsHeldBy(id, info, field));
         bool isAutomatic = field is not null && (hasSetter || field.IsGenerated() || info is FieldInfo);
-        bool isState = ids.Exists(id => id.IsSame(info) || id.IsSame(field))
-            || (field is not null && isParameter)
-            || (isAutomatic && !usesIds && !IsFramework(info.DeclaringType!));
+        bool isState = isKept || (field is not null && isParameter)
+            || ((isAutomatic || property.Writable) && !usesIds && !IsFramework(info.DeclaringType!));
         bool isStored = property.Writable || (isState && setter is not null);
         return new StateMember(info, property)
         {
             Role = isStored ? MemberRole.Stored : isParameter ? MemberRole.Parameter : MemberRole.Derived,
             Setter = setter,
             IsParameter = isParameter,
-            IsCompared = isStored && isState && property is { Converter: null, ItemConverter: null },
+            IsKept = isKept,
+            IsCompared = isStored && isState
+                && (property is { Converter: null, ItemConverter: null } || HasIdsWithin(property.PropertyType!)),
         };
     }
 
     private IEnumerable<StateMember> DescribeHidden(List<MemberInfo> hidden, List<MemberInfo> ids)
     {
-        foreach (MemberInfo info in hidden)
+        // A property and its override may both have an id.
+        foreach (MemberInfo info in hidden.Where(one => hidden.Find(one.IsSame) == one))
         {
             JsonProperty property = CreateProperty(info, MemberSerialization.Fields);
             MemberInfo? target = info is PropertyInfo { SetMethod: not null } ? info : MemberReflection.FieldOf(info);
-            if (property.Ignored || target is null) continue;
+            if (IsExcluded(info) || target is null) continue;
             yield return new StateMember(info, property)
             {
                 IsHidden = true,
                 HiddenNames = { HiddenName(info, ids) },
                 Role = MemberRole.Stored,
                 Setter = CreateMemberValueProvider(target),
-                IsCompared = property.Converter is null,
+                IsKept = true,
+                IsCompared = property.Converter is null || HasIdsWithin(property.PropertyType!),
             };
         }
     }

@@ -8,8 +8,9 @@ namespace Quorleans.Providers.Storage.Json;
 /// <summary>The texts of <c>$type</c>. Orleans' binder decides which types are allowed, once for each name.</summary>
 internal sealed partial class StateTypeNames(ISerializationBinder orleans) : ISerializationBinder
 {
-    // The beginning of the names of the classes that the compiler generates for collection expressions.
-    private const string CollectionExpression = "<>z__";
+    /// <summary>The beginning of the names of the classes that the compiler generates for collection expressions.</summary>
+    public const string CollectionExpression = "<>z__";
+
     private static readonly ConcurrentDictionary<Type, Type> Substitutes = [];
     private readonly ConcurrentDictionary<(string?, string), Type> _types = [];
     private readonly ConcurrentDictionary<Type, string> _names = [];
@@ -34,11 +35,11 @@ internal sealed partial class StateTypeNames(ISerializationBinder orleans) : ISe
     public string Format(Type type) =>
         _names.GetOrAdd(type, static type => AssemblyDetails().Replace(Substitute(type).AssemblyQualifiedName!, ""));
 
-    /// <summary>The type of a text.</summary>
-    public Type Parse(string name)
+    /// <summary>The two parts of a text, as Json.NET passes them to a binder.</summary>
+    public static (string? Assembly, string Type) Split(string name)
     {
         int comma = name.IndexOf(',', name.LastIndexOf(']') + 1);
-        return comma < 0 ? BindToType(null, name) : BindToType(name[(comma + 1)..].Trim(), name[..comma]);
+        return comma < 0 ? (null, name) : (name[(comma + 1)..].Trim(), name[..comma]);
     }
 
     /// <inheritdoc/>

@@ -41,7 +41,7 @@ internal sealed class ValueWriter(Type declared, Visibility visibility, JsonConv
         // Json.NET has this form for byte arrays, and reads it for all primitive types.
         writer.WriteStartObject();
         writer.WritePropertyName("$type");
-        writer.WriteValue(((StateTypeNames)serializer.SerializationBinder).Format(value.GetType()));
+        writer.WriteValue(((WrittenTypes)serializer.SerializationBinder).Format(value.GetType()));
         writer.WritePropertyName("$value");
         writer.WriteValue(value is decimal or float or double ? Convert.ToString(value, CultureInfo.InvariantCulture) : value);
         writer.WriteEndObject();

@@ -45,7 +45,7 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
         {
             if (member.IsHidden)
             {
-                hidden.Add(Hidden(member));
+                hidden.Add(Hidden(member, null));
                 continue;
             }
 
@@ -53,8 +53,12 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
             if (member.Role is MemberRole.Derived or MemberRole.Filled) derived.Add(property);
             if (member.Role != MemberRole.Stored) continue;
             AdaptStored(property, member);
-            if (!WritesDefault(contract, member)) hidden.Add(DefaultMark(member));
-            else (property.NullValueHandling, property.DefaultValueHandling) = (NullValueHandling.Include, DefaultValueHandling.Include);
+            bool writesDefault = WritesDefault(contract, member);
+            if (writesDefault)
+                (property.NullValueHandling, property.DefaultValueHandling) = (NullValueHandling.Include, DefaultValueHandling.Include);
+            if (member is { IsKept: true, Original: not { ShouldSerialize: null, GetIsSpecified: null } })
+                hidden.Add(Hidden(member, target => !member.IsWritten(target) || (!writesDefault && HasDefault(member, target))));
+            else if (!writesDefault) hidden.Add(DefaultMark(member));
         }
 
         // An object is defined where it occurs first. That must not be a member that the reader skips.
@@ -85,16 +89,18 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
     private static JsonProperty DefaultMark(StateMember member)
     {
         JsonProperty mark = NewProperty(member, typeof(object), static _ => null);
-        mark.ShouldSerialize = target => member.IsWritten(target) && Equals(member.Get(target), member.Default);
+        mark.ShouldSerialize = target => member.IsWritten(target) && HasDefault(member, target);
         return mark;
     }
 
-    private JsonProperty Hidden(StateMember member)
+    private static bool HasDefault(StateMember member, object target) => Equals(member.Get(target), member.Default);
+
+    private JsonProperty Hidden(StateMember member, Predicate<object>? isWritten)
     {
         bool isStruct = member.Default is not null && model.ResolveContract(member.Type) is not JsonPrimitiveContract;
         JsonProperty property = NewProperty(
             member, member.Type, target => member.Get(target) is { } value && !(isStruct && value.Equals(member.Default)) ? value : null);
-        property.ShouldSerialize = member.IsWritten;
+        property.ShouldSerialize = isWritten;
         property.Converter = new ValueWriter(member.Type, Visibility.Hidden, member.Original.Converter);
         return property;
     }

@@ -13,6 +13,7 @@ internal sealed partial class QueueCache
     private readonly HashSet<StreamCursor> _busy = [];
     private readonly Dictionary<Guid, (long Needed, long EndedAt, TimeSpan Linger)> _handshakes = [];
     private readonly Dictionary<StreamId, long> _orphans = [];
+    private readonly HashSet<KeptPosition> _kept = [];
     private long _registered;
     private CancellationToken _stopping;
 
@@ -24,7 +25,7 @@ internal sealed partial class QueueCache
     {
         get
         {
-            lock (Lock) return _marks.Delivered != _marks.Read || _busy.Count > 0 || _handshakes.Count > 0;
+            lock (Lock) return _marks.Delivered != _marks.Read || _busy.Count > 0 || _handshakes.Count > 0 || _kept.Count > 0;
         }
     }
 
@@ -46,6 +47,20 @@ internal sealed partial class QueueCache
             _stopping = stopping;
             if (!IsStopping) _registered = Read;
         }
+    }
+
+    /// <summary>Keeps the records from a sequence number on undelivered, for a subscriber that the agent does not have yet.</summary>
+    public KeptPosition Keep(long sequence)
+    {
+        KeptPosition kept = new() { Sequence = sequence };
+        lock (Lock) _kept.Add(kept);
+        return kept;
+    }
+
+    /// <summary>Ends <see cref="Keep"/>.</summary>
+    public void Release(KeptPosition kept)
+    {
+        lock (Lock) _kept.Remove(kept);
     }
 
     /// <summary>Keeps the position for a new subscriber, which has no cursor until it has told its own position.</summary>
@@ -79,6 +94,7 @@ internal sealed partial class QueueCache
             long needed = _registered + 1;
             _busy.RemoveWhere(static cursor => cursor.Needed == long.MaxValue);
             foreach (StreamCursor cursor in _busy) needed = Math.Min(needed, cursor.Needed);
+            foreach (KeptPosition kept in _kept) needed = Math.Min(needed, kept.Sequence);
             foreach (long orphan in _orphans.Values) needed = Math.Min(needed, orphan);
             foreach ((Guid subscription, (long first, long endedAt, TimeSpan linger)) in _handshakes)
             {
@@ -128,5 +144,12 @@ internal sealed partial class QueueCache
 
         _orphans.Clear();
         return announcements;
+    }
+
+    /// <summary>A position that the delivered one does not pass.</summary>
+    internal sealed class KeptPosition
+    {
+        /// <summary>The first sequence number that is needed. It goes back if the queue does.</summary>
+        public long Sequence { get; set; }
     }
 }

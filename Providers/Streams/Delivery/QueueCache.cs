@@ -1,15 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
-using Orleans.Serialization;
 using Orleans.Streams;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Streams.Delivery;
 
 /// <summary>The recent records of a queue and the cursors of its subscriptions. It does not use the store.</summary>
-/// <param name="serializer">Deserializes events.</param>
+/// <param name="reader">Deserializes events.</param>
 /// <param name="time">The clock.</param>
 /// <param name="work">Set when the receiver has work.</param>
-internal sealed partial class QueueCache(Serializer serializer, TimeProvider time, Signal work) : IQueueCache
+internal sealed partial class QueueCache(EventReader reader, TimeProvider time, Signal work) : IQueueCache
 {
     /// <summary>The bytes of recent records, and the bytes of records in cursors at which the receiver stops reading.</summary>
     public const int RecentBytes = 2 << 20, ReadyBytes = 4 << 20;
@@ -21,7 +20,7 @@ internal sealed partial class QueueCache(Serializer serializer, TimeProvider tim
     private readonly Dictionary<StreamId, List<StreamCursor>> _cursors = [];
     private readonly List<StreamRecord> _recent = [];
     private readonly HashSet<StreamCursor> _fetches = [];
-    private readonly HashSet<StreamId> _wakes = [];
+    private readonly HashSet<StreamId> _wakes = [], _announced = [];
     private ReadMarks _marks = new(default);
     private long _recentBytes, _recentAfter, _readyBytes;
     private long? _recovery;
@@ -30,7 +29,7 @@ internal sealed partial class QueueCache(Serializer serializer, TimeProvider tim
     public Lock Lock { get; } = new();
 
     /// <summary>Deserializes events.</summary>
-    public Serializer Serializer => serializer;
+    public EventReader Reader => reader;
 
     /// <summary>Whether the agent takes one record from a cursor for each delivery, as it does by default.</summary>
     public bool DeliversSingly { get; init; } = true;
@@ -51,6 +50,7 @@ internal sealed partial class QueueCache(Serializer serializer, TimeProvider tim
         {
             _recent.Clear();
             (_marks, _recentBytes, _recentAfter, _registered) = (new ReadMarks(delivered), 0, delivered.Sequence, delivered.Sequence);
+            foreach (KeptPosition kept in _kept) kept.Sequence = Math.Min(kept.Sequence, delivered.Sequence + 1);
             foreach (StreamCursor cursor in _cursors.Values.SelectMany(static cursors => cursors))
             {
                 cursor.Rewind(delivered.Sequence + 1);
@@ -176,8 +176,27 @@ internal sealed partial class QueueCache(Serializer serializer, TimeProvider tim
         {
             // The agent registers a stream from its first announcement.
             announcements.InsertRange(0, TakeOrphans());
-            announcements.AddRange(_wakes.Where(_cursors.ContainsKey).Select(stream => new Announcement(stream, Read + 1)));
+            _announced.UnionWith(_wakes.Where(_cursors.ContainsKey));
+            announcements.AddRange(_announced.Select(stream => new Announcement(stream, Read + 1)));
             _wakes.Clear();
+            _announced.Clear();
+        }
+    }
+
+    /// <summary>Makes the agent register a stream that it has dropped.</summary>
+    public void Announce(StreamId stream)
+    {
+        lock (Lock) _announced.Add(stream);
+        work.Set();
+    }
+
+    /// <summary>The sequence number from which the agent is registering a stream. It keeps a cursor there meanwhile.</summary>
+    public long FirstOf(StreamId stream)
+    {
+        lock (Lock)
+        {
+            IEnumerable<StreamCursor> unused = _cursors.GetValueOrDefault(stream)?.Where(static cursor => !cursor.HasMoved) ?? [];
+            return unused.Min(static cursor => (long?)cursor.Next) ?? _marks.Delivered.Sequence + 1;
         }
     }
 

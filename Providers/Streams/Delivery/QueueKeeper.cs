@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Quorleans.Clerk;
 using Quorleans.Providers.Streams.Queues;
 
@@ -9,12 +10,11 @@ namespace Quorleans.Providers.Streams.Delivery;
 /// <param name="time">The clock.</param>
 internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProvider time)
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-    private readonly Signal _changed = new(time);
     private readonly Lock _lock = new();
     private QueuePosition _delivered;
     private long _needed, _saved, _epoch;
-    private int _starts;
+    private int _starts, _seenStarts;
+    private volatile BackgroundLoop? _loop;
 
     /// <summary>Begins at the position that is in the store.</summary>
     /// <param name="stored">The position.</param>
@@ -22,7 +22,7 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
     public void Start(QueuePosition stored, long epoch)
     {
         lock (_lock) (_delivered, _needed, _saved, _epoch, _starts) = (stored, stored.Sequence + 1, stored.Sequence, epoch, _starts + 1);
-        _changed.Set();
+        _loop?.Wake();
     }
 
     /// <summary>Leaves the queue to a restore. The store would refuse each write.</summary>
@@ -37,7 +37,7 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
             (_delivered, _needed) = progress;
         }
 
-        _changed.Set();
+        _loop?.Wake();
     }
 
     /// <summary>Stores the reported position if it is new.</summary>
@@ -60,48 +60,39 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
     }
 
     /// <summary>Works until it is cancelled.</summary>
-    /// <param name="failed">Gets each error. The work is repeated.</param>
+    /// <param name="provider">The name of the queue's provider.</param>
+    /// <param name="failed">Logs an error. The work is repeated.</param>
+    /// <param name="loops">The host's loops, or null.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public async Task RunAsync(Action<Exception> failed, CancellationToken cancellationToken)
+    public Task RunAsync(string provider, Action<Exception> failed, BackgroundLoops? loops, CancellationToken cancellationToken)
     {
-        for (int starts = 0; !cancellationToken.IsCancellationRequested;)
-        {
-            try
-            {
-                QueuePosition delivered;
-                long epoch;
-                lock (_lock)
-                {
-                    if (starts != _starts) trimmer.Forget();
-                    (delivered, epoch, starts) = (_delivered, _epoch, _starts);
-                }
-
-                bool isSaved = await TrySaveAsync(failed, cancellationToken).ConfigureAwait(false);
-                long needed = Volatile.Read(ref _needed);
-                TimeSpan pause = await trimmer.TrimAsync(delivered, needed, epoch, cancellationToken).ConfigureAwait(false);
-                if (isSaved) await _changed.WaitAsync(pause, cancellationToken).ConfigureAwait(false);
-                else if (pause != TimeSpan.Zero) await Task.Delay(RetryPause, time, cancellationToken).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                if (!cancellationToken.IsCancellationRequested) failed(e);
-                await Task.Delay(RetryPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
+        _loop = new($"the upkeep of queue {queue.Number} of '{provider}'", StepAsync, time, NullLogger.Instance) { LogError = failed };
+        return _loop.RunAsync(loops, cancellationToken);
     }
 
-    // A store that is full of delivered records gets room only from the trimmer.
-    private async Task<bool> TrySaveAsync(Action<Exception> failed, CancellationToken cancellationToken)
+    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
+        QueuePosition delivered;
+        long epoch;
+        lock (_lock)
+        {
+            if (_seenStarts != _starts) trimmer.Forget();
+            (delivered, epoch, _seenStarts) = (_delivered, _epoch, _starts);
+        }
+
         try
         {
             await SaveAsync(cancellationToken).ConfigureAwait(false);
-            return true;
         }
         catch (ClerkException e) when (QueueLog.IsFull(e))
         {
-            failed(e);
-            return false;
+            // A store that is full of delivered records gets room only from the trimmer.
+            if (await TrimAsync().ConfigureAwait(false) != TimeSpan.Zero) throw;
+            return TimeSpan.Zero;
         }
+
+        return await TrimAsync().ConfigureAwait(false);
+
+        Task<TimeSpan> TrimAsync() => trimmer.TrimAsync(delivered, Volatile.Read(ref _needed), epoch, cancellationToken);
     }
 }

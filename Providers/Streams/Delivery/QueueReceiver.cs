@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Quorleans.Providers.Streams.Delivery;
 
@@ -13,10 +14,9 @@ namespace Quorleans.Providers.Streams.Delivery;
 /// </remarks>
 internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
 {
-    private const int MostFetches = 16;
+    private const int MostFetches = 16, BusyRecords = 4, PausePerRead = 8;
 
-    // The agent drops inactive streams only between two calls.
-    private static readonly TimeSpan LongestCall = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WakeInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(100), LongestStall = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1), LogInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LastSaveTimeout = TimeSpan.FromSeconds(2);
@@ -31,6 +31,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private readonly ILogger _logger;
     private Task _background = Task.CompletedTask;
     private QueueHead? _head;
+    private TimeSpan _pause;
 
     // The stored position is read again while these differ.
     private int _resets = 1, _loaded;
@@ -38,11 +39,10 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private long? _fullSince, _loggedAt;
 
     /// <summary>Creates the receiver of a queue.</summary>
-    public QueueReceiver(StreamStore store, int queue, QuorleansStreamOptions options, Func<Signal, QueueCache> cache, ILogger logger)
+    public QueueReceiver(StreamStore store, int queue, QuorleansStreamOptions options, Signal work, ILogger logger)
     {
-        (_store, _queue, _time, _logger, _work) = (store, store.Queues[queue], store.Time, logger, new Signal(store.Time));
+        (_store, _queue, _time, _logger, _work) = (store, store.Queues[queue], store.Time, logger, work);
         _keeper = new QueueKeeper(_queue, new QueueTrimmer(_queue, options.RetentionTime, options.RetentionBytesPerQueue, _time), _time);
-        Cache = cache(_work);
     }
 
     /// <summary>The receivers that run in this process.</summary>
@@ -52,13 +52,25 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     public required string Provider { get; init; }
 
     /// <summary>The pulling agent.</summary>
-    public IGrainContext? Agent { get; init; }
+    public required IGrainContext Agent { get; init; }
+
+    /// <summary>Finds the subscribers for the agent.</summary>
+    public required StreamRegistrar Registrar { get; init; }
+
+    /// <summary>The time without events after which the agent drops a stream.</summary>
+    public required TimeSpan InactivityPeriod { get; init; }
+
+    /// <summary>The silo's loops; null in a silo with a separate store.</summary>
+    public BackgroundLoops? Loops { get; init; }
+
+    /// <summary>Moves the events of the queue's outbox into it.</summary>
+    public required OutboxRelay Relay { get; init; }
 
     /// <summary>The queue's number.</summary>
     public int Queue => _queue.Number;
 
     /// <summary>The agent's cache.</summary>
-    public QueueCache Cache { get; }
+    public required QueueCache Cache { get; init; }
 
     /// <summary>The events and bytes from the oldest undelivered event on, and that event's age.</summary>
     public (long Events, long Bytes, TimeSpan Lag) Backlog
@@ -83,10 +95,14 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     /// <inheritdoc/>
     public Task Initialize(TimeSpan timeout)
     {
-        if (Agent is not null) ByAgent[Agent] = this;
+        ByAgent[Agent] = this;
         StreamMetrics.Publish();
         _wokenAt = _time.GetTimestamp();
-        _background = Task.WhenAll(Task.Run(() => WatchAsync(_stop.Token)), Task.Run(() => _keeper.RunAsync(Report, _stop.Token)));
+        // A watch that works never ends, so the host would take an earlier failure for a lasting one.
+        BackgroundLoop watch = new($"the watch of queue {Queue} of '{Provider}'", WatchAsync, _time, _logger) { LogError = Report };
+        _background = Task.WhenAll(
+            watch.RunAsync(host: null, _stop.Token), _keeper.RunAsync(Provider, Report, Loops, _stop.Token),
+            Relay.RunAsync(Loops, _stop.Token));
         return Task.CompletedTask;
     }
 
@@ -97,26 +113,30 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     public async Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount, CancellationToken cancellationToken)
     {
         Cache.Resume(cancellationToken);
+        await PauseAsync(_pause, cancellationToken);
+        _pause = TimeSpan.Zero;
         List<IBatchContainer> found = [];
-        for (long start = _time.GetTimestamp(); _time.GetElapsedTime(start) < LongestCall;)
+        // The agent looks for inactive streams ten times in each period, but only between two calls.
+        TimeSpan longestCall = TimeSpan.FromTicks(Math.Clamp(InactivityPeriod.Ticks / 10, ProgressInterval.Ticks, WakeInterval.Ticks));
+        for (long start = _time.GetTimestamp(); _time.GetElapsedTime(start) < longestCall;)
         {
             if (cancellationToken.IsCancellationRequested || _stop.IsCancellationRequested) return [];
             try
             {
-                await ReadAsync(found, cancellationToken);
+                Registrar.Update();
+                if (Registrar.IsReady) await ReadAsync(found, cancellationToken);
             }
             catch (Exception e)
             {
                 // After an exception the agent would pause for 10 s or more.
                 if (!cancellationToken.IsCancellationRequested) Report(e);
-                await Task.Delay(RetryPause, _time, cancellationToken)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                await PauseAsync(RetryPause, cancellationToken);
             }
 
-            if (IsDue(ref _wokenAt, LongestCall)) Cache.WakeBusy();
+            if (IsDue(ref _wokenAt, WakeInterval)) Cache.WakeBusy();
             Cache.TakeWakes(found);
             if (found.Count > 0) break;
-            await _work.WaitAsync(Cache.IsBusy ? ProgressInterval : LongestCall, cancellationToken);
+            await _work.WaitAsync(Cache.IsBusy || !Registrar.IsReady ? ProgressInterval : longestCall, cancellationToken);
         }
 
         return found;
@@ -137,27 +157,35 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     public async Task EndFailedRoundAsync(StreamId stream, Guid subscription)
     {
         if (Cache.IsStopping || Cache.FindFailed(stream, subscription) is not { } cursor) return;
-        (StreamRecord[] records, string error) = cursor.EndRound();
-        if (records.Length == 0) return;
+        if (cursor.EndRound() is { } error) await SetAsideAsync(cursor, subscription, error);
+    }
+
+    /// <summary>Sets aside the events that a cursor is delivering, and moves it on.</summary>
+    /// <returns>False if the store has refused.</returns>
+    public async Task<bool> SetAsideAsync(StreamCursor cursor, Guid subscription, string error)
+    {
         string subscriber = cursor.Subscriber.IsDefault ? "" : cursor.Subscriber.ToString();
         try
         {
-            foreach (StreamRecord record in records)
+            foreach (RecordPart part in cursor.Returned)
             {
-                SetAsideRecord failure = new(
-                    record.Sequence, subscription, Shorten(stream.ToString()), Shorten(subscriber), record.Count, record.SentAt,
-                    _time.GetUtcNow(), error);
+                StreamRecord record = part.Record;
                 if (record.Target != Guid.Empty && record.Target != subscription) continue;
-                await _queue.SetAsideAsync(record, failure, _stop.Token);
-                StreamMetrics.SetAside(this, record.Count);
-                LogSetAside(_logger, record.Count, stream, Provider, subscriber, error);
+                SetAsideRecord failure = new(
+                    record.Sequence, subscription, Shorten(cursor.Stream.ToString()), Shorten(subscriber), part.Count, record.SentAt,
+                    _time.GetUtcNow(), Shorten(error));
+                await _queue.SetAsideAsync(part, failure, _stop.Token);
+                StreamMetrics.SetAside(this, part.Count);
+                LogSetAside(_logger, part.Count, cursor.Stream, Provider, subscriber, error);
             }
 
             cursor.Confirm();
+            return true;
         }
         catch (ClerkException e)
         {
             Report(e);
+            return false;
         }
 
         static string Shorten(string text) => text.Length > 1000 ? text[..1000] : text;
@@ -180,7 +208,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     {
         _stop.Cancel();
         _work.Set();
-        if (Agent is not null) ByAgent.TryRemove(KeyValuePair.Create(Agent, this));
+        ByAgent.TryRemove(KeyValuePair.Create(Agent, this));
     }
 
     private async Task ReadAsync(List<IBatchContainer> found, CancellationToken cancellationToken)
@@ -192,10 +220,18 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         if (Cache.PeekFetches(MostFetches) is [_, ..] fetches)
             await Task.WhenAll(fetches.Select(fetch => FetchAsync(fetch.Cursor, fetch.From, cancellationToken)));
         if (Cache.Read >= end.Sequence) return;
+        long start = _time.GetTimestamp();
         List<StreamRecord> records = await _queue.ReadAsync(Cache.Read, end.Sequence, QueueLog.PageRecords, cancellationToken);
         if (records.Count == 0) Cache.Reach(end);
         found.AddRange(records.Select(static record => new Announcement(record.Stream, record.Sequence, record)));
+
+        // Reads are slow when the silos are saturated, and fewer, larger ones leave more CPU to producers. A backlog is read at once.
+        if (records.Count >= BusyRecords && records[^1].Sequence == end.Sequence)
+            _pause = TimeSpan.FromTicks(Math.Min(PausePerRead * _time.GetElapsedTime(start).Ticks, ProgressInterval.Ticks));
     }
+
+    private async Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken) =>
+        await Task.Delay(pause, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // Returns the queue's end; null while the queue does not exist, or is being restored.
     private async ValueTask<QueuePosition?> LoadAsync(CancellationToken cancellationToken)
@@ -238,31 +274,22 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private async Task FetchAsync(StreamCursor cursor, long from, CancellationToken cancellationToken) =>
         Cache.Fill(cursor, await _queue.ReadStreamAsync(cursor.Stream, from - 1, Cache.Read, cancellationToken));
 
-    private async Task WatchAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan> WatchAsync(CancellationToken cancellationToken)
     {
-        while (!cancellationToken.IsCancellationRequested)
+        await foreach (QueueHead head in _queue.WatchAsync(cancellationToken).ConfigureAwait(false))
         {
-            try
+            lock (_lock)
             {
-                await foreach (QueueHead head in _queue.WatchAsync(cancellationToken).ConfigureAwait(false))
-                {
-                    lock (_lock)
-                    {
-                        // The end also goes back when a recovery loses the queue's last records.
-                        if (head.Epoch != _head?.Epoch || head.End.Sequence < _head?.End.Sequence) _resets++;
-                        _head = head;
-                    }
-
-                    _work.Set();
-                }
-            }
-            catch (Exception e)
-            {
-                if (!cancellationToken.IsCancellationRequested) Report(e);
+                // The end also goes back when a recovery loses the queue's last records.
+                if (head.Epoch != _head?.Epoch || head.End.Sequence < _head?.End.Sequence) _resets++;
+                _head = head;
             }
 
-            await Task.Delay(RetryPause, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Relay.Observe(head);
+            _work.Set();
         }
+
+        return RetryPause;
     }
 
     private bool IsDue(ref long last, TimeSpan interval)

@@ -21,10 +21,10 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
     private readonly Queue<StreamRecord> _ready = new();
 
     // Returned to the agent, and not confirmed. After a failure they are returned again.
-    private readonly List<StreamRecord> _open = [];
+    private readonly List<RecordPart> _open = [];
     private int _returned;
     private long _next = next;
-    private bool _isLive, _isInDoubt, _wasEmpty, _pauses, _isDisposed;
+    private bool _isLive, _isInDoubt, _wasEmpty, _pauses, _isSplit, _isDisposed;
     private StreamDelivery? _current, _probe;
     private (long Sequence, int Index) _start;
     private (long Requested, long Resume)? _gap;
@@ -55,7 +55,17 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
     public long ReadyBytes { get; private set; }
 
     /// <summary>The first sequence number that may be undelivered; the largest number if the subscriber has everything.</summary>
-    public long Needed => _open.Count > 0 ? _open[0].Sequence : _ready.Count > 0 ? _ready.Peek().Sequence : _isLive ? long.MaxValue : _next;
+    public long Needed =>
+        _open.Count > 0 ? _open[0].Record.Sequence : _ready.Count > 0 ? _ready.Peek().Sequence : _isLive ? long.MaxValue : _next;
+
+    /// <summary>The events of the current delivery.</summary>
+    public RecordPart[] Returned
+    {
+        get
+        {
+            lock (cache.Lock) return [.. _open.Take(_returned)];
+        }
+    }
 
     /// <summary>Begins at a subscriber's token.</summary>
     /// <remarks>
@@ -66,7 +76,7 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
     public void BeginAt(long sequence, int index)
     {
         _start = (sequence, index);
-        _probe = index > 0 ? new(cache.Serializer, this, sequence, index - 1) : new(cache.Serializer, this, sequence - 1, AfterRecord);
+        _probe = index > 0 ? new(cache.Reader, this, sequence, index - 1) : new(cache.Reader, this, sequence - 1, AfterRecord);
     }
 
     /// <summary>Reports no data once, so that the agent does not compare records with a token that the cursor has not begun at.</summary>
@@ -131,14 +141,24 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
         {
             _open.RemoveRange(0, _returned);
             (_returned, _isInDoubt, _round, _current) = (0, false, null, null);
+            _isSplit &= _open.Count > 0;
         }
     }
 
-    /// <summary>Ends a round of failed attempts.</summary>
-    /// <returns>The records to set aside, and the last error; no records if they are to be delivered again.</returns>
-    public (StreamRecord[] Records, string Error) EndRound()
+    /// <summary>Ends a round of failed attempts. Several events are then delivered in parts, to find those that fail.</summary>
+    /// <returns>The last error, if <see cref="Returned"/> is to be set aside; null if it is to be delivered again.</returns>
+    public string? EndRound()
     {
-        lock (cache.Lock) return (_round?.End() == true ? [.. _open.Take(_returned)] : [], _round?.Error ?? "");
+        lock (cache.Lock)
+        {
+            if (_round?.End() != true) return null;
+            if (Returned.Sum(static part => part.Count) <= 1) return _round.Error;
+            RecordPart[] parts = [.. Returned.SelectMany(static part => part.Split())];
+            _open.RemoveRange(0, _returned);
+            _open.InsertRange(0, parts);
+            (_returned, _isSplit, _round) = (0, true, null);
+            return null;
+        }
     }
 
     /// <inheritdoc/>
@@ -206,17 +226,17 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
 
         if (_probe is { IsUsed: false }) _start.Index++;
         _probe = null;
+        // An agent that collects a batch ends it here.
+        if (_isSplit && _returned > 0) return null;
         while (_returned == _open.Count)
         {
             if (TakeReady() is not { } record) return null;
-            if (FirstIndexOf(record) < record.Count) _open.Add(record);
+            int first = record.Sequence == _start.Sequence ? _start.Index : 0;
+            if (first < record.Count) _open.Add(new RecordPart(record, first, record.Count - first));
         }
 
-        StreamRecord open = _open[_returned++];
-        return new StreamDelivery(cache.Serializer, this, open, FirstIndexOf(open));
+        return new StreamDelivery(cache.Reader, this, _open[_returned++]);
     }
-
-    private int FirstIndexOf(StreamRecord record) => record.Sequence == _start.Sequence ? _start.Index : 0;
 
     private StreamRecord? TakeReady()
     {

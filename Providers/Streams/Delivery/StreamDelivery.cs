@@ -1,5 +1,4 @@
 using Orleans.Providers.Streams.Common;
-using Orleans.Serialization;
 using Orleans.Streams;
 using Quorleans.Providers.Streams.Queues;
 
@@ -11,7 +10,7 @@ namespace Quorleans.Providers.Streams.Delivery;
 internal sealed class StreamDelivery : IBatchContainer
 {
     [NonSerialized]
-    private readonly Serializer _serializer;
+    private readonly EventReader _reader;
 
     [NonSerialized]
     private readonly StreamRecord? _record;
@@ -39,18 +38,18 @@ internal sealed class StreamDelivery : IBatchContainer
 
     /// <summary>Creates an instance for deserialization.</summary>
     [GeneratedActivatorConstructor]
-    public StreamDelivery(Serializer serializer) => _serializer = serializer;
+    public StreamDelivery(EventReader reader) => _reader = reader;
 
-    /// <summary>Creates the delivery of a record, from one of its events on.</summary>
-    public StreamDelivery(Serializer serializer, StreamCursor cursor, StreamRecord record, int firstIndex)
+    /// <summary>Creates the delivery of some events of a record.</summary>
+    public StreamDelivery(EventReader reader, StreamCursor cursor, RecordPart part)
     {
-        (_serializer, _cursor, _record, _events) = (serializer, cursor, record, record.Events);
-        (_stream, _sequence, _firstIndex, _lastIndex) = (record.Stream, record.Sequence, firstIndex, record.Count - 1);
+        (_reader, _cursor, _record, _events) = (reader, cursor, part.Record, part.Record.Events);
+        (_stream, _sequence, _firstIndex, _lastIndex) = (_record.Stream, _record.Sequence, part.First, part.First + part.Count - 1);
     }
 
     /// <summary>Creates a delivery without events.</summary>
-    public StreamDelivery(Serializer serializer, StreamCursor cursor, long sequence, int index) =>
-        (_serializer, _cursor, _stream, _sequence, _lastIndex) = (serializer, cursor, cursor.Stream, sequence, index);
+    public StreamDelivery(EventReader reader, StreamCursor cursor, long sequence, int index) =>
+        (_reader, _cursor, _stream, _sequence, _lastIndex) = (reader, cursor, cursor.Stream, sequence, index);
 
     /// <inheritdoc/>
     public StreamId StreamId => _stream;
@@ -75,12 +74,13 @@ internal sealed class StreamDelivery : IBatchContainer
     {
         _isUsed = true;
         if (_events.IsEmpty) return [];
-        List<object?> all = _serializer.Deserialize<List<object?>>(_events)!;
+        List<object?> all = _reader.ReadEvents(_events, _firstIndex, _lastIndex);
         List<Tuple<T, StreamSequenceToken>> events = new(all.Count);
-        for (int i = _firstIndex; i < all.Count; i++)
+        for (int i = 0; i < all.Count; i++)
         {
             // As in Orleans' own providers, a subscriber gets only the events of its type.
-            if (all[i] is T || (all[i] is null && default(T) is null)) events.Add(new((T)all[i]!, new EventSequenceTokenV2(_sequence, i)));
+            if (all[i] is T || (all[i] is null && default(T) is null))
+                events.Add(new((T)all[i]!, new EventSequenceTokenV2(_sequence, _firstIndex + i)));
         }
 
         return events;
@@ -93,7 +93,7 @@ internal sealed class StreamDelivery : IBatchContainer
         if (_record is not { Context.IsEmpty: false }) return false;
         try
         {
-            RequestContextExtensions.Import(_serializer.Deserialize<Dictionary<string, object>>(_record.Context));
+            RequestContextExtensions.Import(_reader.ReadContext(_record.Context));
             return true;
         }
         catch (Exception e)

@@ -6,6 +6,9 @@ namespace Quorleans.Providers.Streams.Queues;
 /// <param name="IsRestoring">Whether a restore has begun to overwrite the queue, and has not ended.</param>
 internal readonly record struct QueueHead(QueuePosition End, long Epoch, bool IsRestoring)
 {
+    /// <summary>Whether a grain has used the queue's outbox.</summary>
+    public bool HasOutbox { get; init; }
+
     /// <summary>The state of a queue that may be read.</summary>
     public static ReadOnlyMemory<byte> Open { get; } = "open"u8.ToArray();
 

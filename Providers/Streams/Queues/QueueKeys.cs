@@ -22,7 +22,7 @@ internal sealed class QueueKeys
     {
         _beginning = Encoding.ASCII.GetBytes(beginning);
         (Head, Tail, Events, Bytes) = (Of("head/"u8), Of("head/tail"u8), Of("head/events"u8), Of("head/bytes"u8));
-        State = Of("head/state"u8);
+        (State, HasOutbox, Receipts) = (Of("head/state"u8), Of("head/outbox"u8), Of("receipts"u8));
         (Delivered, Trimmed, Records, Failures) = (Of("delivered"u8), Of("trimmed"u8), Of("r/"u8), Of("failure/"u8));
     }
 
@@ -31,6 +31,12 @@ internal sealed class QueueKeys
 
     /// <summary>Whether a restore overwrites the queue: see <see cref="QueueHead"/>.</summary>
     public byte[] State { get; }
+
+    /// <summary>Exists once a grain has used the queue's <see cref="QueueOutbox"/>.</summary>
+    public byte[] HasOutbox { get; }
+
+    /// <summary>The queue's <see cref="Queues.Receipts"/>.</summary>
+    public byte[] Receipts { get; }
 
     /// <summary>The sequence number of the last record.</summary>
     public byte[] Tail { get; }
@@ -53,9 +59,13 @@ internal sealed class QueueKeys
     /// <summary>The prefix of the descriptions of records that are set aside.</summary>
     public byte[] Failures { get; }
 
-    /// <summary>The prefix that a key shares with all keys of its queue; null if it belongs to no queue.</summary>
-    public static string? BeginningOf(ReadOnlySpan<byte> key) =>
-        key.StartsWith("$streams/{"u8) && key.IndexOf("}/"u8) is > 0 and var end ? Encoding.ASCII.GetString(key[..(end + 2)]) : null;
+    /// <summary>The prefix of the keys of the queue that a key, or an entry of its outbox, belongs to; null for any other key.</summary>
+    public static string? BeginningOf(ReadOnlySpan<byte> key)
+    {
+        if (key.StartsWith("$outbox/"u8) && key.IndexOf("/{"u8) is > 8 and var grain)
+            return $"$streams/{{{Encoding.ASCII.GetString(key["$outbox/".Length..grain])}}}/";
+        return key.StartsWith("$streams/{"u8) && key.IndexOf("}/"u8) is > 0 and var end ? Encoding.ASCII.GetString(key[..(end + 2)]) : null;
+    }
 
     /// <summary>The sequence number at the end of the key of a record or an index entry.</summary>
     public static long SequenceOf(ReadOnlySpan<byte> key) => QueuePosition.FromHex(key[^QueuePosition.Digits..]);

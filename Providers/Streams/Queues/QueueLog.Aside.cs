@@ -1,17 +1,34 @@
 using System.Runtime.CompilerServices;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Providers.Streams.Queues;
 
 /// <summary>Records that are set aside. They are copies, so retention does not remove them.</summary>
 internal sealed partial class QueueLog
 {
-    /// <summary>Sets a record aside for one subscription. Repeating it changes only the description.</summary>
-    public Task SetAsideAsync(StreamRecord record, SetAsideRecord failure, CancellationToken cancellationToken) => clerk.TransactAsync(
-        Txn.Of(
-            Do.Put(_keys.Aside(failure.Sequence, failure.Subscription), record.Value),
-            Do.Put(_keys.Failure(failure.Sequence, failure.Subscription), failure.Encode())),
-        cancellationToken);
+    /// <summary>Sets events aside for one subscription. They join those of the same record that are set aside already.</summary>
+    public async Task SetAsideAsync(RecordPart part, SetAsideRecord failure, CancellationToken cancellationToken)
+    {
+        byte[] key = _keys.Aside(failure.Sequence, failure.Subscription);
+        for (bool isDone = false; !isDone;)
+        {
+            GetResult earlier = await clerk.GetAsync(key, cancellationToken).ConfigureAwait(false);
+            StreamRecord copy = part.Copy(earlier.Found ? StreamRecord.Decode(failure.Sequence, earlier.Value.Span) : null);
+            Txn put = Txn.If(When.Version(key, CompareOperator.Equal, earlier.Found ? earlier.Version : 0)).Then(
+                Do.Put(key, copy.Value),
+                Do.Put(_keys.Failure(failure.Sequence, failure.Subscription), (failure with { Events = copy.Count }).Encode()));
+            try
+            {
+                isDone = (await clerk.TransactAsync(put, cancellationToken).ConfigureAwait(false)).Succeeded;
+            }
+            catch (ClerkException e) when (e.Error == ClerkError.ValueTooLarge && copy != part.Record)
+            {
+                // The record has no room for a selection.
+                part = new RecordPart(part.Record, 0, part.Record.Count);
+            }
+        }
+    }
 
     /// <summary>Lists the records that are set aside, in the order in which they were sent.</summary>
     /// <param name="through">The last sequence number.</param>
@@ -32,11 +49,17 @@ internal sealed partial class QueueLog
     /// <returns>False if another process has sent or discarded it.</returns>
     public async Task<bool> ResendAsync(SetAsideRecord failure, bool toAll, CancellationToken cancellationToken)
     {
-        GetResult copy = await clerk.GetAsync(_keys.Aside(failure.Sequence, failure.Subscription), cancellationToken).ConfigureAwait(false);
-        if (!copy.Found) return false;
-        StreamRecord again = StreamRecord.Decode(failure.Sequence, copy.Value.Span)
-            .Resend(toAll ? Guid.Empty : failure.Subscription, time.GetUtcNow());
-        return await AppendAsync([again], failure, cancellationToken).ConfigureAwait(false);
+        byte[] key = _keys.Aside(failure.Sequence, failure.Subscription);
+        while (await clerk.GetAsync(key, cancellationToken).ConfigureAwait(false) is { Found: true } copy)
+        {
+            StreamRecord again = StreamRecord.Decode(failure.Sequence, copy.Value.Span)
+                .Resend(toAll ? Guid.Empty : failure.Subscription, time.GetUtcNow());
+            TransactionCompare[] isUnchanged = [When.Version(key, CompareOperator.Equal, copy.Version)];
+            TransactionStep[] deletions = [Do.Delete(_keys.Failure(failure.Sequence, failure.Subscription)), Do.Delete(key)];
+            if (await AppendAsync([again], isUnchanged, deletions, cancellationToken).ConfigureAwait(false)) return true;
+        }
+
+        return false;
     }
 
     /// <summary>Deletes a record that is set aside.</summary>

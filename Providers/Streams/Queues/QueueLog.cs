@@ -43,13 +43,13 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
     /// <summary>Appends records in one transaction. One call at a time.</summary>
     /// <exception cref="ClerkException">They were not appended, or the outcome is unknown.</exception>
     public Task AppendAsync(IReadOnlyList<StreamRecord> records, CancellationToken cancellationToken) =>
-        AppendAsync(records, null, cancellationToken);
+        AppendAsync(records, [], [], cancellationToken);
 
     /// <summary>Returns the queue's head whenever it changes, from the moment at which the queue exists.</summary>
     public async IAsyncEnumerable<QueueHead> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         IWatch watch = clerk.Watch(new WatchRequest { Prefix = _keys.Head, Start = WatchStart.State, RestartsWhenBehind = true });
-        (long events, long bytes, long epoch, bool isRestoring) = (0, 0, 0, false);
+        (long events, long bytes, long epoch, bool isRestoring, bool hasOutbox) = (0, 0, 0, false, false);
         QueuePosition? end = null;
         await foreach (WatchEvent change in watch.WithCancellation(cancellationToken).ConfigureAwait(false))
         {
@@ -61,7 +61,9 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
             else if (isState) (epoch, isRestoring) = (change.Version, change.Value.Span.SequenceEqual(QueueHead.Restoring.Span));
             else if (change.Key.Span.SequenceEqual(_keys.Events)) events = ParseCount(change.Value.Span);
             else if (change.Key.Span.SequenceEqual(_keys.Bytes)) bytes = ParseCount(change.Value.Span);
-            if ((isTail || isState) && end is { } known) yield return new(known, epoch, isRestoring);
+            bool isOutbox = change.Key.Span.SequenceEqual(_keys.HasOutbox);
+            hasOutbox |= isOutbox;
+            if ((isTail || isState || isOutbox) && end is { } known) yield return new(known, epoch, isRestoring) { HasOutbox = hasOutbox };
         }
     }
 
@@ -125,17 +127,25 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
 
     private static long ParseCount(ReadOnlySpan<byte> value) => value.IsEmpty ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
 
-    // Returns false if the record that is sent again is not set aside.
-    private async Task<bool> AppendAsync(IReadOnlyList<StreamRecord> records, SetAsideRecord? resent, CancellationToken cancellationToken)
+    /// <summary>Appends records and changes other keys, in one transaction. One call at a time.</summary>
+    /// <param name="records">The records.</param>
+    /// <param name="conditions">The conditions that show that no other process has appended them.</param>
+    /// <param name="changes">Make the conditions false.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>False if a condition is false.</returns>
+    public async Task<bool> AppendAsync(
+        IReadOnlyList<StreamRecord> records, TransactionCompare[] conditions, TransactionStep[] changes,
+        CancellationToken cancellationToken)
     {
         for (int collisions = 0; collisions < MostCollisions; collisions++)
         {
-            Txn append = Append(records, _clock.Take(records.Count, collisions), resent);
-            TxnResult result = await clerk.TransactAsync(append, cancellationToken).ConfigureAwait(false);
+            long first = _clock.Take(records.Count, collisions);
+            TxnResult result = await clerk.TransactAsync(Append(records, first, conditions, changes), cancellationToken)
+                .ConfigureAwait(false);
             if (result.Succeeded) return true;
-            if (resent is not null && !result.Steps[0].Found) return false;
-            if (result.Steps[^1].Found) _clock.Observe(QueuePosition.FromHex(result.Steps[^1].Value.Span));
-            else await CreateAsync(cancellationToken).ConfigureAwait(false);
+            if (!result.Steps[0].Found) await CreateAsync(cancellationToken).ConfigureAwait(false);
+            else if (QueuePosition.FromHex(result.Steps[0].Value.Span) is var tail && tail >= first) _clock.Observe(tail);
+            else if (conditions.Length > 0) return false;
         }
 
         throw new ClerkException(
@@ -143,18 +153,10 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
     }
 
     // The comparison keeps a late append from landing before records that a receiver has read.
-    private Txn Append(IReadOnlyList<StreamRecord> records, long first, SetAsideRecord? resent)
+    private Txn Append(IReadOnlyList<StreamRecord> records, long first, TransactionCompare[] conditions, TransactionStep[] changes)
     {
-        List<TransactionCompare> compares = [When.Value(_keys.Tail, CompareOperator.Less, QueuePosition.ToHex(first))];
-        List<TransactionStep> steps = new((2 * records.Count) + AppendOverhead), otherwise = [];
-        if (resent is not null)
-        {
-            byte[] failure = _keys.Failure(resent.Sequence, resent.Subscription);
-            compares.Add(When.Version(failure, CompareOperator.NotEqual, 0));
-            steps.AddRange(Do.Delete(failure), Do.Delete(_keys.Aside(resent.Sequence, resent.Subscription)));
-            otherwise.Add(Do.Get(failure));
-        }
-
+        List<TransactionStep> steps = new((2 * records.Count) + changes.Length + AppendOverhead);
+        steps.AddRange(changes);
         QueuePosition added = default;
         for (int i = 0; i < records.Count; i++)
         {
@@ -169,7 +171,8 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
         steps.AddRange(
             Do.Increment(_keys.Bytes, added.Bytes), Do.Increment(_keys.Events, added.Events),
             Do.Put(_keys.Tail, QueuePosition.ToHex(first + records.Count - 1)));
-        return Txn.If([.. compares]).Then([.. steps]).Else([.. otherwise, Do.Get(_keys.Tail)]);
+        return Txn.If([When.Value(_keys.Tail, CompareOperator.Less, QueuePosition.ToHex(first)), .. conditions])
+            .Then([.. steps]).Else(Do.Get(_keys.Tail));
     }
 
     private async Task<IReadOnlyList<ScanItem>> ScanAsync(

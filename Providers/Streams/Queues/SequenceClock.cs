@@ -29,6 +29,9 @@ internal sealed class SequenceClock(TimeProvider time)
         return first;
     }
 
+    /// <summary>Makes all later numbers higher than one of another writer.</summary>
+    public void Pass(long number) => _last = Math.Max(_last, number);
+
     /// <summary>Learns the tail after a collision, and follows a faster clock for a while.</summary>
     public void Observe(long tail)
     {

@@ -4,7 +4,7 @@ using Quorleans.Clerk;
 
 namespace Quorleans.Providers.Streams.Queues;
 
-/// <summary>The events of one call of a producer, as they are stored: see docs/streams.md.</summary>
+/// <summary>The events of one call of a producer, as they are stored: see docs/internals/streams.md.</summary>
 internal sealed class StreamRecord
 {
     private const byte Format = 1;
@@ -33,7 +33,7 @@ internal sealed class StreamRecord
     /// <summary>The producer's serialized request context; empty if there was none.</summary>
     public ReadOnlyMemory<byte> Context => Value.AsMemory(ContextStart, Read(Value, ContextAt));
 
-    /// <summary>The serialized list of events.</summary>
+    /// <summary>The serialized list of events, which an <see cref="EventSelection"/> may follow.</summary>
     public ReadOnlyMemory<byte> Events => Value.AsMemory(ContextStart + Read(Value, ContextAt));
 
     /// <summary>The number of cursors in whose queues it waits. A cache counts its memory once.</summary>

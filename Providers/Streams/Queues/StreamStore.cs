@@ -23,16 +23,23 @@ internal sealed class StreamStore
     {
         (_clerk, Name, Time) = (clerk, name, time);
         Queues = [.. Enumerable.Range(0, queues).Select(queue => new QueueLog(clerk, name, queue, time))];
+        Outboxes = [.. Enumerable.Range(0, queues).Select(queue => new QueueOutbox(clerk, this, queue))];
     }
 
     /// <summary>The escaped <c>SERVICE/PROVIDER</c>.</summary>
     public string Name { get; }
+
+    /// <summary>The name and the number of queues, which together decide the keys of a stream.</summary>
+    public string Layout => field ??= FormattableString.Invariant($"{Name}/{Queues.Count}");
 
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; }
 
     /// <summary>The queues, by their numbers.</summary>
     public IReadOnlyList<QueueLog> Queues { get; }
+
+    /// <summary>The outbox of each queue.</summary>
+    public IReadOnlyList<QueueOutbox> Outboxes { get; }
 
     /// <summary>The name of a provider in keys.</summary>
     public static string NameOf(string serviceId, string provider) =>

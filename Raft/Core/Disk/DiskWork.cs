@@ -60,6 +60,9 @@ internal interface ISnapshotFiles : IDisposable
     /// <summary>The length of the sequence in bytes.</summary>
     long Length { get; }
 
+    /// <summary>Whether a read has found damage in them.</summary>
+    bool IsDamaged { get; }
+
     /// <summary>Adds a reference.</summary>
     /// <returns>This object.</returns>
     ISnapshotFiles Retain();

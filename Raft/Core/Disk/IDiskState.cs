@@ -10,6 +10,12 @@ internal interface IDiskState
     /// <summary>Whether the state machine uses files. Until then it keeps everything in memory and writes whole snapshots.</summary>
     bool IsActive { get; }
 
+    /// <summary>The current <see cref="DiskUse.IndexBytes"/>, which reads on other threads change.</summary>
+    long IndexBytes { get; }
+
+    /// <summary>Its damaged parts.</summary>
+    IDiskRepairs Repairs { get; }
+
     /// <summary>Connects the state to its replica. Called once, before the first entry is applied.</summary>
     void Start(IDiskHost host);
 
@@ -22,9 +28,6 @@ internal interface IDiskState
     /// <summary>Finds out what must be read before a command can be applied, or a read can be answered.</summary>
     /// <returns>Null if everything is in memory. Otherwise ask again after the fetch, and dispose it only afterwards.</returns>
     IFetch? Prefetch(ReadOnlyMemory<byte> payload, FetchPurpose purpose);
-
-    /// <summary>Keeps the keys of a command from being evicted, until the result is disposed.</summary>
-    IDisposable Hold(ReadOnlyMemory<byte> payload);
 
     /// <summary>Estimates the stored values that must be in memory at once for the largest transaction of a command.</summary>
     /// <returns>Bounds in bytes. They are equal after a fetch for <see cref="FetchPurpose.Ahead"/>, until it is disposed.</returns>
@@ -97,6 +100,12 @@ internal enum FetchPurpose
 
     /// <summary>The payload is a read.</summary>
     Query,
+
+    /// <summary>The command is not logged yet. Cached keys of damaged parts are read, too, because a replay would need them.</summary>
+    Verify,
+
+    /// <summary>Like <see cref="Apply"/>, while a loss is accepted. A lost key gets the version that the command expects.</summary>
+    Assume,
 }
 
 /// <summary>The memory and the files of an <see cref="IDiskState"/>.</summary>
@@ -104,7 +113,7 @@ internal enum FetchPurpose
 /// <param name="UnwrittenBytes">The part of it that no file contains yet, and that cannot be evicted.</param>
 /// <param name="ChangedBytes">The part of that which was changed since the last checkpoint began.</param>
 /// <param name="ChangedKeys">The number of changed keys that no checkpoint has begun to write.</param>
-/// <param name="IndexBytes">The memory of the files' indexes, which all replicas of the node share.</param>
+/// <param name="IndexBytes">The memory of the files' cached indexes and blocks, which all replicas of the node share.</param>
 /// <param name="FileBytes">The bytes of the current state in files.</param>
 /// <param name="ObsoleteBytes">An estimate of the disk space that a checkpoint, and the merges after it, would free.</param>
 /// <param name="MostRuns">The highest number of runs that a read of one key may have to examine.</param>

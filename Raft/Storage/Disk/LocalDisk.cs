@@ -89,6 +89,7 @@ public sealed class LocalDisk : IDisk
     {
         try
         {
+            PrivateFiles.KeepMode(Full(to), Full(from));
             _system.Rename(Full(from), Full(to));
         }
         catch (Exception cause) when (IsDisk(cause))
@@ -120,8 +121,8 @@ public sealed class LocalDisk : IDisk
         string path = Full(name);
         try
         {
-            SafeFileHandle handle = File.OpenHandle(path, mode, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-            return new LocalDiskFile(_system, handle, name, path);
+            FileStream file = PrivateFiles.Open(path, mode, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, bufferBytes: 0);
+            return new LocalDiskFile(_system, file, name, path);
         }
         catch (Exception cause) when (IsDisk(cause))
         {
@@ -138,8 +139,11 @@ public sealed class LocalDisk : IDisk
 }
 
 /// <summary>An open file on a real disk.</summary>
-internal sealed class LocalDiskFile(SystemFiles system, SafeFileHandle handle, string name, string path) : IDiskFile
+/// <remarks>.NET sets the mode of a new file only through a stream. All reads and writes use the stream's handle.</remarks>
+internal sealed class LocalDiskFile(SystemFiles system, FileStream file, string name, string path) : IDiskFile
 {
+    private readonly SafeFileHandle _handle = file.SafeFileHandle;
+
     public string Name => name;
 
     public long Length
@@ -148,7 +152,7 @@ internal sealed class LocalDiskFile(SystemFiles system, SafeFileHandle handle, s
         {
             try
             {
-                return RandomAccess.GetLength(handle);
+                return RandomAccess.GetLength(_handle);
             }
             catch (Exception cause) when (LocalDisk.IsDisk(cause))
             {
@@ -164,7 +168,7 @@ internal sealed class LocalDiskFile(SystemFiles system, SafeFileHandle handle, s
             int total = 0;
             while (total < destination.Length)
             {
-                int read = RandomAccess.Read(handle, destination[total..], offset + total);
+                int read = RandomAccess.Read(_handle, destination[total..], offset + total);
                 if (read == 0) break;
                 total += read;
             }
@@ -181,7 +185,7 @@ internal sealed class LocalDiskFile(SystemFiles system, SafeFileHandle handle, s
     {
         try
         {
-            RandomAccess.Write(handle, source, offset);
+            RandomAccess.Write(_handle, source, offset);
         }
         catch (Exception cause) when (LocalDisk.IsDisk(cause))
         {
@@ -194,13 +198,13 @@ internal sealed class LocalDiskFile(SystemFiles system, SafeFileHandle handle, s
         }
     }
 
-    public void Sync() => system.Sync(handle, path);
+    public void Sync() => system.Sync(_handle, path);
 
     public void Truncate(long length)
     {
         try
         {
-            RandomAccess.SetLength(handle, length);
+            RandomAccess.SetLength(_handle, length);
         }
         catch (Exception cause) when (LocalDisk.IsDisk(cause))
         {
@@ -208,5 +212,5 @@ internal sealed class LocalDiskFile(SystemFiles system, SafeFileHandle handle, s
         }
     }
 
-    public void Dispose() => handle.Dispose();
+    public void Dispose() => file.Dispose();
 }

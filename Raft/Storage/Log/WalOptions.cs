@@ -12,6 +12,9 @@ public sealed record WalOptions
     /// </summary>
     public required Guid NodeId { get; init; }
 
+    /// <summary>Called before the recovery reads a batch into memory. An exception ends the recovery.</summary>
+    internal Action? BeforeReplay { get; init; }
+
     /// <summary>The size of a segment file in bytes, a multiple of 4096. A larger batch gets a larger segment. Default: 16 MiB.</summary>
     public int SegmentBytes { get; init; } = 16 << 20;
 

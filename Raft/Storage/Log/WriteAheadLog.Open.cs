@@ -76,12 +76,13 @@ public sealed partial class WriteAheadLog
             && header.Generation == file.Generation && header.Sequence == torn.Sequence;
     }
 
-    private static LogCorruption? Replay(LogChain chain, LogReplay replay)
+    private LogCorruption? Replay(LogChain chain, LogReplay replay)
     {
         foreach ((ScannedFile file, List<ScannedBatch> batches) in chain.Segments)
         {
             foreach (ScannedBatch batch in batches)
             {
+                _options.BeforeReplay?.Invoke();
                 byte[] body = ArrayPool<byte>.Shared.Rent(batch.Header.Length);
                 try
                 {

@@ -60,7 +60,7 @@ public sealed class NodeDirectory : IDisposable
         FileStream? held = null;
         try
         {
-            Directory.CreateDirectory(full);
+            PrivateFiles.CreateFolder(full);
             held = NodeLock.Take(system, full);
             LocalDisk disk = new(full, system);
             NodeIdentity? identity = NodeIdentity.Read(disk);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace Quorleans.Raft.Storage;
 
@@ -31,7 +32,8 @@ internal static class NodeLock
 
         try
         {
-            File.WriteAllText(Path.Combine(directory, PidName), Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
+            string id = Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
+            PrivateFiles.Write(Path.Combine(directory, PidName), Encoding.ASCII.GetBytes(id));
             return taken;
         }
         catch (IOException cause) when (system.Translate("write", directory, cause) is DiskFullException)

@@ -52,7 +52,10 @@ public sealed class SnapshotReader : IDisposable
     }
 
     /// <summary>The state machine's bytes, from the beginning. Each block is checked before its bytes are returned.</summary>
-    public Stream OpenBody() => new BodyStream(this);
+    public Stream OpenBody() => OpenBody(beforeBlock: null);
+
+    /// <summary>Opens the body with a callback that runs before each block is read. Its exception reaches the stream's reader.</summary>
+    internal Stream OpenBody(Action? beforeBlock) => new BodyStream(this, beforeBlock);
 
     /// <summary>Reads bytes of the file for another node's <see cref="SnapshotReceiver"/>.</summary>
     /// <param name="offset">The position in the file.</param>
@@ -68,7 +71,7 @@ public sealed class SnapshotReader : IDisposable
     /// <summary>Closes the file.</summary>
     public void Dispose() => _file.Dispose();
 
-    private sealed class BodyStream(SnapshotReader reader) : Stream
+    private sealed class BodyStream(SnapshotReader reader, Action? beforeBlock) : Stream
     {
         private long _offset = reader._bodyAt;
         private uint _crc = reader._headCrc;
@@ -94,6 +97,7 @@ public sealed class SnapshotReader : IDisposable
             if (_at == _length)
             {
                 if (_ended) return 0;
+                beforeBlock?.Invoke();
                 _length = SnapshotFormat.ReadBlock(reader._file, ref _offset, ref _crc, ref _total, ref _buffer);
                 _at = 0;
                 if (_length == 0)

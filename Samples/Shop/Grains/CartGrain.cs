@@ -32,10 +32,6 @@ public sealed class CartState
     [Id(0)]
     public Dictionary<string, int> Items { get; set; } = [];
 
-    /// <summary>Orders that the stream has not confirmed yet. A crash may come between the writes of cart and stream.</summary>
-    [Id(1)]
-    public List<Order> Unconfirmed { get; set; } = [];
-
     /// <summary>When the customer last changed the cart.</summary>
     [Id(2)]
     public DateTimeOffset ChangedAt { get; set; }
@@ -68,7 +64,7 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
     }
 
     /// <inheritdoc/>
-    public Task<Cart> Get() => Task.FromResult(new Cart(new Dictionary<string, int>(state.State.Items), state.State.Unconfirmed.Count));
+    public Task<Cart> Get() => Task.FromResult(new Cart(new Dictionary<string, int>(state.State.Items)));
 
     /// <inheritdoc/>
     public async Task<Cart> Add(string product)
@@ -93,32 +89,23 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
         if (state.State.Items.Count == 0) return await Get();
         Order order = new(Guid.NewGuid(), this.GetPrimaryKeyString(), new Dictionary<string, int>(state.State.Items), time.GetUtcNow());
         state.State.Items.Clear();
-        state.State.Unconfirmed.Add(order);
-        await SaveAsync();
-        await SendOrdersAsync();
-        return await Get();
+
+        // The empty cart and both events are written together, or none of them is.
+        state.AddToOutbox(Orders.ToOrder(this, order), new OrderNews(order, IsShipped: false));
+        state.AddToOutbox(Orders.ToWarehouse(this), order);
+        return await SaveAsync();
     }
 
-    /// <summary>Empties the cart that the customer left, and sends the orders of a checkout that was interrupted.</summary>
+    /// <summary>Empties the cart that the customer left.</summary>
     public async Task ReceiveReminder(string reminderName, TickStatus status)
     {
-        await SendOrdersAsync();
         if (state.State.Items.Count > 0 && time.GetUtcNow() - state.State.ChangedAt >= TimeSpan.FromMinutes(configuration.GetValue("Shop:CartMinutes", 30)))
         {
             state.State.Items.Clear();
             await state.WriteStateAsync();
         }
 
-        if (state.State.Items.Count == 0 && state.State.Unconfirmed.Count == 0 && await this.GetReminder(CareReminder) is { } reminder) await this.UnregisterReminder(reminder);
-    }
-
-    // When the stream has taken an order, the order is durable and the cart can forget it.
-    private async Task SendOrdersAsync()
-    {
-        if (state.State.Unconfirmed.Count == 0) return;
-        foreach (Order order in state.State.Unconfirmed) await PublishAsync(order);
-        state.State.Unconfirmed.Clear();
-        await state.WriteStateAsync();
+        if (state.State.Items.Count == 0 && await this.GetReminder(CareReminder) is { } reminder) await this.UnregisterReminder(reminder);
     }
 
     private async Task<Cart> SaveAsync()
@@ -126,11 +113,5 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
         state.State.ChangedAt = time.GetUtcNow();
         await state.WriteStateAsync();
         return await Get();
-    }
-
-    private async Task PublishAsync(Order order)
-    {
-        await GrainFactory.GetGrain<IOrderGrain>(order.Id).Place(order);
-        await this.GetStreamProvider(Orders.Provider).GetStream<Order>(Orders.Stream, Orders.Warehouse).OnNextAsync(order);
     }
 }

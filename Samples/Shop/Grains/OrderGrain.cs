@@ -1,15 +1,8 @@
+using Orleans.Streams;
+using Orleans.Streams.Core;
 using Quorleans.Providers;
 
 namespace Quorleans.Samples.Shop.Grains;
-
-/// <summary>One order; the key is its id.</summary>
-[Alias("shop.IOrderGrain")]
-public interface IOrderGrain : IGrainWithGuidKey
-{
-    /// <summary>Stores the order. A second call with the same order does no harm.</summary>
-    [Alias("Place")]
-    Task Place(Order order);
-}
 
 /// <summary>The stored state of an order.</summary>
 [GenerateSerializer, Alias("shop.OrderState")]
@@ -18,11 +11,17 @@ public sealed class OrderState
     /// <summary>The order; null before it is placed.</summary>
     [Id(0)]
     public Order? Order { get; set; }
+
+    /// <summary>The parcels that the warehouse has shipped for it.</summary>
+    [Id(1)]
+    public int Parcels { get; set; }
 }
 
-/// <summary>An order. No grain keeps a list of a customer's orders: an index finds them.</summary>
+/// <summary>An order; the key is its id. No grain keeps a list of a customer's orders: an index finds them.</summary>
 /// <param name="state">The state, in the default storage.</param>
-public sealed class OrderGrain([PersistentState(OrderGrain.StateName)] IPersistentState<OrderState> state) : Grain, IOrderGrain
+[ImplicitStreamSubscription(Orders.News)]
+public sealed class OrderGrain([PersistentState(OrderGrain.StateName)] IPersistentState<OrderState> state)
+    : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
 {
     /// <summary>The name of the state.</summary>
     public const string StateName = "order";
@@ -32,9 +31,11 @@ public sealed class OrderGrain([PersistentState(OrderGrain.StateName)] IPersiste
         new("customer", grainType: "order", StateName, stored => [stored.Order?.Customer]);
 
     /// <inheritdoc/>
-    public Task Place(Order order)
-    {
-        state.State.Order = order;
-        return state.WriteStateAsync();
-    }
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
+        handleFactory.Create<OrderNews>().ResumeWithInboxAsync(state, news =>
+        {
+            state.State.Order = news.Order;
+            if (news.IsShipped) state.State.Parcels++;
+            return state.WriteStateAsync();
+        });
 }

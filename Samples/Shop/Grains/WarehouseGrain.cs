@@ -28,19 +28,16 @@ public sealed class WarehouseGrain(
     public Task<Order[]> Latest() => Task.FromResult(orders.State.AsEnumerable().Reverse().Take(10).ToArray());
 
     /// <inheritdoc/>
-    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<Order>().ResumeAsync(ReceiveAsync);
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
+        handleFactory.Create<Order>().ResumeWithInboxAsync(orders, ShipAsync);
 
-    // The stream delivers an order again until this method has returned, so an order can arrive twice.
-    private async Task ReceiveAsync(Order order, StreamSequenceToken? token)
+    // The write also records that the order is handled, so a repeated delivery does not get here.
+    private async Task ShipAsync(Order order)
     {
-        if (!orders.State.Exists(known => known.Id == order.Id))
-        {
-            await Task.Delay(TimeSpan.FromSeconds(configuration.GetValue("Shop:PackingSeconds", 2.0)), time);
-            orders.State.Add(order);
-            if (orders.State.Count > Kept) orders.State.RemoveAt(0);
-        }
-
-        // Also for a known order, whose first write may have failed.
+        await Task.Delay(TimeSpan.FromSeconds(configuration.GetValue("Shop:PackingSeconds", 2.0)), time);
+        orders.State.Add(order);
+        if (orders.State.Count > Kept) orders.State.RemoveAt(0);
+        orders.AddToOutbox(Orders.ToOrder(this, order), new OrderNews(order, IsShipped: true));
         await orders.WriteStateAsync();
     }
 }

@@ -35,4 +35,10 @@ internal enum FaultKind
 
     /// <summary>A MapReduce job.</summary>
     Job,
+
+    /// <summary>SIGTERM of all processes of the application at once, and their start.</summary>
+    StopAll,
+
+    /// <summary><c>kill -9</c> of a process of the application, and its start with an empty data directory.</summary>
+    LostDisk,
 }

@@ -20,6 +20,9 @@ internal sealed class Lane(string name, int seed, TimeSpan shortest, TimeSpan lo
     /// <summary>Its name.</summary>
     public string Name => name;
 
+    /// <summary>Faults that come before the other first ones, because even the shortest run must have them.</summary>
+    public FaultKind[] Opening { get; init; } = [];
+
     /// <summary>Whether it has any fault.</summary>
     public bool IsEmpty => mix.Sum(static part => part.Weight) == 0;
 
@@ -43,7 +46,7 @@ internal sealed class Lane(string name, int seed, TimeSpan shortest, TimeSpan lo
     {
         FaultKind[] kinds = [.. mix.Select(static part => part.Kind)];
         _random.Shuffle(kinds);
-        return new Queue<FaultKind>(kinds);
+        return new Queue<FaultKind>(kinds.OrderByDescending(Opening.Contains));
     }
 }
 

@@ -1,11 +1,18 @@
+using Quorleans.Tests.Shared;
+
 namespace Quorleans.Chaos;
 
 /// <summary>Injects faults of processes, disks and the network. Every fault is undone before its lane continues, also if the run ends meanwhile.</summary>
 /// <param name="world">The processes.</param>
 /// <param name="admin">Knows the leaders.</param>
 /// <param name="log">Receives events.</param>
-internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log)
+/// <param name="application">The application's clients; null for the server.</param>
+internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, ApplicationLoad? application = null)
 {
+    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1), WholeTimeout = TimeSpan.FromMinutes(3);
+    private volatile bool _forbidsCuts;
+    private int _cuts;
+
     /// <summary>When a disk was last full, as <see cref="Environment.TickCount64"/>.</summary>
     public long LastDiskFull { get; private set; } = long.MinValue / 2;
 
@@ -18,6 +25,8 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log)
         FaultKind.Restart => OnANodeAsync(step, RestartAsync, stop),
         FaultKind.DiskFull => FillAsync(step, stop),
         FaultKind.KillAll => KillAllAsync(step, stop),
+        FaultKind.StopAll => StopAllAsync(step, stop),
+        FaultKind.LostDisk => LoseDiskAsync(step, stop),
         FaultKind.Cut => CutAsync(step, both: true, stop),
         FaultKind.CutOneWay => CutAsync(step, both: false, stop),
         _ => throw new ArgumentOutOfRangeException(nameof(step)),
@@ -58,7 +67,7 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log)
 
     private async Task PauseAsync(ChaosNode node, Step step, CancellationToken stop)
     {
-        TimeSpan time = step.For(3, 20);
+        TimeSpan time = Outage(step, 3, 20);
         log.Say($"pause {node.Name} for {time.TotalSeconds:F1} s");
         await world.Cluster[node.Name].SignalAsync("STOP");
         try
@@ -117,6 +126,59 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log)
         }
     }
 
+    // Writes in OnDeactivateAsync are promised only while the store has a majority, so no cut may overlap the stop.
+    private async Task<bool> StopAllAsync(Step step, CancellationToken stop)
+    {
+        _forbidsCuts = true;
+        List<ChaosNode> taken = [];
+        try
+        {
+            if (!await WaitAsync(async () => Volatile.Read(ref _cuts) == 0 && await application!.Api.IsWholeAsync(), stop)) return false;
+            // The supervisor holds a node for a moment.
+            foreach (ChaosNode node in world.Nodes)
+                if (await WaitAsync(() => Task.FromResult(node.TryTake()), stop)) taken.Add(node);
+            if (taken.Count < world.Nodes.Count) return false;
+            bool isGraceful = await application!.Drafts.EditBeforeAsync(async () =>
+            {
+                log.Say($"stop all at once");
+                return (await Task.WhenAll(taken.Select(world.StopAsync))).All(static isGraceful => isGraceful);
+            });
+            log.Say($"all have stopped{(isGraceful ? "" : ", but not gracefully")}");
+            _forbidsCuts = false;
+            await Pause.ForAsync(step.For(0, 3), stop);
+            await Task.WhenAll(taken.Select(world.StartAsync));
+            return true;
+        }
+        finally
+        {
+            _forbidsCuts = false;
+            foreach (ChaosNode node in taken) node.Release();
+        }
+    }
+
+    // Only this lane removes disks, so the other copies stay whole between the question and the loss.
+    private async Task<bool> LoseDiskAsync(Step step, CancellationToken stop) =>
+        await WaitAsync(application!.Api.IsWholeAsync, stop) && await OnANodeAsync(step, async (node, _, _) =>
+        {
+            log.Say($"{node.Name} loses its disk");
+            await world.KillAsync(node);
+            Directory.Delete(node.Data!, recursive: true);
+            await Pause.ForAsync(step.For(0, 8), stop);
+            await world.StartAsync(node);
+        }, stop);
+
+    // With Orleans' defaults, a silo is evicted after a minute of silence. A fifth of an application's outages last that long.
+    private TimeSpan Outage(Step step, double shortest, double longestOfServer) =>
+        application is null ? step.For(shortest, longestOfServer) : (step with { Length = step.Length * step.Length }).For(shortest, 95);
+
+    private static async Task<bool> WaitAsync(Func<Task<bool>> condition, CancellationToken stop)
+    {
+        bool holds = false;
+        await Poll.UntilAsync(
+            async () => stop.IsCancellationRequested || (holds = await condition()), Look, WholeTimeout, CancellationToken.None);
+        return holds;
+    }
+
     private async Task<bool> CutAsync(Step step, bool both, CancellationToken stop)
     {
         if (world.Network is not { } network) return false;
@@ -130,12 +192,15 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log)
             _ => [Network.ClientSide],
         };
         bool outwards = step.Third % 2 == 0;
-        TimeSpan time = step.For(1, 12);
+        TimeSpan time = Outage(step, 1, 12);
         string from = string.Join(", ", others.Select(other => other == Network.ClientSide ? "clients" : world.Nodes[other].Name));
-        log.Say($"cut {world.Nodes[one].Name} {(both ? "from" : outwards ? "one way, to" : "one way, from")} {from}, for {time.TotalSeconds:F1} s");
         List<(int From, int To)> cuts = [];
+        Interlocked.Increment(ref _cuts);
         try
         {
+            if (_forbidsCuts) return false;
+            string how = both ? "from" : outwards ? "one way, to" : "one way, from";
+            log.Say($"cut {world.Nodes[one].Name} {how} {from}, for {time.TotalSeconds:F1} s");
             foreach (int other in others)
             {
                 if (both || outwards) Cut(one, other);
@@ -148,6 +213,7 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log)
         finally
         {
             foreach ((int a, int b) in cuts) network.Heal(a, b);
+            Interlocked.Decrement(ref _cuts);
         }
 
         void Cut(int a, int b)

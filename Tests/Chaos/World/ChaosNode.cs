@@ -19,6 +19,9 @@ internal sealed class ChaosNode(string name, int number)
     /// <summary>The small file system that its data is on, or null.</summary>
     public SmallDisk? Disk { get; init; }
 
+    /// <summary>Its data directory; null for the server's default.</summary>
+    public string? Data { get; init; }
+
     /// <summary>Whether its supervisor must start it again when it has ended.</summary>
     public bool ShallRun { get; set; }
 

@@ -1,3 +1,4 @@
+using Orleans.Configuration;
 using Quorleans.Client;
 using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Capacity;
@@ -9,6 +10,7 @@ namespace Quorleans.Chaos;
 internal sealed class ChaosWorld : IAsyncDisposable
 {
     private const int Evicted = 3;
+    private const int Aborted = 134;
     private const int Terminated = 143;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
@@ -17,12 +19,18 @@ internal sealed class ChaosWorld : IAsyncDisposable
     private readonly Log _log;
     private readonly ChaosNode[] _nodes;
     private readonly SmallDisk? _disk;
+    private readonly TimeSpan _stopTimeout;
     private Task _supervision = Task.CompletedTask;
 
-    private ChaosWorld(string folder, Log log, Network? network, SmallDisk? disk, ClusterProcesses cluster)
+    private ChaosWorld(string folder, Log log, Network? network, SmallDisk? disk, ClusterProcesses cluster, NodePlace[] places)
     {
         (Folder, _log, Network, _disk, Cluster) = (folder, log, network, disk, cluster);
-        _nodes = [.. cluster.Nodes.Select((name, i) => new ChaosNode(name, i) { Disk = i == cluster.Nodes.Count - 1 ? disk : null })];
+        // An application's host alone waits 30 s for its services.
+        _stopTimeout = TimeSpan.FromMinutes(IsApplication ? 2 : 1);
+        _nodes = [.. places.Select((place, i) => new ChaosNode(place.Name, i)
+        {
+            Disk = i == places.Length - 1 ? disk : null, Data = place.Data,
+        })];
     }
 
     /// <summary>Holds everything.</summary>
@@ -36,6 +44,8 @@ internal sealed class ChaosWorld : IAsyncDisposable
 
     /// <summary>The nodes.</summary>
     public IReadOnlyList<ChaosNode> Nodes => _nodes;
+
+    private bool IsApplication => Cluster.Command is not null;
 
     /// <summary>Prepares the faults that this machine permits, and prints the others.</summary>
     public static ChaosWorld Build(ChaosOptions options, string folder, Log log)
@@ -61,6 +71,12 @@ internal sealed class ChaosWorld : IAsyncDisposable
                 : [.. Enumerable.Range(0, options.Nodes).Select(i => network.Place(i, FormattableString.Invariant($"n{i + 1}")))];
             for (int i = 0; i < places.Length; i++)
                 places[i] = places[i] with { Log = Path.Combine(folder, $"{places[i].Name}.log"), Data = i == places.Length - 1 ? disk?.Data : null };
+            if (options.IsApplication)
+            {
+                places = [.. places.Select(place => place with { Data = place.Data ?? Path.Combine(folder, place.Name) })];
+                return new ChaosWorld(folder, log, network, disk, BuildApplication(options, folder, places), places);
+            }
+
             ClusterProcesses cluster = new(folder, places)
             {
                 Timeout = TimeSpan.FromSeconds(90),
@@ -69,7 +85,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
             // The schedule moves replicas and shards itself, and must know which nodes it may take down.
             cluster.DisableAutopilot();
             if (options.HasTls) cluster.UseSecret();
-            return new ChaosWorld(folder, log, network, disk, cluster);
+            return new ChaosWorld(folder, log, network, disk, cluster, places);
         }
         catch
         {
@@ -89,7 +105,12 @@ internal sealed class ChaosWorld : IAsyncDisposable
     }
 
     /// <summary>A client of its own.</summary>
-    public Task<ICluster> ConnectAsync(CancellationToken cancellationToken) => new OrleansConnector().ConnectAsync(new ConnectOptions { Gateways = "", Config = Cluster.Config }, cancellationToken);
+    public Task<ICluster> ConnectAsync(CancellationToken cancellationToken)
+    {
+        ConnectOptions options = new() { Gateways = "", Config = Cluster.Config };
+        if (IsApplication) options = options with { ClusterId = ClusterOptions.DefaultClusterId, Timeout = TimeSpan.FromSeconds(30) };
+        return new OrleansConnector().ConnectAsync(options, cancellationToken);
+    }
 
     /// <summary>Kills a node's process.</summary>
     public async Task KillAsync(ChaosNode node)
@@ -107,29 +128,33 @@ internal sealed class ChaosWorld : IAsyncDisposable
     }
 
     /// <summary>Stops a node's process as an operator does.</summary>
-    public async Task StopAsync(ChaosNode node)
+    /// <returns>Whether it has stopped gracefully.</returns>
+    public async Task<bool> StopAsync(ChaosNode node)
     {
         node.ShallRun = false;
-        if (!Cluster.Has(node.Name)) return;
+        if (!Cluster.Has(node.Name)) return false;
+        int? status = null;
         ChildProcess process = Cluster[node.Name];
         node.Look(process);
-        await process.SignalAsync("TERM");
+        if (!process.HasExited) await process.SignalAsync("TERM");
         try
         {
-            int status = await process.WaitAsync(ReadyTimeout);
+            status = StatusOf(await process.WaitAsync(_stopTimeout), process.Error);
             // One that has only just begun does not listen to signals yet.
             if (status is not (0 or Evicted) && (node.IsUp || status != Terminated)) _log.Violate($"{node.Name} ended with status {status} on SIGTERM: {Tail(process.Error)}");
         }
         catch (TimeoutException)
         {
-            _log.Violate($"{node.Name} has not ended within {ReadyTimeout.TotalSeconds} s of SIGTERM.");
+            _log.Violate($"{node.Name} has not ended within {_stopTimeout.TotalSeconds} s of SIGTERM.");
         }
 
         await Cluster.KillAsync(node.Name);
+        return status == 0;
     }
 
     /// <summary>Waits until every node is ready.</summary>
-    public async Task WaitReadyAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    /// <returns>Whether they are.</returns>
+    public async Task<bool> WaitReadyAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         foreach (ChaosNode node in _nodes)
         {
@@ -141,8 +166,10 @@ internal sealed class ChaosWorld : IAsyncDisposable
             }, Look, timeout, cancellationToken);
             if (isReady) continue;
             _log.Violate($"{node.Name} is not ready {timeout.TotalSeconds} s after the last fault. It says: {said}");
-            return;
+            return false;
         }
+
+        return true;
     }
 
     /// <summary>Removes at once everything that must not outlive this process.</summary>
@@ -151,8 +178,8 @@ internal sealed class ChaosWorld : IAsyncDisposable
         if (!_stop.IsCancellationRequested) _stop.Cancel();
         foreach (ChaosNode node in _nodes)
             if (Cluster.Has(node.Name)) Cluster[node.Name].KillNow();
+        // The exit guard removes the network. Without the bridge, the clients that still run would use the machine's default route.
         _disk?.Dispose();
-        Network?.Dispose();
     }
 
     /// <inheritdoc/>
@@ -164,6 +191,22 @@ internal sealed class ChaosWorld : IAsyncDisposable
         _disk?.Dispose();
         Network?.Dispose();
         _stop.Dispose();
+    }
+
+    private static ClusterProcesses BuildApplication(ChaosOptions options, string folder, NodePlace[] places)
+    {
+        Dictionary<string, string> environment = options.HeapMebibytes is { } heap ? new(ProcessUse.HeapLimit((long)heap << 20)) : [];
+        ClusterProcesses cluster = new(folder, places)
+        {
+            Timeout = TimeSpan.FromMinutes(5),
+            Command = place => ApplicationCommand.Of(place, places, options.Plants),
+            Environment = _ => environment,
+        };
+        cluster.UseSecret();
+        environment["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));
+        // The secret does not cover the application's own pages.
+        cluster.HasTls = false;
+        return cluster;
     }
 
     private async Task SuperviseAsync()
@@ -192,9 +235,9 @@ internal sealed class ChaosWorld : IAsyncDisposable
         if (!node.ShallRun || !Cluster.Has(node.Name)) return;
         node.Look(Cluster[node.Name]);
         if (!Cluster[node.Name].HasExited) return;
-        string said = Tail(Cluster[node.Name].Error);
-        (int status, _) = await Cluster.WaitEndAsync(node.Name);
-        switch (status)
+        (int status, string error) = await Cluster.WaitEndAsync(node.Name);
+        string said = Tail(error);
+        switch (StatusOf(status, error))
         {
             case Evicted:
                 _log.Count("evicted");
@@ -215,5 +258,11 @@ internal sealed class ChaosWorld : IAsyncDisposable
         await Cluster.BeginAsync(node.Name);
     }
 
-    private static string Tail(string text) => text.Trim().Split('\n') is [.., var last] ? last : "";
+    // Orleans' default handler aborts the process of an evicted silo.
+    private static int StatusOf(int status, string error) =>
+        status == Aborted && error.Contains("I have been told I am dead", StringComparison.Ordinal) ? Evicted : status;
+
+    // The last line that is not part of a stack trace.
+    private static string Tail(string text) => text.Trim().Split('\n')
+        .LastOrDefault(static line => !line.StartsWith(' ') && !line.StartsWith("---", StringComparison.Ordinal)) ?? "";
 }

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
 using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Chaos;
@@ -11,28 +13,27 @@ internal sealed class Network : IDisposable
 {
     private const string Nowhere = "02:00:00:00:00:99";
     private const int Clients = 254;
-    private static readonly int Process = Environment.ProcessId;
-    private readonly string _subnet = FormattableString.Invariant($"10.{200 + (Process % 50)}.{Process / 50 % 250}.");
-    private readonly string _name = FormattableString.Invariant($"qc{Process % 100_000}");
+    private const int Slots = 50 * 250;
     private readonly int _nodes;
     private readonly Lock _lock = new();
     private readonly Dictionary<(int From, int To), int> _cuts = [];
     private IDisposable? _guard;
     private bool _isUp;
+    private int _slot;
 
     private Network(int nodes) => _nodes = nodes;
 
     /// <summary>The number that stands for the clients, where others stand for nodes.</summary>
     public const int ClientSide = -1;
 
-    private string Bridge => _name + "br";
+    private string Bridge => FormattableString.Invariant($"qc{_slot}br");
 
     /// <summary>Builds one.</summary>
     /// <param name="nodes">How many nodes.</param>
     /// <param name="problem">Why it cannot be built.</param>
     public static Network? TryBuild(int nodes, out string? problem)
     {
-        Network network = new(nodes) { _isUp = true };
+        Network network = new(nodes);
         try
         {
             network.Build();
@@ -96,10 +97,33 @@ internal sealed class Network : IDisposable
         yield return ["ip", "link", "del", Bridge];
     }
 
+    // The slot determines all names and addresses. Only one run can create its bridge, which is removed last.
+    private void ClaimSlot()
+    {
+        IPNetwork[] used =
+        [
+            .. from device in NetworkInterface.GetAllNetworkInterfaces()
+            from unicast in device.GetIPProperties().UnicastAddresses
+            where unicast.Address.AddressFamily == AddressFamily.InterNetwork && unicast.PrefixLength > 0
+            select new IPNetwork(unicast.Address, Math.Min(unicast.PrefixLength, 24)),
+        ];
+        for (int i = 0; i < Slots; i++)
+        {
+            _slot = (Environment.ProcessId + i) % Slots;
+            if (used.Any(network => network.Contains(IPAddress.Parse(Address(ClientSide))))) continue;
+            string? problem = Tool.Run("ip", "link", "add", Bridge, "type", "bridge");
+            if (problem is null) return;
+            if (!problem.Contains("File exists", StringComparison.Ordinal)) throw new InvalidOperationException(problem);
+        }
+
+        throw new InvalidOperationException("this machine uses all subnets from 10.200.0.0 to 10.249.249.0");
+    }
+
     private void Build()
     {
+        ClaimSlot();
+        _isUp = true;
         _guard = ExitGuard.Add(string.Join("; ", Removal().Select(static words => string.Join(' ', words))));
-        Tool.Must($"ip link add {Bridge} type bridge");
         Tool.Must($"ip addr add {Address(ClientSide)}/24 dev {Bridge}");
         Tool.Must($"ip link set {Bridge} up");
         for (int node = 0; node < _nodes; node++)
@@ -114,11 +138,12 @@ internal sealed class Network : IDisposable
         }
     }
 
-    private string Namespace(int node) => FormattableString.Invariant($"{_name}-n{node + 1}");
+    private string Namespace(int node) => FormattableString.Invariant($"qc{Environment.ProcessId % 100_000}-{_slot}-n{node + 1}");
 
-    private string Port(int node) => FormattableString.Invariant($"{_name}p{node + 1}");
+    private string Port(int node) => FormattableString.Invariant($"qc{_slot}p{node + 1}");
 
-    private string Address(int side) => FormattableString.Invariant($"{_subnet}{(side == ClientSide ? Clients : side + 1)}");
+    private string Address(int side) =>
+        FormattableString.Invariant($"10.{200 + (_slot % 50)}.{_slot / 50}.{(side == ClientSide ? Clients : side + 1)}");
 
     private string Ip(int side) => side == ClientSide ? "ip" : $"ip -n {Namespace(side)}";
 

@@ -107,10 +107,13 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public FakeStoreReader LastCapture => _capture!;
 
+    /// <summary>If set, the first capture cannot be read, as after a restart of its node.</summary>
+    public TaskCompletionSource? FirstCaptureLost { get; set; }
+
     public Task<IStoreReader> CaptureAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         Captures++;
-        return Task.FromResult<IStoreReader>(_capture = new FakeStoreReader(Store));
+        return Task.FromResult<IStoreReader>(_capture = new FakeStoreReader(Store) { IsLost = FirstCaptureLost?.TrySetResult() == true });
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

@@ -42,6 +42,8 @@ internal sealed class FakeDemoCluster : IDemoCluster
 
     public Uri? Dashboard => new("http://127.0.0.1:1234/dashboard");
 
+    public void LoseFirstCapture() => _cluster.FirstCaptureLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     public Task StartAsync(string directory, CancellationToken cancellationToken)
     {
         Events.Add("start");
@@ -61,7 +63,8 @@ internal sealed class FakeDemoCluster : IDemoCluster
     public Task StartNodeAsync(string node, CancellationToken cancellationToken)
     {
         Events.Add($"start {node}");
-        return Task.CompletedTask;
+        // The part with the captures restarts n2.
+        return node == "n2" && _cluster.FirstCaptureLost is { } lost ? lost.Task : Task.CompletedTask;
     }
 
     public Task StopAllAsync(CancellationToken cancellationToken)

@@ -17,6 +17,8 @@ internal sealed class FakeStoreReader(FakeClerk store) : IStoreReader
     /// <summary>The number of keys that were read from shards.</summary>
     public int ItemsRead { get; private set; }
 
+    public bool IsLost { get; init; }
+
     public bool IsDisposed { get; private set; }
 
     private int _ahead;
@@ -60,6 +62,7 @@ internal sealed class FakeStoreReader(FakeClerk store) : IStoreReader
 
     public async IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan scan, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        if (IsLost) throw new ClientException("Node n3 has dropped the capture of g1.");
         ScanPage page = await store.ScanAsync(new ScanRequest { Prefix = scan.Prefix, From = scan.From, To = scan.To, Limit = 10_000 }, cancellationToken);
         foreach (ScanItem item in scan.IsReverse ? page.Items.Reverse() : page.Items) yield return scan.KeysOnly ? item with { Value = default } : item;
     }

@@ -40,9 +40,9 @@ public sealed class ColdApplicationTests(ColdApplicationTests.Application app) :
     [Fact]
     public async Task Reminders_AreListedReadAndRemoved()
     {
-        (long keys, long bytes) = app.ColdReads;
+        (long keys, long blocks) = (app.ColdReads.Keys, app.BlockLookups);
         Assert.Equal(Count, (await app.Reminders.ReadRows(0, 0)).Reminders.Count);
-        Assert.InRange(app.ColdReads.Bytes - bytes, 1, long.MaxValue);
+        Assert.InRange(app.BlockLookups - blocks, 1, long.MaxValue);
         foreach (int i in Numbers)
         {
             ReminderEntry? entry = await app.Reminders.ReadRow(Grain("reminded", i), "care");
@@ -84,9 +84,9 @@ public sealed class ColdApplicationTests(ColdApplicationTests.Application app) :
     [Fact]
     public async Task Count_TakesSeveralCalls_AndLeavesOutReservedKeys()
     {
-        long before = app.ColdReads.Bytes;
+        long before = app.BlockLookups;
         Assert.Equal($"{Fillers + 1}\n", (await app.RunAsync("scan", "--count", "--to", "b")).Succeeds().Out);
-        Assert.InRange(app.ColdReads.Bytes - before, 1, long.MaxValue);
+        Assert.InRange(app.BlockLookups - before, 1, long.MaxValue);
     }
 
     [Theory]
@@ -105,7 +105,13 @@ public sealed class ColdApplicationTests(ColdApplicationTests.Application app) :
 
     private static string Key(string prefix, int i) => string.Create(CultureInfo.InvariantCulture, $"{prefix}{i:0000}");
 
-    private static string Value(int i) => Key("value", i).PadRight(ValueBytes, 'x');
+    // Runs are compressed, so only random bytes are sure to take their size on the disk.
+    private static string Value(int i)
+    {
+        byte[] bytes = new byte[ValueBytes];
+        new Random(i).NextBytes(bytes);
+        return Key("value", i) + Convert.ToBase64String(bytes);
+    }
 
     private async Task<GrainState<string>> ReadAsync(GrainId grain)
     {
@@ -137,6 +143,9 @@ public sealed class ColdApplicationTests(ColdApplicationTests.Application app) :
 
         public (long Keys, long Bytes) ColdReads => _silo!.Services.GetRequiredService<NodeService>().ColdReads;
 
+        /// <summary>Rises with each scan of runs, also if an earlier scan has left their blocks in the cache.</summary>
+        public long BlockLookups => _silo!.Services.GetRequiredService<NodeService>().BlockLookups;
+
         public string PathOf(string name) => Path.Combine(_folder.Path, name);
 
         public async ValueTask InitializeAsync()
@@ -150,8 +159,6 @@ public sealed class ColdApplicationTests(ColdApplicationTests.Application app) :
                 await Task.WhenAll(keys.Select(i => PutAsync(Key("a/", i), Value(i))));
             await StopAsync();
             await StartAsync();
-            await Eventually.Holds("the console connects", async () =>
-                await RunAsync("get", "$price") is { Status: not ExitCode.Ok } failed ? throw new IOException(failed.Error) : true);
         }
 
         public async ValueTask DisposeAsync()
@@ -181,7 +188,7 @@ public sealed class ColdApplicationTests(ColdApplicationTests.Application app) :
         {
             await _silo!.Services.GetRequiredService<IClerk>().PutAsync(key, value);
             return true;
-        });
+        }, Expected.NoResponse);
 
         private async Task StartAsync()
         {

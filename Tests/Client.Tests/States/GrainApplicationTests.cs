@@ -102,7 +102,7 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
     /// <summary>One silo with a secret, and one connection of the console.</summary>
     public sealed class Application : IAsyncLifetime
     {
-        private const string Secret = "an-example-secret-of-these-tests-0123456789";
+        private const string Secret = "tV3qk9XbR0mZ7wLf2HdYs8NcJ5uAe1GoP6iTxK4rBnE=";
         private readonly TestDirectory _folder = TestDirectory.OnDisk();
         private readonly SharedConnector _connector = new(new OrleansConnector());
         private readonly int _port = Ports.FindRun(3);
@@ -131,8 +131,6 @@ public sealed class GrainApplicationTests(GrainApplicationTests.Application app)
             _silo = builder.Build();
             await _silo.StartAsync();
             await File.WriteAllTextAsync(PathOf("secret"), Secret);
-            await Eventually.Holds("the console connects", async () =>
-                await RunAsync("grains", "types") is { Status: not ExitCode.Ok } failed ? throw new IOException(failed.Error) : true);
         }
 
         public async Task<GrainState<Dictionary<string, int>>> WriteAsync(GrainId grain, int tea)

@@ -258,6 +258,24 @@ public sealed class GrainCommandTests : IDisposable
         (await _bench.RunAsync("reminders", "list", "cart", "bob")).Fails(ExitCode.NotMet, "cart/bob has no reminders");
     }
 
+    [Fact]
+    public async Task Reminder_IsDeleted_OnlyIfItIsNamedExactly()
+    {
+        await _bench.RemindAsync(Reminder(Cart("ann")));
+        await _bench.RemindAsync(Reminder(Cart("ann")), Shop with { KeyPrefix = "p" });
+        await _bench.RemindAsync(Reminder(Cart("ann"), "other"));
+        await _bench.RemindAsync(Reminder(GrainId.Create("order", "2A")));
+
+        (await _bench.RunAsync("reminders", "delete", "cart", "ann", "car")).Fails(ExitCode.NotMet, "cart/ann has no reminder");
+        (await _bench.RunAsync("reminders", "delete", "cart", "ann", "care")).Fails(ExitCode.Usage, "several services or prefixes");
+        (await _bench.RunAsync("reminders", "delete", "order", "42", "care")).Fails(ExitCode.Usage, "--key-type");
+        Assert.Equal(4, (await _bench.RemindersAsync()).Count);
+        (await _bench.RunAsync("reminders", "delete", "cart", "ann", "care", "--key-prefix", "p")).Succeeds();
+        (await _bench.RunAsync("reminders", "delete", "cart", "ann", "care")).Succeeds();
+        (await _bench.RunAsync("reminders", "delete", "order", "42", "care", "--key-type", "integer")).Succeeds();
+        Assert.Equal("other", Assert.Single(await _bench.RemindersAsync()).ReminderName);
+    }
+
     [Theory]
     [InlineData("ann")]
     [InlineData(null)]

@@ -77,6 +77,27 @@ public sealed class GrainImportTests : IDisposable
     }
 
     [Fact]
+    public async Task Import_ThatFindsEqualItemsOfTheApplication_LetsNoLaterOneReplaceThem()
+    {
+        string[] exports = new string[2];
+        for (int round = 1; round <= 2; round++)
+        {
+            foreach (GrainBench bench in round == 1 ? [_from, _to] : (GrainBench[])[_from])
+            {
+                await bench.WriteAsync(Cart("ann"), round == 1 ? "5" : "4");
+                await bench.RemindAsync(Reminder(Cart("ann"), minutes: round));
+            }
+
+            string export = (await _from.RunAsync("grains", "export")).Out;
+            exports[round - 1] = Regex.Replace(export, "(?<=\"time\":\")[0-9]{4}", $"200{round}");
+        }
+
+        Assert.Contains("2 already equal", (await _to.PipeAsync(exports[0], "grains", "import", "-")).Out, StringComparison.Ordinal);
+        Assert.Contains("2 skipped", (await _to.PipeAsync(exports[1], "grains", "import", "-")).Out, StringComparison.Ordinal);
+        Assert.Equal(("5", 1), (await _to.ReadAsync(Cart("ann")), Assert.Single(await _to.RemindersAsync()).Period.Minutes));
+    }
+
+    [Fact]
     public async Task DatabaseImport_UpdatesItsOwnCopies_AndKeepsThoseOfAFile()
     {
         string[] keys = ["written", "cleared", "equal", "copied"];

@@ -54,7 +54,8 @@ public sealed class GrainIndexTests(GrainApplicationTests.Application app) : ICl
     }
 
     private Task<TimeSpan> ReadyAsync() =>
-        Eventually.Holds("the index is ready", async () => (await app.States.GetIndexStatusAsync(ByTea)).IsReady);
+        Eventually.Holds("the index is ready", async () => (await app.States.GetIndexStatusAsync(ByTea)).IsReady,
+            Expected.Of<QuorleansStorageException>);
 
     private async Task<string> FindAsync(int tea) =>
         string.Join(' ', (await app.States.FindAsync(ByTea, tea)).Items.Select(static grain => grain.Key.ToString()));

@@ -46,6 +46,24 @@ public sealed class ClusterObserverTests
     }
 
     [Fact]
+    public async Task Readers_ShareASurvey_OnlyWithTheSameTimeout()
+    {
+        TaskCompletionSource answered = new();
+        ClusterObserver observer = new(SurveyAsync, static () => null, TimeProvider.System);
+        Task<ClusterOverview>[] looks = [observer.LookAsync(), observer.LookAsync(-1), observer.LookAsync(6), observer.LookAsync(999)];
+        answered.SetResult();
+        ClusterOverview[] overviews = await Task.WhenAll(looks);
+        Assert.Same(overviews[0], overviews[1]);
+        Assert.Equal([1000L, 1000, 6000, 30_000], overviews.Select(static overview => overview.ClockMs));
+
+        async Task<ClusterOverview> SurveyAsync(TimeSpan timeout)
+        {
+            await answered.Task;
+            return new ClusterOverview { Node = "n1", ClockMs = (long)timeout.TotalMilliseconds };
+        }
+    }
+
+    [Fact]
     public void Alarms_NameWhatIsWrong()
     {
         NodeDetails good = new() { Node = "n1", ClockMs = 1_000_000, DiskFreeBytes = 50L << 30, DiskBytes = 100L << 30, FileLimit = 65536 };

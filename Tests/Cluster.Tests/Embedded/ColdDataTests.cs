@@ -48,7 +48,8 @@ public sealed class ColdDataTests
         await controller.JoinAsync([new JoiningGroup(2, [.. Nodes])], cancel);
         await WriteAsync(clerk, Enumerable.Range(0, Keys / 20).Select(static i => (20 * i) + 5), 'c');
         await Eventually.Holds("the shards have moved", async () =>
-            (await controller.GetMapAsync(cancel)).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+            (await controller.GetMapAsync(cancel)).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+            Expected.NoResponse);
         await CheckAsync(running, clerk);
         string[] metrics = ["cache.size", "cache.hits", "cache.misses", "cache.cold_keys", "storage.reads", "storage.merges"];
         Assert.Empty(metrics.Select(static name => $"quorleans.{name}").Except(MetricsAboveZero()));
@@ -83,7 +84,7 @@ public sealed class ColdDataTests
     private async Task WriteAsync(OrleansClerk clerk, IEnumerable<int> keys, char letter)
     {
         foreach (int[] together in keys.Chunk(50))
-            await Task.WhenAll(together.Select(i => clerk.PutAsync(Key(i), _values[i] = Key(i) + new string(letter, ValueBytes))));
+            await Task.WhenAll(together.Select(i => clerk.PutAsync(Key(i), _values[i] = Key(i) + Filler.Text(letter + i, ValueBytes))));
     }
 
     private async Task CheckAsync(RunningCluster running, OrleansClerk clerk)

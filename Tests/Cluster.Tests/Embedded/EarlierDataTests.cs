@@ -21,6 +21,7 @@ public sealed class EarlierDataTests
     [InlineData("version-2", 2)]
     [InlineData("version-3", 3)]
     [InlineData("version-4", 4)]
+    [InlineData("version-5", 5)]
     public async Task ACluster_OpensTheDataOfAnEarlierProgram_AndRaisesItsVersion(string fixture, int version)
     {
         string data = Path.Combine(Fixtures(), fixture);
@@ -58,7 +59,8 @@ public sealed class EarlierDataTests
         {
             await using EmbeddedCluster first = new(new() { DataDirectory = folder.Path, SiloPort = 0, GatewayPort = 0 });
             ClusterDescription decided = ClusterFile.AddMembers(folder.Path, first.Description, first.Configuration.MemberNodes);
-            await using StandaloneSilo n2 = new(new SiloPlan(first.Configuration, "n2") { Description = decided });
+            SiloPlan plan = new(first.Configuration, "n2") { Mode = NodeMode.Embedded, Description = decided };
+            await using StandaloneSilo n2 = new(plan);
             await n2.OpenAsync(cancel);
         }
         else await File.WriteAllTextAsync(Path.Combine(folder.Path, "cluster.json.tmp"), "{ \"formatVers", cancel);
@@ -132,7 +134,9 @@ public sealed class EarlierDataTests
         IShardController controller = running.Controller(clerk);
         await controller.JoinAsync([new JoiningGroup(2, ["n1", "n2", "n3"])]);
         await controller.MoveAsync(ShardFunction.Default.Of("{bank}a"u8), 2);
-        await Eventually.Holds("all shards have moved", async () => (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+        await Eventually.Holds("all shards have moved", async () =>
+            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+            Expected.NoResponse);
         await clerk.TransactAsync(Txn.If(When.Value("{bank}a", "100")).Then(Do.Put("{bank}a", "50"), Do.Put("{bank}b", "150")));
         // Since version 2: operations on values, keys that expire, and transactions over several shards. Some of them move with their shard.
         await clerk.IncrementAsync("visits", 7);
@@ -144,7 +148,9 @@ public sealed class EarlierDataTests
         foreach (string key in leased) await clerk.ExecuteAsync(Do.Grant(Encoding.UTF8.GetBytes(key), Lease, TimeSpan.FromDays(3650)));
         await clerk.TransactAsync(Txn.Of([.. leased.Select(static key => Do.Put(key, "100", Lease)), Do.Increment("{bank}leased")]));
         await controller.MoveAsync(ShardFunction.Default.Of("session"u8), 2);
-        await Eventually.Holds("the shard has moved", async () => (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+        await Eventually.Holds("the shard has moved", async () =>
+            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+            Expected.NoResponse);
         await running.Cluster.StopAsync();
         Copy(data, target);
     }

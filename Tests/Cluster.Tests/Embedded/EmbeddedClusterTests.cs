@@ -49,13 +49,14 @@ public sealed class EmbeddedClusterTests(ITestOutputHelper output) : IDisposable
             TimeSpan start = await Time(() => cluster.StartNodeAsync(node));
             Assert.Equal(NodeState.Running, Status(cluster, node).State);
             TimeSpan found = await Eventually.Holds($"{caller} reaches {node} again", async () =>
-                !(await Probe(cluster.GetServices(caller)!, node).WhereAreYou()).Address.Equals(before));
+                !(await Probe(cluster.GetServices(caller)!, node).WhereAreYou()).Address.Equals(before), Expected.FailedCall);
             output.WriteLine($"{node} {(abrupt ? "abrupt" : "graceful")}: stop {stop.TotalMilliseconds:F0} ms, start {start.TotalMilliseconds:F0} ms, reached after {found.TotalMilliseconds:F0} ms");
         }
 
         output.WriteLine($"restart of all: {(await Time(() => cluster.RestartAsync())).TotalMilliseconds:F0} ms");
         foreach (string node in new[] { "n1", "n2", "n3" })
-            await Eventually.Holds($"the client reaches {node}", async () => (await Probe(client, node).WhereAreYou()).Silo == node);
+            await Eventually.Holds($"the client reaches {node}", async () => (await Probe(client, node).WhereAreYou()).Silo == node,
+                Expected.FailedCall);
     }
 
     [Fact]
@@ -80,13 +81,13 @@ public sealed class EmbeddedClusterTests(ITestOutputHelper output) : IDisposable
             {
                 return true;
             }
-        });
+        }, Expected.FailedCall);
     }
 
     [Fact]
     public async Task OnlyThatSiloStops_WhenOrleansEvictsIt()
     {
-        await using EmbeddedCluster cluster = await StartAsync(options => options with { RestartEvictedNodes = false });
+        await using EmbeddedCluster cluster = await StartAsync();
         await EvictAsync(cluster, "n2");
         await Eventually.Holds("n2 is evicted", () => Status(cluster, "n2").State == NodeState.Evicted);
         output.WriteLine(Status(cluster, "n2").Detail ?? "");
@@ -94,17 +95,18 @@ public sealed class EmbeddedClusterTests(ITestOutputHelper output) : IDisposable
         Assert.Equal("n3", (await Probe(cluster.GetServices("n1")!, "n3").WhereAreYou()).Silo);
 
         await cluster.StartNodeAsync("n2");
-        await Eventually.Holds("n2 is back", async () => (await Probe(cluster.GetServices("n1")!, "n2").WhereAreYou()).Silo == "n2");
+        await Eventually.Holds("n2 is back", async () => (await Probe(cluster.GetServices("n1")!, "n2").WhereAreYou()).Silo == "n2",
+            Expected.FailedCall);
     }
 
     [Fact]
     public async Task AnEvictedNodeComesBackByItself_ByDefault()
     {
-        await using EmbeddedCluster cluster = await StartAsync();
+        await using EmbeddedCluster cluster = await StartAsync(_ => new() { DataDirectory = _data.Path, SiloPort = 0, GatewayPort = 0 });
         SiloAddress before = (await Probe(cluster.GetServices("n1")!, "n2").WhereAreYou()).Address;
         await EvictAsync(cluster, "n2");
         await Eventually.Holds("n2 is back", async () =>
-            !(await Probe(cluster.GetServices("n1")!, "n2").WhereAreYou()).Address.Equals(before));
+            !(await Probe(cluster.GetServices("n1")!, "n2").WhereAreYou()).Address.Equals(before), Expected.FailedCall);
         // Its grains answer a moment before its start is over.
         await Eventually.Holds("n2 runs", () => Status(cluster, "n2").State == NodeState.Running);
     }
@@ -136,7 +138,7 @@ public sealed class EmbeddedClusterTests(ITestOutputHelper output) : IDisposable
 
     private async Task<EmbeddedCluster> StartAsync(Func<EmbeddedClusterOptions, EmbeddedClusterOptions>? change = null)
     {
-        var options = new EmbeddedClusterOptions { DataDirectory = _data.Path, SiloPort = 0, GatewayPort = 0 };
+        EmbeddedClusterOptions options = new() { DataDirectory = _data.Path, SiloPort = 0, GatewayPort = 0, RestartEvictedNodes = false };
         var cluster = new EmbeddedCluster(change?.Invoke(options) ?? options);
         output.WriteLine($"start: {(await Time(() => cluster.StartAsync())).TotalMilliseconds:F0} ms");
         return cluster;

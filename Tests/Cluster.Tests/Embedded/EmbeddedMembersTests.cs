@@ -38,7 +38,7 @@ public sealed class EmbeddedMembersTests : IDisposable
     [Fact]
     public async Task Silo_IsEvicted_WhenAProgramDeclaresItDeadInThePublicTable()
     {
-        await using EmbeddedCluster cluster = Create(nodes: 2, static options => options with { RestartEvictedNodes = false });
+        await using EmbeddedCluster cluster = Create(nodes: 2, static options => options);
         await cluster.StartAsync(Cancel);
         MembershipTableData table = await cluster.MembershipTable.ReadAll();
         (MembershipEntry silo, string etag) = table.Members.Single(static row => row.Item1.SiloName == "n2");
@@ -130,7 +130,7 @@ public sealed class EmbeddedMembersTests : IDisposable
     private static IClerk Clerk(EmbeddedCluster cluster, string node) => cluster.GetServices(node)!.GetRequiredService<IClerk>();
 
     private EmbeddedCluster Create(int nodes, Func<EmbeddedClusterOptions, EmbeddedClusterOptions> change) =>
-        new(change(new EmbeddedClusterOptions { DataDirectory = _data.Path, Nodes = nodes, SiloPort = 0, GatewayPort = 0 }));
+        new(change(new() { DataDirectory = _data.Path, Nodes = nodes, SiloPort = 0, GatewayPort = 0, RestartEvictedNodes = false }));
 
     private async Task<EmbeddedCluster> StartAsync(int nodes)
     {

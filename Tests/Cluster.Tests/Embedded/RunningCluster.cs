@@ -17,7 +17,8 @@ internal sealed class RunningCluster : IAsyncDisposable
 
     private RunningCluster(Func<EmbeddedClusterOptions, EmbeddedClusterOptions>? change)
     {
-        var options = new EmbeddedClusterOptions { DataDirectory = _directory.Path, SiloPort = 0, GatewayPort = 0 };
+        EmbeddedClusterOptions options =
+            new() { DataDirectory = _directory.Path, SiloPort = 0, GatewayPort = 0, RestartEvictedNodes = false };
         Cluster = new EmbeddedCluster(change?.Invoke(options) ?? options);
     }
 

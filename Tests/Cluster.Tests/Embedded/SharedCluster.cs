@@ -30,6 +30,7 @@ public class SharedCluster : IAsyncLifetime
     /// <summary>The cluster, with every node up.</summary>
     internal async Task<RunningCluster> AllUpAsync()
     {
+        Assert.DoesNotContain(Running.Cluster.Nodes, static node => node.State == NodeState.Evicted);
         foreach (NodeStatus node in Running.Cluster.Nodes)
             if (node.State != NodeState.Running) await Running.Cluster.StartNodeAsync(node.Node);
         await Running.SettledAsync(running: 3);

@@ -58,7 +58,8 @@ internal sealed class JobFolders : IDisposable
     public static async Task<JobView> EndAsync(IJobs jobs, string job)
     {
         JobView? view = null;
-        await Eventually.Holds($"job {job} has ended", async () => (view = await jobs.FindAsync(job)) is { EndedMs: > 0 });
+        await Eventually.Holds($"job {job} has ended", async () => (view = await jobs.FindAsync(job)) is { EndedMs: > 0 },
+            Expected.NoResponse);
         return view!;
     }
 

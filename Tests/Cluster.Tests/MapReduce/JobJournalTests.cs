@@ -19,7 +19,8 @@ public sealed class JobJournalTests
         OrleansClerk clerk = await running.ConnectAsync();
 
         // The cluster's own coordinator has looked before there is anything to take over.
-        await Eventually.Holds("the coordinator is at work", async () => (await running.CoordinatorAsync(clerk)).Ready);
+        await Eventually.Holds("the coordinator is at work", async () => (await running.CoordinatorAsync(clerk)).Ready,
+            Expected.FailedCall);
         ForgetfulClerk forgetful = new(clerk.ForSystemKeys());
         JobJournal first = new(forgetful, "first", TimeProvider.System, NullLogger.Instance), second = new(forgetful, "second", TimeProvider.System, NullLogger.Instance);
         JobSpec spec = new() { Id = "job-1", Application = "wordcount", Inputs = ["/in"], Output = "/out" };

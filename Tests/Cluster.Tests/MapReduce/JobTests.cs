@@ -66,7 +66,7 @@ public sealed class JobTests(SharedCluster cluster, ITestOutputHelper output)
         IJobs jobs = cluster.Jobs;
         JobSpec spec = folders.Spec("out", splitBytes: 16_384);
         await jobs.SubmitAsync(spec, TestContext.Current.CancellationToken);
-        await Eventually.Holds("maps are done", async () => (await jobs.FindAsync(spec.Id)) is { MapsDone: > 20 });
+        await Eventually.Holds("maps are done", async () => (await jobs.FindAsync(spec.Id)) is { MapsDone: > 20 }, Expected.NoResponse);
         string node = (await running.CoordinatorAsync(clerk)).Node;
         await running.Cluster.StopNodeAsync(node, abrupt: true, TestContext.Current.CancellationToken);
         JobView view = await JobFolders.EndAsync(jobs, spec.Id);
@@ -86,7 +86,7 @@ public sealed class JobTests(SharedCluster cluster, ITestOutputHelper output)
         IJobs jobs = cluster.Jobs;
         JobSpec spec = folders.Spec("out", splitBytes: 16_384);
         await jobs.SubmitAsync(spec, TestContext.Current.CancellationToken);
-        await Eventually.Holds("maps are done", async () => (await jobs.FindAsync(spec.Id)) is { MapsDone: > 5 });
+        await Eventually.Holds("maps are done", async () => (await jobs.FindAsync(spec.Id)) is { MapsDone: > 5 }, Expected.NoResponse);
         JobView view = await jobs.CancelAsync(spec.Id, TestContext.Current.CancellationToken);
         Assert.Equal(JobPhase.Cancelled, view.Phase);
         Assert.Equal(JobPhase.Cancelled, (await jobs.CancelAsync(spec.Id, TestContext.Current.CancellationToken)).Phase);

@@ -74,7 +74,7 @@ public sealed class LabTests(LabBench bench, ITestOutputHelper output) : IClassF
             Assert.True(now.EndedMs == 0, $"the job is {now.Phase}, and its output is not there");
             waited |= now.Phase == JobPhase.Reducing;
             return false;
-        });
+        }, Expected.NoResponse);
         JobFolders.AssertSame(expected, spec.Output);
         Assert.True(waited, "nobody has seen the reduce calls that take long");
         JobView view = await bench.DoneAsync(spec);

@@ -22,7 +22,7 @@ internal sealed class AutopilotLog : ILoggerProvider, ILogger
     public Task<TimeSpan> HasAsync(int id, LogLevel level, string pattern) => Eventually.Holds($"event {id} says '{pattern}'", () =>
         _lines.Any(line => line.Id == id && line.Level == level && Regex.IsMatch(line.Text, $"^Autopilot: {pattern}[.]$"))
             ? true
-            : throw new InvalidOperationException(string.Join('\n', _lines)));
+            : throw Eventually.NotYet(string.Join('\n', _lines)));
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) =>
         categoryName == typeof(AutopilotService).FullName ? this : NullLogger.Instance;

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
@@ -12,7 +13,7 @@ namespace Quorleans.Cluster.Tests.Membership;
 /// <summary>The autopilot in real silos. Its rules have their tests in Tests/Simulation.Tests.</summary>
 public sealed class AutopilotTests(ITestOutputHelper output)
 {
-    private const string Secret = "c2VjcmV0LW9mLXRoZS1hdXRvcGlsb3QtdGVzdHMtMDEyMzQ1Njc4OQ==";
+    private const string Secret = "tV3qk9XbR0mZ7wLf2HdYs8NcJ5uAe1GoP6iTxK4rBnE=";
     private static readonly string[] FirstGroups = [GroupNames.Members, GroupNames.Controller, "g1"];
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(10);
 
@@ -53,19 +54,19 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         await log.HasAsync(200, LogLevel.Information, "(Add a learner of .+ on n3|Give n3 its vote in .+ back), because n3 has a new disk");
         Guid disk = (await cluster.ReplicaAsync("n3")).NodeId;
         await Eventually.Holds("the controller has the new disk", async () =>
-            (await Service<IShardController>(cluster).GetMapAsync()).Nodes.Contains(new ControllerNode("n3", disk)));
+            (await Service<IShardController>(cluster).GetMapAsync()).Nodes.Contains(new ControllerNode("n3", disk)), Expected.NoResponse);
 
         // Only the rebuilt replicas are left, and the record has outlasted all of this.
         await cluster.Cluster.RestartAsync();
         await cluster.Cluster.StopNodeAsync("n1");
         await Eventually.Holds("n2 and n3 serve", async () =>
-            await Service<IClerk>(cluster, "n2").GetStringAsync("key7") is { Length: 1000 });
+            await Service<IClerk>(cluster, "n2").GetStringAsync("key7") is { Length: 1000 }, Expected.NoResponse);
         await UntilAsync(cluster, "it is still on", static status => status.State == AutopilotStatus.On);
         Assert.All(log.Steps, static line => Assert.Matches("^Autopilot: .+, because .+[.]$", line));
     }
 
     [Fact]
-    public async Task ReplicaWithADamagedRun_RaisesAnAlarm_AndIsRebuilt_WhileClientsReadTheRightValues()
+    public async Task ReplicaWithADamagedRun_IsRepairedWithoutARebuild_WhileClientsReadTheRightValues()
     {
         const int keys = 2000;
         await using RunningCluster cluster = await RunningCluster.StartAsync(static options => options with
@@ -76,9 +77,17 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         foreach (int[] some in Enumerable.Range(0, keys).Chunk(50))
             await Task.WhenAll(some.Select(i => clerk.PutAsync($"key{i}", ValueOf(i))));
         ReplicaStatus damaged = await cluster.ReplicaAsync(await cluster.LeaderAsync());
+        long repairs = 0;
+        using MeterListener listener = new();
+        listener.InstrumentPublished = static (instrument, self) =>
+        {
+            if (instrument.Name == "quorleans.storage.repairs") self.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, _, _) => repairs += value);
+        listener.Start();
 
         // A merge may replace a file, and a cached key hides its block.
-        await Eventually.Holds("the replica stops", async () =>
+        await Eventually.Holds("a shard is repaired", async () =>
         {
             // Only the leader reads, and a pause of the machine may have caused an election.
             string leader = await cluster.LeaderAsync();
@@ -86,22 +95,15 @@ public sealed class AutopilotTests(ITestOutputHelper output)
                 await Service<IGrainFactory>(cluster).GetGrain<IRaftReplicaGrain>($"g1/{leader}").TransferLeadership(damaged.Node);
             foreach (string run in Directory.GetFiles(Path.Combine(cluster.Data, damaged.Node), "run-g1-*")) DamageOneByte(run);
             await ReadAllAsync();
-            return (await cluster.ReplicaAsync(damaged.Node)).Condition == ReplicaCondition.Failed;
-        });
-        ClusterObserver observer = new(
-            () => cluster.Cluster.GetServices("n1"),
-            () => [.. cluster.Cluster.Nodes.Select(static node => new NodeOverview(node.Node, node.State.ToString(), null, null, null))],
-            static () => "n1", null, TimeProvider.System);
-        await Eventually.Holds("the alarm names the file", async () => (await observer.LookAsync()).Alarms.Any(static alarm =>
-            alarm.Kind == "replica-failed" && alarm.ToString().Contains("is damaged at offset", StringComparison.Ordinal)));
-
-        await SwitchAsync(cluster, isOn: true);
-        await HasVotersAsync(cluster, "n1", "n2", "n3");
-        Assert.NotEqual(damaged.MemberId, (await cluster.ReplicaAsync(damaged.Node)).MemberId);
+            listener.RecordObservableInstruments();
+            return repairs > 0;
+        }, Expected.FailedCall, Expected.NoResponse, Expected.Of<FileNotFoundException>);
+        await Eventually.Holds("no damage is left", async () => (await cluster.ReplicaAsync(damaged.Node)).Detail is null);
+        Assert.Equal(damaged.MemberId, (await cluster.ReplicaAsync(damaged.Node)).MemberId);
         await cluster.SettledAsync(running: 3);
         await ReadAllAsync();
 
-        static string ValueOf(int key) => $"{key}".PadRight(4000);
+        static string ValueOf(int key) => Filler.Text(key, 4000);
 
         async Task ReadAllAsync()
         {
@@ -119,7 +121,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         IShardController controller = Service<IShardController>(cluster);
         for (int i = 0; i < 100; i++) await clerk.PutAsync($"key{i}", $"{i}");
         await Eventually.Holds("n4 owns three quarters of the shards", async () => await controller.GetMapAsync() is var map
-            && map.Shards.Count(shard => !shard.IsMoving && map.Find(shard.Owner)!.Value.IsOn("n4")) == 48);
+            && map.Shards.Count(shard => !shard.IsMoving && map.Find(shard.Owner)!.Value.IsOn("n4")) == 48, Expected.NoResponse);
         AutopilotStatus spread = await UntilAsync(cluster, "it rests", static status => status is { Steps: [], Waits: [] });
         Assert.Empty(spread.Manual);
 
@@ -131,7 +133,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
             static () => "n1", null, TimeProvider.System);
         ClusterOverview overview = null!;
         await Eventually.Holds("nobody waits for n3", async () => (overview = await observer.LookAsync()).Nodes.Count == 3
-            && overview.Autopilot?.Planner is not null && (await controller.GetMapAsync()).Nodes.Length == 3);
+            && overview.Autopilot?.Planner is not null && (await controller.GetMapAsync()).Nodes.Length == 3, Expected.NoResponse);
         Assert.Equal(["n3"], StatusPage.Read(JsonSerializer.SerializeToUtf8Bytes(overview, JsonSerializerOptions.Web)).Autopilot!.Departed);
         // A live node that answers one survey late raises these alarms, too.
         await Eventually.Holds("no alarm misses a node", async () => (overview = await observer.LookAsync()).Nodes.Count == 3
@@ -172,19 +174,20 @@ public sealed class AutopilotTests(ITestOutputHelper output)
     private static async Task<IAutopilotGrain> PlannerAsync(RunningCluster cluster)
     {
         string node = ReplicaStatus.FindLeader(await cluster.Cluster.GetReplicasAsync(GroupNames.Members))?.Node
-            ?? throw new InvalidOperationException("members has no leader.");
+            ?? throw Eventually.NotYet("members has no leader.");
         return Service<IGrainFactory>(cluster, node).GetGrain<IAutopilotGrain>(node);
     }
 
     private static Task<TimeSpan> SwitchAsync(RunningCluster cluster, bool isOn, bool forgetsManual = false) =>
-        Eventually.Holds("the autopilot is switched", async () => await (await PlannerAsync(cluster)).Switch(isOn, forgetsManual) is null);
+        Eventually.Holds("the autopilot is switched", async () => await (await PlannerAsync(cluster)).Switch(isOn, forgetsManual) is null,
+            Expected.FailedCall);
 
     private static async Task<AutopilotStatus> UntilAsync(RunningCluster cluster, string what, Func<AutopilotStatus, bool> condition)
     {
         AutopilotStatus status = null!;
         await Eventually.Holds(what, async () => condition(status = await (await PlannerAsync(cluster)).Plan())
             ? true
-            : throw new InvalidOperationException(JsonSerializer.Serialize(status)));
+            : throw Eventually.NotYet(JsonSerializer.Serialize(status)), Expected.FailedCall);
         return status;
     }
 
@@ -201,11 +204,11 @@ public sealed class AutopilotTests(ITestOutputHelper output)
                     member.IsVoter && replicas.Any(one => one.IsRunning && one.MemberId == member.Id) ? member.Node : "none");
                 // Until a change is committed, the group may still need a node that the test destroys next.
                 if (leader is { IsChanging: true } || working?.Order(StringComparer.Ordinal).SequenceEqual(nodes) != true)
-                    throw new InvalidOperationException($"{group}: {JsonSerializer.Serialize(await (await PlannerAsync(cluster)).Plan())}");
+                    throw Eventually.NotYet($"{group}: {JsonSerializer.Serialize(await (await PlannerAsync(cluster)).Plan())}");
             }
 
             return true;
-        });
+        }, Expected.FailedCall, Expected.NoResponse);
         output.WriteLine($"{string.Join(", ", nodes)} after {took.TotalSeconds:F1} s");
     }
 }

@@ -101,7 +101,8 @@ public sealed class MembershipTests(ITestOutputHelper output)
         await cluster.Cluster.StopNodeAsync(others[0], abrupt: true);
         IGroupAdministrator administrator = cluster.Administrator(clerk);
         await Eventually.Holds("the leader misses it", async () =>
-            !(await administrator.GetMembersAsync("g1")).Members.Single(member => member.Node == others[0]).IsActive);
+            !(await administrator.GetMembersAsync("g1")).Members.Single(member => member.Node == others[0]).IsActive,
+            Expected.Of<MembershipException>);
         MembershipException refused = await Assert.ThrowsAsync<MembershipException>(() => administrator.RemoveReplicaAsync("g1", others[1], Log()));
         Assert.True(refused.CanBeForced);
         Assert.Contains(others[0], refused.Message, StringComparison.Ordinal);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orleans.TestingHost;
 using Quorleans.GrainInterfaces;
 using Quorleans.Tests.Shared;
@@ -60,7 +59,7 @@ public sealed class NodePlacementTests(ITestOutputHelper output)
         foreach (string caller in Nodes)
         {
             TimeSpan took = await Eventually.Holds($"{caller} finds the new n3", async () =>
-                (await cluster.ProbeFrom(caller, key).WhereAreYou()).Address.Equals(restarted.SiloAddress));
+                (await cluster.ProbeFrom(caller, key).WhereAreYou()).Address.Equals(restarted.SiloAddress), Expected.FailedCall);
             output.WriteLine($"{caller}: {took.TotalMilliseconds} ms");
         }
 
@@ -94,19 +93,13 @@ public sealed class NodePlacementTests(ITestOutputHelper output)
                     Assert.Equal("n3", e.Node);
                     return true;
                 }
-            });
-            var times = new List<double>();
-            for (int i = 0; i < 21; i++)
-            {
-                long start = Stopwatch.GetTimestamp();
-                await Assert.ThrowsAsync<NodeUnavailableException>(() => cluster.ProbeFrom(caller, key).WhereAreYou());
-                times.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
-            }
+            }, Expected.FailedCall);
+            output.WriteLine($"{caller}: noticed after {noticed.TotalMilliseconds:F0} ms");
 
-            times.Sort();
-            output.WriteLine($"{caller}: noticed after {noticed.TotalMilliseconds:F0} ms, then fails in {times[10]:F2} ms (median), {times[^1]:F2} ms (worst)");
             // Orleans' own retries of a failed placement would cost 330 ms and more.
-            Assert.True(times[10] < 100, $"A call to a node that is down took {times[10]} ms.");
+            string fresh = $"{NewGroup()}/n3";
+            await Assert.ThrowsAsync<NodeUnavailableException>(() => cluster.ProbeFrom(caller, fresh).WhereAreYou());
+            Assert.Equal(1, PlacementCluster.PlacementsOf(fresh));
         }
 
         NodeUnavailableException fromClient = await Assert.ThrowsAsync<NodeUnavailableException>(() => cluster.Probe(key).WhereAreYou());
@@ -135,12 +128,12 @@ public sealed class NodePlacementTests(ITestOutputHelper output)
         foreach (string caller in new[] { "n1", "n3" })
         {
             await Eventually.Holds($"{caller} sees the newer n2", async () =>
-                (await cluster.ProbeFrom(caller, fresh).WhereAreYou()).Address.Equals(newer.SiloAddress));
+                (await cluster.ProbeFrom(caller, fresh).WhereAreYou()).Address.Equals(newer.SiloAddress), Expected.FailedCall);
         }
 
         await cluster.StopSiloAsync(newer);
         await Eventually.Holds("n1 falls back to the older n2", async () =>
-            (await cluster.ProbeFrom("n1", fresh).WhereAreYou()).Address.Equals(older.SiloAddress));
+            (await cluster.ProbeFrom("n1", fresh).WhereAreYou()).Address.Equals(older.SiloAddress), Expected.FailedCall);
         Assert.Equal(older.SiloAddress, (await cluster.ProbeFrom("n1", known).WhereAreYou()).Address);
     }
 

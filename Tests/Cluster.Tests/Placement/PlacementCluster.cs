@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using Orleans.Configuration;
+using Orleans.Runtime.Placement;
 using Orleans.TestingHost;
 using Quorleans.Grains.Placement;
 
@@ -23,6 +25,7 @@ internal sealed class PlacementCluster : IAsyncDisposable
         builder.ConfigureSilo((_, silo) =>
         {
             silo.AddNodePlacement();
+            silo.Services.AddPlacementDirector<NodePlacement, CountingDirector>();
             silo.Configure<ClusterMembershipOptions>(options =>
             {
                 options.ProbeTimeout = TimeSpan.FromMilliseconds(500);
@@ -36,6 +39,9 @@ internal sealed class PlacementCluster : IAsyncDisposable
         await cluster._cluster.InitializeClientAsync();
         return cluster;
     }
+
+    /// <summary>How often the silos have tried to place the grain with a key.</summary>
+    public static int PlacementsOf(string key) => CountingDirector.Keys.Count(key.Equals);
 
     public async Task<InProcessSiloHandle> StartSiloAsync(string node)
     {
@@ -64,5 +70,16 @@ internal sealed class PlacementCluster : IAsyncDisposable
     {
         foreach (InProcessSiloHandle silo in _silos.ToArray()) await StopSiloAsync(silo, kill: true);
         await _cluster.DisposeAsync();
+    }
+
+    internal sealed class CountingDirector(SiloLocator silos) : IPlacementDirector
+    {
+        public static ConcurrentQueue<string> Keys { get; } = [];
+
+        public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+        {
+            Keys.Enqueue(target.GrainIdentity.Key.ToString());
+            return new NodePlacementDirector(silos).OnAddActivation(strategy, target, context);
+        }
     }
 }

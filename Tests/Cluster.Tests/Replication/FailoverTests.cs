@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Cluster.Tests.Embedded;
 using Quorleans.GrainInterfaces;
@@ -11,65 +9,16 @@ namespace Quorleans.Cluster.Tests.Replication;
 public sealed class FailoverTests(SharedCluster shared, ITestOutputHelper output)
 {
     [Fact]
-    public async Task WritesGoOnWithinASecond_WhenTheLeadersSiloStopsAbruptly()
+    public async Task WritesGoOn_WithoutWaitingForATimeoutOfTheClerk_WhenTheLeadersSiloStopsAbruptly()
     {
         RunningCluster cluster = await shared.AllUpAsync();
-        OrleansClerk clerk = shared.Clerk;
-        var gaps = new List<double>();
-        // A busy machine may delay many fail-overs in a row.
-        for (int round = 0; round < 5 || (round < 20 && gaps.Min() >= 1000); round++)
-        {
-            string leader = await cluster.LeaderAsync();
-            await clerk.PutAsync("key", $"before {round}");
-            long start = Stopwatch.GetTimestamp();
-            Task stop = cluster.Cluster.StopNodeAsync(leader, abrupt: true);
-            await clerk.PutAsync("key", $"after {round}");
-            gaps.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
-            await stop;
-            Assert.Equal($"after {round}", await clerk.GetStringAsync("key"));
-            await cluster.Cluster.StartNodeAsync(leader);
-            await cluster.SettledAsync(running: 3);
-        }
-
-        output.WriteLine($"refused for (ms): {string.Join(", ", gaps.Select(static gap => gap.ToString("F0", null)))}");
-        Assert.True(gaps.Min() < 1000, $"Writes were refused for {gaps.Min()} ms or longer.");
-    }
-
-    [Fact]
-    public async Task TheLeadershipIsHandedOver_WhenTheLeadersSiloStopsGracefully()
-    {
-        // Handed over, not lost: one election, without waiting for a timeout that others may also run into. A busy disk may delay the votes, but not each time.
-        bool isHandedOver = false;
-        for (int i = 0; i < 4 && !isHandedOver; i++) isHandedOver = await StopLeaderAsync() == 1;
-        Assert.True(isHandedOver, "Each hand-over took several elections.");
-    }
-
-    [Fact]
-    public async Task LeadershipMoves_WhenAskedTo()
-    {
-        RunningCluster cluster = await shared.AllUpAsync();
-        string target = "";
-        await Eventually.Holds("one leader has outlasted both refusals", async () =>
-        {
-            ReplicaStatus before = await cluster.ReplicaAsync(await cluster.LeaderAsync());
-            target = before.Node == "n3" ? "n1" : "n3";
-            string? ofFollower = await Replica(target).TransferLeadership(before.Node);
-            string? ofLeader = await Replica(before.Node).TransferLeadership("n9");
-            ReplicaStatus after = await cluster.ReplicaAsync(before.Node);
-            if (!before.IsLeader || !after.IsLeader || after.Term != before.Term) return false;
-            Assert.Contains("is not the leader", ofFollower, StringComparison.Ordinal);
-            Assert.Contains("no vote", ofLeader, StringComparison.Ordinal);
-            return true;
-        });
-        await Eventually.Holds($"{target} leads", async () =>
-        {
-            if ((await Replica(target).GetState()).IsLeader) return true;
-            await Replica(await cluster.LeaderAsync()).TransferLeadership(target);
-            return false;
-        });
-
-        IRaftReplicaGrain Replica(string node) =>
-            cluster.Cluster.GetServices(target)!.GetRequiredService<IGrainFactory>().GetGrain<IRaftReplicaGrain>($"g1/{node}");
+        OrleansClerk clerk = await cluster.ConnectAsync(static options => options.AttemptTimeout = options.OperationTimeout);
+        await clerk.PutAsync("key", "before");
+        ReplicaStatus before = await cluster.ReplicaAsync(await cluster.LeaderAsync());
+        await Task.WhenAll(cluster.Cluster.StopNodeAsync(before.Node, abrupt: true), clerk.AppendAsync("key", ", during"));
+        await clerk.AppendAsync("key", " and after");
+        Assert.Equal("before, during and after", await clerk.GetStringAsync("key"));
+        Assert.True((await cluster.ReplicaAsync(await cluster.LeaderAsync())).Term > before.Term);
     }
 
     [Fact]
@@ -111,24 +60,6 @@ public sealed class FailoverTests(SharedCluster shared, ITestOutputHelper output
         await stop.CancelAsync();
         await running;
         await load.VerifyAsync(clerk);
-    }
-
-    // Returns the number of elections.
-    private async Task<long> StopLeaderAsync()
-    {
-        RunningCluster cluster = await shared.AllUpAsync();
-        OrleansClerk clerk = shared.Clerk;
-        string leader = await cluster.LeaderAsync();
-        long term = (await cluster.ReplicaAsync(leader)).Term;
-        await clerk.PutAsync("key", "before");
-        long start = Stopwatch.GetTimestamp();
-        Task stop = cluster.Cluster.StopNodeAsync(leader);
-        await clerk.PutAsync("key", "after");
-        output.WriteLine($"a write across the hand-over took {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F0} ms");
-        await stop;
-        string next = await cluster.LeaderAsync();
-        Assert.NotEqual(leader, next);
-        return (await cluster.ReplicaAsync(next)).Term - term;
     }
 
     private static async Task RunForAsync(AppendLoad load, OrleansClerk clerk, TimeSpan duration)

@@ -42,7 +42,8 @@ public sealed class FaultyCallsTests(ITestOutputHelper output)
             IShardController controller = cluster.Controller(one);
             await controller.JoinAsync([.. Enumerable.Range(2, groups - 1).Select(static gid => new JoiningGroup(gid, ["n1", "n2", "n3"]))]);
             await Eventually.Holds("all shards are where they shall be", async () =>
-                (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+                (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+                Expected.NoResponse);
         }
 
         var load = new AppendLoad(keys: 4 * groups * groups);

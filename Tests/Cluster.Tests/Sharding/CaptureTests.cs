@@ -68,8 +68,7 @@ public sealed class CaptureTests
         OrleansClerk other = await running.ConnectAsync();
         await other.TransactAsync(Txn.Of(Do.Increment("ann", -50), Do.Increment("bob", 50)), cancel);
         await using StoreCapture newer = await other.CaptureAsync(cancel);
-        await Eventually.Holds("the reader has reconnected", async () =>
-            await Record.ExceptionAsync(() => reader.GetAsync("ann", cancel)) is null);
+        Assert.Equal("50", await reader.GetStringAsync("ann", cancel));
 
         // A backup reads whole shards, and the other commands read ranges.
         Func<Task>[] reads = [() => old.GetAsync("bob"u8.ToArray(), cancel), () => old.ReadAsync(0, cancel).CountAsync(cancel).AsTask()];

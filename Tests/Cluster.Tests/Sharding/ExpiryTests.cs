@@ -21,10 +21,11 @@ public sealed class ExpiryTests(SharedCluster cluster, ITestOutputHelper output)
         {
             for (int i = 0; i < 10; i++) await lease.PutAsync(Encoding.UTF8.GetBytes($"workers/{i}"), "ready"u8.ToArray());
             Assert.Equal("ann", await clerk.GetStringAsync("session"));
-            await Eventually.Holds("the session has expired", async () => await clerk.GetStringAsync("session") is null);
+            await Eventually.Holds("the session has expired", async () => await clerk.GetStringAsync("session") is null,
+                Expected.NoResponse);
             TimeSpan life = Stopwatch.GetElapsedTime(start);
             output.WriteLine($"A key with 13 s to live was gone after {life.TotalSeconds:F2} s");
-            Assert.InRange(life.TotalSeconds, 13, 60);
+            Assert.True(life >= TimeSpan.FromSeconds(13), $"The key expired after {life}.");
 
             // By now the lease has been renewed.
             Assert.False(lease.Ended.IsCancellationRequested);

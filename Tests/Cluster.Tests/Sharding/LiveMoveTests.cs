@@ -31,7 +31,7 @@ public sealed class LiveMoveTests(ITestOutputHelper output)
         await controller.LeaveAsync([2]);
         ShardMap left = await MovedAsync(controller);
         Assert.All(left.Shards, static shard => Assert.Equal(1, shard.Owner));
-        await Eventually.Holds("g2 is gone from all nodes", async () => (await controller.GetMapAsync()).Gone.IsEmpty);
+        await Eventually.Holds("g2 is gone from all nodes", async () => (await controller.GetMapAsync()).Gone.IsEmpty, Expected.NoResponse);
 
         await stop.CancelAsync();
         int written = 0;
@@ -54,7 +54,7 @@ public sealed class LiveMoveTests(ITestOutputHelper output)
         {
             map = await controller.GetMapAsync();
             return map.Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target);
-        });
+        }, Expected.NoResponse);
         return map!;
     }
 

@@ -85,5 +85,6 @@ public sealed class TransactionTests(ITestOutputHelper output)
 
     private static async Task MovedAsync(IShardController controller) =>
         await Eventually.Holds("all shards are where they shall be", async () =>
-            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+            Expected.NoResponse);
 }

@@ -41,7 +41,8 @@ public sealed class WatchStartTests
         await controller.MoveAsync(Low, 1);
         await controller.MoveAsync(High, 2);
         await Eventually.Holds("all shards have moved", async () =>
-            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+            Expected.NoResponse);
         (string locked, string other) = (Tag(Low) + "ann", Tag(Low) + "other");
         Txn transfer = Txn.Of(Do.Increment(locked, -1), Do.Increment(Tag(High) + "bob", 1));
         await holder.TransactAsync(transfer);

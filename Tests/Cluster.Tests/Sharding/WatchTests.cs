@@ -122,7 +122,9 @@ public sealed class WatchTests(ITestOutputHelper output)
     }
 
     private static Task<TimeSpan> MovedAsync(IShardController controller) => Eventually.Holds(
-        "all shards are where they shall be", async () => (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target));
+        "all shards are where they shall be", async () =>
+            (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
+        Expected.NoResponse);
 
     /// <summary>Keeps the values of each key in the order in which they came.</summary>
     private sealed class Watcher : IAsyncDisposable

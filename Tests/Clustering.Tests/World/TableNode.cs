@@ -25,7 +25,7 @@ internal sealed class TableNode : IAsyncDisposable
         _self = configuration.Find(node);
         _peers = new PeerClient(configuration with { IsSilo = true, RaftTransport = RaftTransport.Direct }, TimeProvider.System);
         _peers.Learn(known);
-        _founding = new Founding(_peers, _self, TimeProvider.System, NullLogger.Instance);
+        _founding = new Founding(_peers, _self, NodeMode.Listed, TimeProvider.System);
         Users = configuration.HasUsers ? new Authenticator(TimeProvider.System) : null;
         _server = new PeerServer(_peers, new PeerService(_peers, _founding) { Node = () => _service, Users = Users }) { Time = time };
         _transport = new NodeTransport(_peers);
@@ -80,7 +80,7 @@ internal sealed class TableNode : IAsyncDisposable
 
     private async Task OpenAsync()
     {
-        ClusterDescription description = await _founding.FindAsync(_stopping.Token);
+        ClusterDescription description = await _founding.FindAsync(static _ => { }, _stopping.Token);
         // A new log fills its segments with zeros, and the table needs little space.
         NodeServiceOptions options = new() { Node = Name, DataDirectory = _self.Data, LogSegmentBytes = 2 << 20 };
         _service = await NodeService.OpenAsync(options, description, _transport, NullLogger.Instance);

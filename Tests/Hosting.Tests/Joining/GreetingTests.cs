@@ -22,12 +22,12 @@ public sealed class GreetingTests : IAsyncDisposable
 
         // The replacement knows no other node, and no node knows its address.
         using PeerClient peers = Alone(replacement);
-        Founding founding = new(peers, replacement, TimeProvider.System, NullLogger.Instance) { MayCreate = false };
+        Founding founding = new(peers, replacement, NodeMode.Joining, TimeProvider.System);
         Reception reception = new(replacement, peers, founding, NullLogger.Instance) { Stop = static _ => { } };
         await using PeerServer server = new(peers, new PeerService(peers, founding) { Node = static () => null, Reception = reception });
         await server.StartAsync(replacement, logging: null, Stop);
         using CancellationTokenSource limit = new(Eventually.Timeout);
-        Assert.Equal(first.Node.Description!.ClusterId, (await founding.FindAsync(limit.Token)).ClusterId);
+        Assert.Equal(first.Node.Description!.ClusterId, (await founding.FindAsync(static _ => { }, limit.Token)).ClusterId);
     }
 
     [Theory]
@@ -39,7 +39,7 @@ public sealed class GreetingTests : IAsyncDisposable
         Directory.CreateDirectory(self.Data);
         using PeerClient peers = Alone(self);
         ClusterDescription other = NewCluster();
-        Founding founding = new(peers, self, TimeProvider.System, NullLogger.Instance);
+        Founding founding = new(peers, self, NodeMode.Alone, TimeProvider.System);
 
         // `recover` changes only the id in the description.
         founding.Know(isRecovered ? other with { ClusterId = Guid.NewGuid(), Nodes = [.. other.Nodes] } : NewCluster());

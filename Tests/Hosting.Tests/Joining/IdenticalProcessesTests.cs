@@ -22,7 +22,7 @@ public sealed class IdenticalProcessesTests
         Assert.Equal(["n1", "n2", "n3"], all.Select(static silo => silo.Node.Self!.Name).Order());
         Assert.All(all, static silo => Assert.Equal(IPAddress.Loopback, silo.Node.Self!.Address));
         foreach (Silo silo in all) await silo.Clerk.AppendAsync("k", "x", Stop);
-        await JoinTests.AddReplicasAsync(all[0]);
+        await silos.HaveVotesAsync(all);
         (string, Guid)[] disks = DisksOf(all);
         await Task.WhenAll(all.Select(static silo => silo.StopAsync()));
 
@@ -44,11 +44,60 @@ public sealed class IdenticalProcessesTests
         alone = await silos.Begin("a", MovePorts).StartedAsync();
         Assert.Equal("n1", alone.Node.Self!.Name);
         Assert.Equal("xxx", await alone.Clerk.GetStringAsync("k", Stop));
+        Assert.Equal(0, silos.CountInLog("second store"));
 
         static void MovePorts(QuorleansOptions options) => options.Port++;
 
         static (string, Guid)[] DisksOf(Silo[] all) =>
             [.. all.Select(static silo => (silo.Node.Self!.Name, silo.Node.Service!.NodeId)).Order()];
+    }
+
+    [Fact]
+    public async Task Process_ThatOverlappedItsPredecessor_Ends_AndTakesItsFolderAtTheNextStart()
+    {
+        await using JoiningSilos silos = new();
+        Silo old = await silos.Begin("a").StartedAsync();
+        await old.Clerk.PutAsync("k", "1", Stop);
+        Silo next = await silos.Begin("a").StartedAsync();
+        await old.StopAsync();
+        await next.EndsAsync();
+        Assert.Equal(1, silos.CountInLog("Start this process again; it then takes that folder"));
+        next = await silos.Begin("a").StartedAsync();
+        Assert.Equal(("n1", "1"), (next.Node.Self!.Name, await next.Clerk.GetStringAsync("k", Stop)));
+    }
+
+    [Fact]
+    public async Task FolderOfANode_IsRefusedAsDataDirectory_UnlessItAlreadyHasAStoreInside()
+    {
+        await using JoiningSilos silos = new();
+        await (await silos.Begin("a").StartedAsync()).StopAsync();
+        string node = Path.Combine(silos.DataOf("a"), "n1"), remedy = $"Name its parent, '{silos.DataOf("a")}'";
+        Action<QuorleansOptions>[] modes =
+        [
+            static _ => { }, options => options.Nodes.Add(silos.First),
+            options => (options.Secret, options.Join) = (silos.Secret, silos.First),
+        ];
+        foreach (Action<QuorleansOptions> mode in modes)
+            Assert.Contains(remedy, await silos.Begin(node, mode).RefusedAsync(), StringComparison.Ordinal);
+        ClusterException embedded = Assert.Throws<ClusterException>(() => new EmbeddedCluster(new() { DataDirectory = node }));
+        Assert.Contains(remedy, embedded.Message, StringComparison.Ordinal);
+
+        await (await silos.Begin("b").StartedAsync()).StopAsync();
+        Directory.Move(Path.Combine(silos.DataOf("b"), "n1"), Path.Combine(node, "n1"));
+        await silos.Begin(node).StartedAsync();
+        Assert.Equal(1, silos.CountInLog("opened the existing store"));
+    }
+
+    [Fact]
+    public async Task Process_ThatMayNotCreateAStore_IsRefusedWithAnEmptyFolder_AndOpensAnExistingStore()
+    {
+        await using JoiningSilos silos = new();
+        Assert.Contains("MayCreateStore is false", await silos.Begin("a", Forbid).RefusedAsync(), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetDirectories(silos.DataOf("a")));
+        await (await silos.Begin("a").StartedAsync()).StopAsync();
+        await silos.Begin("a", Forbid).StartedAsync();
+
+        static void Forbid(QuorleansOptions options) => options.MayCreateStore = false;
     }
 
     [Fact]

@@ -1,8 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
-using Quorleans.KeyValue;
-using Quorleans.Tests.Shared;
 using Silo = Quorleans.Hosting.Tests.JoiningSilos.Silo;
 
 namespace Quorleans.Hosting.Tests;
@@ -10,8 +9,6 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>Processes that join by one address and the secret, and the ways into a second store.</summary>
 public sealed class JoinTests
 {
-    private const int Attempts = 5;
-
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     // One test for all: each step needs the cluster of the one before.
@@ -28,7 +25,9 @@ public sealed class JoinTests
         Silo[] others = [silos.BeginSecured("b", 1, silos.First), silos.BeginSecured("c", 2, silos.First)];
         foreach (Silo other in others) Assert.Equal("1", await (await other.StartedAsync()).Clerk.GetStringAsync("k", Stop));
         Assert.Equal(["n2", "n3"], others.Select(static other => other.Node.Self!.Name).Order());
-        await AddReplicasAsync(first);
+        Assert.Equal((1, 2), (silos.CountInLog("created a new store"), silos.CountInLog("joined the existing store")));
+        await silos.HaveVotesAsync([first, .. others]);
+        await WarnsOfASecondStoreAsync(silos, first, others[0]);
         await silos.HoldsAsync("a silo without a node learns of the new ones", () =>
             Task.FromResult(computing.Node.Peers.Configuration.Nodes.Count == 3));
 
@@ -36,7 +35,8 @@ public sealed class JoinTests
         Directory.Delete(silos.DataOf("a"), recursive: true);
         await computing.Clerk.AppendAsync("k", "2", Stop);
         await computing.StopAsync();
-        first = await ReturnFirstAsync(silos, cluster);
+        first = await silos.Begin("a", options => (options.Secret, options.MayCreateStore) = (silos.Secret, false)).StartedAsync();
+        Assert.Equal(1, silos.CountInLog("could create a second store"));
         Assert.Equal(("n1", cluster), (first.Node.Self!.Name, first.Node.Description!.ClusterId));
         Assert.NotEqual(disk, first.Node.Service!.NodeId);
         Assert.Equal("12", await first.Clerk.GetStringAsync("k", Stop));
@@ -51,12 +51,7 @@ public sealed class JoinTests
             .RefusedAsync(), StringComparison.Ordinal);
         second = silos.BeginSecured("a", 0);
         await silos.LogsAsync("has a second store");
-        IHostApplicationLifetime lifetime = second.Services.GetRequiredService<IHostApplicationLifetime>();
-        await silos.HoldsAsync("it ends", () => Task.FromResult(lifetime.ApplicationStopping.IsCancellationRequested));
-        Environment.ExitCode = 0;
-        await silos.HoldsAsync("its folder is marked", () =>
-            Task.FromResult(File.Exists(Path.Combine(silos.DataOf("a"), "n1", ".second-store"))));
-        await second.StopAsync();
+        await second.EndsAsync();
         Assert.Contains("has a second store", await silos.BeginSecured("a", 0).RefusedAsync(), StringComparison.Ordinal);
 
         // The remedy works, also with settings that name the process itself.
@@ -66,11 +61,55 @@ public sealed class JoinTests
     }
 
     [Fact]
+    public async Task ListedHosts_KeepTheFirstOnesData_AndCreateNoStore_WhenItReturnsFirstWithAnEmptyDisk()
+    {
+        await using JoiningSilos silos = new();
+        Silo alone = await silos.Begin("0").StartedAsync();
+        await alone.Clerk.PutAsync("k", "1", Stop);
+        await alone.StopAsync();
+        Silo[] all = await Task.WhenAll(Enumerable.Range(0, 3).Select(host => Begin(host).StartedAsync()));
+        await silos.HaveVotesAsync(all);
+        await Task.WhenAll(all.Select(static silo => silo.StopAsync()));
+
+        Directory.Delete(silos.DataOf("0"), recursive: true);
+        Silo empty = Begin(0);
+        await silos.LogsAsync("Node n1 has no store yet, at the step DecideStore: It waits for n2 at 127.0.0.1:");
+        Assert.Contains("step DecideStore: It waits for n2 at", (await empty.CheckHealthAsync()).Description, StringComparison.Ordinal);
+        await Task.WhenAll(empty.StartedAsync(), Begin(1).StartedAsync(), Begin(2).StartedAsync());
+        Assert.Equal("1", await empty.Clerk.GetStringAsync("k", Stop));
+        Assert.Equal((1, 0), (silos.CountInLog("created a new store"), silos.CountInLog("second store")));
+
+        Silo Begin(int host) => silos.Begin(FormattableString.Invariant($"{host}"), options =>
+        {
+            (options.Secret, options.Node) = (silos.Secret, FormattableString.Invariant($"n{host + 1}"));
+            for (int i = 0; i < 3; i++) options.Nodes.Add(FormattableString.Invariant($"127.0.0.1:{silos.Port + i}"));
+        });
+    }
+
+    [Fact]
+    public async Task Nodes_ThatAllMove_FindEachOtherByTheAddressesInJoin()
+    {
+        await using JoiningSilos silos = new();
+        string[] machines = ["a", "b", "c"];
+        Silo[] all = await Task.WhenAll(
+            machines.Select((machine, slot) => silos.BeginSecured(machine, slot, slot == 0 ? null : silos.First).StartedAsync()));
+        await all[0].Clerk.PutAsync("k", "1", Stop);
+        await silos.HaveVotesAsync(all);
+        await Task.WhenAll(all.Select(static silo => silo.StopAsync()));
+
+        int[] ports = [silos.Port + 1, silos.Port + 2, silos.Port + 3];
+        string join = string.Join(',', ports.Select(static port => FormattableString.Invariant($"127.0.0.1:{port}")));
+        all = await Task.WhenAll(machines.Zip(ports, (machine, port) =>
+            silos.Begin(machine, options => (options.Secret, options.Join, options.Port) = (silos.Secret, join, port)).StartedAsync()));
+        Assert.Equal("1", await all[2].Clerk.GetStringAsync("k", Stop));
+    }
+
+    [Fact]
     public async Task Process_WhoseSeedIsDown_WaitsAndCreatesNothing()
     {
         await using JoiningSilos silos = new();
         Silo waiting = silos.BeginSecured("b", 1, silos.First);
-        await silos.LogsAsync($"No node of its cluster admits it yet ({silos.First}");
+        await silos.LogsAsync($"at the step ClaimIdentity: No node of its cluster admits it yet ({silos.First}");
         Assert.False(waiting.HasStarted);
         Assert.Empty(Directory.GetDirectories(silos.DataOf("b")));
     }
@@ -109,37 +148,15 @@ public sealed class JoinTests
         await outside.StopAsync(Stop);
     }
 
-    /// <summary>Gives n2 and n3 a replica of every group.</summary>
-    internal static async Task AddReplicasAsync(Silo silo)
+    private static async Task WarnsOfASecondStoreAsync(JoiningSilos silos, Silo first, Silo other)
     {
-        GroupAdministrator groups = new(silo.Services.GetRequiredService<IGrainFactory>(), ["n1", "n2", "n3"]);
-        foreach (string group in (string[])[GroupNames.Controller, "g1", GroupNames.Members])
-        {
-            foreach (string node in (string[])["n2", "n3"])
-            {
-                // The command gives up on a node that is silent for five seconds, and a repetition continues it.
-                await Eventually.Holds($"{node} has a vote in {group}", async () =>
-                {
-                    await groups.AddReplicaAsync(group, node, new MembershipOptions { Force = true }, Stop);
-                    return true;
-                });
-            }
-        }
-    }
-
-    // The process listens for five seconds. On a stalled machine no greeting arrives in that time, and it creates a second store.
-    private static async Task<Silo> ReturnFirstAsync(JoiningSilos silos, Guid cluster)
-    {
-        string folder = Path.Combine(silos.DataOf("a"), "n1");
-        for (int attempt = 1; ; attempt++)
-        {
-            Silo silo = silos.BeginSecured("a", 0);
-            await silos.HoldsAsync("it finds or creates a store", () => Task.FromResult(silo.HasStarted || ClusterFile.Exists(folder)));
-            if (attempt == Attempts || ClusterFile.Read(folder) is not { } found || found.ClusterId == cluster)
-                return await silo.StartedAsync();
-            await silo.StopAsync();
-            Environment.ExitCode = 0;
-            Directory.Delete(silos.DataOf("a"), recursive: true);
-        }
+        const string warning = "Node n1 could create a second store";
+        await silos.LogsAsync(warning);
+        await silos.HoldsAsync("the health check passes, and warns", async () =>
+            await first.CheckHealthAsync() is { Status: HealthStatus.Healthy, Description: { } text }
+            && text.Contains(warning, StringComparison.Ordinal));
+        await silos.HoldsAsync("doctor names the setting", async () => (await ApplicationObserver.AssessAsync(other.Services)).Alarms
+            .Where(static alarm => alarm.Kind == "second-store").ToArray() is [{ Text: var text }]
+            && text.StartsWith(warning, StringComparison.Ordinal) && text.Contains("MayCreateStore to false", StringComparison.Ordinal));
     }
 }

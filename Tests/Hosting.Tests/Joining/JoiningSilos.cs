@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -42,6 +44,7 @@ internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
             (options.DataDirectory, options.Port) = (DataOf(machine), Port);
             configure?.Invoke(options);
         }));
+        builder.Services.AddHealthChecks().AddQuorleans();
         Silo begun = new(builder.Build(), this);
         _silos[begun] = true;
         return begun;
@@ -64,6 +67,14 @@ internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
 
     public Task LogsAsync(string text) => HoldsAsync($"the log says: {text}", () => Task.FromResult(CountInLog(text) > 0));
 
+    /// <summary>Waits until the autopilot has given three nodes a vote in every group.</summary>
+    public Task HaveVotesAsync(params Silo[] three) => HoldsAsync("all three nodes have votes", async () =>
+    {
+        string[] groups = [GroupNames.Members, GroupNames.Controller, "g1"];
+        return (await Task.WhenAll(three.SelectMany(silo => groups.Select(silo.Node.Service!.DescribeAsync))))
+            .All(static replica => !replica.IsChanging && replica.Members.Count(static member => member.Kind == "Voter") == 3);
+    });
+
     /// <summary>Waits for a condition. A failure has the log.</summary>
     public async Task HoldsAsync(string what, Func<Task<bool>> condition)
     {
@@ -85,11 +96,13 @@ internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
-    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 
     void ILogger.Log<TState>(LogLevel level, EventId id, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        if (level >= LogLevel.Warning) _log.Enqueue($"{level}: {formatter(state, exception)} {exception?.Message}");
+        string text = formatter(state, exception);
+        if (level >= LogLevel.Warning || text.StartsWith("Node ", StringComparison.Ordinal))
+            _log.Enqueue($"{level}: {text} {exception?.Message}");
     }
 
     /// <summary>A silo that starts or runs.</summary>
@@ -116,6 +129,18 @@ internal sealed class JoiningSilos : IAsyncDisposable, ILoggerProvider, ILogger
             await _all.HoldsAsync("the silo starts", () => Task.FromResult(_start.IsCompleted));
             await _start;
             return this;
+        }
+
+        public async Task<HealthReportEntry> CheckHealthAsync() =>
+            (await Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(_stop.Token)).Entries.Values.Single();
+
+        /// <summary>Waits until the node asks its application to end.</summary>
+        public async Task EndsAsync()
+        {
+            CancellationToken stopping = Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+            await _all.HoldsAsync("the application ends", () => Task.FromResult(stopping.IsCancellationRequested));
+            Environment.ExitCode = 0;
+            await StopAsync();
         }
 
         public async Task<string> RefusedAsync()

@@ -2,6 +2,7 @@ using System.Globalization;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
 using Quorleans.Simulation;
+using Quorleans.Tests.Shared;
 using static System.Text.Encoding;
 using static Quorleans.KeyValue.Tests.ColdStore;
 using static Quorleans.KeyValue.Tests.TestStore;
@@ -9,7 +10,7 @@ using static Quorleans.KeyValue.Tests.TestStore;
 namespace Quorleans.KeyValue.Tests;
 
 /// <summary>The cost of scans, counts, captures and watches on items that are only on disk.</summary>
-public sealed class ColdRangeTests : IDisposable
+public sealed partial class ColdRangeTests : IDisposable
 {
     private static readonly ShardFunction Shards = ShardFunction.HashTag(4);
     private static readonly int[] All = [0, 1, 2, 3];
@@ -78,12 +79,17 @@ public sealed class ColdRangeTests : IDisposable
         FillWithMarks(areStored: true);
         _cold.MergeAll();
         Assert.Equal(4000, Marks());
-        for (int i = 0; i < 120; i++) Assert.Equal(0, Scan("b/"));
+        for (int i = 0; i < 60; i++)
+        {
+            // Scans skip the marks again after each checkpoint of their shard.
+            Assert.Equal(0, Scan("b/"));
+            Fill("e/", 20, 10);
+            _cold.Checkpoint();
+        }
+
         _cold.MergeAll();
         Assert.Equal(0, Marks());
-        Assert.Equal(20 + 100, Scan(""));
-
-        long Marks() => _cold.Files.Current!.Sets.SelectMany(static set => set.Runs).Sum(static run => run.Info.Marks);
+        Assert.Equal(20 + 100 + 20, Scan(""));
     }
 
     [Fact]
@@ -184,9 +190,8 @@ public sealed class ColdRangeTests : IDisposable
 
     private void Fill(string prefix, int count, int valueBytes)
     {
-        string value = new('v', valueBytes);
         foreach (int[] keys in Enumerable.Range(0, count).Chunk(Math.Min(100, 200_000 / valueBytes)))
-            _memory.Apply(1, [.. keys.Select(i => Put(++_sequence, Key(prefix, i), value, floor: _sequence - 1))]);
+            _memory.Apply(1, [.. keys.Select(i => Put(++_sequence, Key(prefix, i), Filler.Text(i, valueBytes), floor: _sequence - 1))]);
     }
 
     private void Remove(string prefix, int count)

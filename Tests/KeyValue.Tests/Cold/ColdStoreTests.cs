@@ -1,8 +1,8 @@
 using Quorleans.KeyValue.Runs;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft;
-using Quorleans.Raft.Storage;
 using Quorleans.Simulation;
+using Quorleans.Tests.Shared;
 using static System.Text.Encoding;
 using static Quorleans.KeyValue.Tests.ColdStore;
 using static Quorleans.KeyValue.Tests.TestStore;
@@ -14,7 +14,6 @@ public sealed class ColdStoreTests : IDisposable
 {
     private const int LongBytes = 600_000;
     private static readonly ShardFunction Shards = ShardFunction.HashTag(4);
-    private static readonly string Kilobyte = new('k', 1024);
     private readonly TestStore _memory = new(shardFunction: Shards);
     private readonly ColdStore _cold = NewStore();
     private readonly List<LogEntry> _log = [];
@@ -55,7 +54,7 @@ public sealed class ColdStoreTests : IDisposable
         _cold.Checkpoint();
         Assert.All(_cold.Files.Current!.Sets, set => Assert.Equal(runs, set.Runs.Length));
         _cold.EvictAll();
-        for (int i = 0; i < 1000; i++) Assert.Equal(Kilobyte, Get($"key-{i}"));
+        for (int i = 0; i < 1000; i++) Assert.Equal(Kilobyte(i), Get($"key-{i}"));
     }
 
     [Fact]
@@ -68,7 +67,7 @@ public sealed class ColdStoreTests : IDisposable
         Assert.Equal(read, _cold.Disk.BytesRead);
         Assert.Equal(_memory.Machine.Statistics, _cold.Machine.Statistics);
         Assert.Equal(0, _cold.Files.Measure().CacheBytes);
-        Assert.Equal(Kilobyte, Get("key-7"));
+        Assert.Equal(Kilobyte(7), Get("key-7"));
     }
 
     [Fact]
@@ -129,7 +128,7 @@ public sealed class ColdStoreTests : IDisposable
     [Fact]
     public void Put_ReadsOnlyTheHeadOfALongValue()
     {
-        _memory.Apply1(1, Put(++_sequence, "long", new string('x', 1 << 20)));
+        _memory.Apply1(1, Put(++_sequence, "long", Filler.Text(1, 1 << 20)));
         Freeze();
         long read = _cold.Disk.BytesRead;
         _memory.Apply1(1, CompareAndSet(++_sequence, "long", 1, "short"));
@@ -229,7 +228,7 @@ public sealed class ColdStoreTests : IDisposable
     [Fact]
     public void ReadTransaction_ReadsNoLongValues_IfItsResultIsTooLarge()
     {
-        _memory.Apply1(1, Put(++_sequence, "{t}short", Kilobyte));
+        _memory.Apply1(1, Put(++_sequence, "{t}short", Kilobyte(0)));
         TransactionStep[] gets = [.. FillLongValues(count: 40).Select(Transactions.Get)], other = [Transactions.Get("{t}short")];
         long read = _cold.Disk.BytesRead;
         Assert.Equal(OperationStatus.ResultTooLarge, Ask(Transactions.Read([], gets)).Status);
@@ -248,6 +247,34 @@ public sealed class ColdStoreTests : IDisposable
     }
 
     [Fact]
+    public void CheckpointsAndMerges_Compress_OnlyFromClusterVersion5()
+    {
+        using ColdStore cold = new(static () => new(ShardFunction.Default, KeyValueLimits.Default) { ClusterVersion = 4 });
+        TestStore store = new(version: 4) { Applied = (entry, _) => cold.Apply(entry) };
+        Write();
+        cold.Checkpoint();
+        Write();
+        cold.Checkpoint();
+        cold.MergeAll();
+        Write();
+        cold.BeginCheckpoint();
+        store.ApplyPayload(RaiseVersion.Encode(5), wantResult: true);
+        cold.Checkpoint();
+        Assert.Equal([(1, false), (1, false)], Formats());
+
+        Write();
+        cold.Checkpoint();
+        Assert.Equal([(2, true), (1, false), (1, false)], Formats());
+        cold.MergeAll();
+        Assert.Equal([(2, true)], Formats());
+
+        void Write() => store.Apply1(1, Put(++_sequence, "key", new string('x', 1000)));
+
+        IEnumerable<(int Format, bool IsShort)> Formats() =>
+            from set in cold.Files.Current!.Sets from run in set.Runs select ((int)run.Info.ToBytes()[0], run.Info.Length < 1000);
+    }
+
+    [Fact]
     public void BatchOfAppends_IsNotLimited_BelowClusterVersion4()
     {
         TestStore store = new(version: 3);
@@ -259,7 +286,7 @@ public sealed class ColdStoreTests : IDisposable
     [Fact]
     public void ColdKeys_ExpireWithoutARead_AfterARestart()
     {
-        for (int i = 0; i < 20; i++) _memory.Apply1(1, Of(OperationKind.PutExpiring, ++_sequence, $"key-{i}", Kilobyte, 100));
+        for (int i = 0; i < 20; i++) _memory.Apply1(1, Of(OperationKind.PutExpiring, ++_sequence, $"key-{i}", Kilobyte(i), 100));
         _cold.Checkpoint();
         _cold.Restart(UnsyncedFate.Lost);
         long read = _cold.Disk.BytesRead;
@@ -347,7 +374,7 @@ public sealed class ColdStoreTests : IDisposable
         {
             try
             {
-                Assert.Equal(Kilobyte, Get($"key-{i}"));
+                Assert.Equal(Kilobyte(i), Get($"key-{i}"));
             }
             catch (RunDamagedException e)
             {
@@ -368,8 +395,8 @@ public sealed class ColdStoreTests : IDisposable
         _cold.Checkpoint();
         string file = _cold.RunFiles[0];
         _cold.Disk.Lose(name => name == file);
-        SnapshotCorruptException refusal = Assert.Throws<SnapshotCorruptException>(() => _cold.Restart(UnsyncedFate.Lost));
-        Assert.Contains(file, refusal.Message, StringComparison.Ordinal);
+        _cold.Restart(UnsyncedFate.Lost);
+        Assert.Contains(file, _cold.Files.Repairs.FindDamaged()[0].Reason.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -400,10 +427,12 @@ public sealed class ColdStoreTests : IDisposable
     private string? Get(string key) =>
         Read(_cold.Query(GetOf(key)))[0] is { Status: OperationStatus.Ok } found ? UTF8.GetString(found.Value.Span) : null;
 
+    private static string Kilobyte(int number) => Filler.Text(number, 1024);
+
     private void Fill(int first, int count)
     {
         foreach (int[] keys in Enumerable.Range(first, count).Chunk(100))
-            _memory.Apply(1, [.. keys.Select(i => Put(++_sequence, $"key-{i}", Kilobyte, floor: _sequence - 1))]);
+            _memory.Apply(1, [.. keys.Select(i => Put(++_sequence, $"key-{i}", Kilobyte(i), floor: _sequence - 1))]);
     }
 
     /// <summary>Puts long values of one shard on the disk.</summary>
@@ -411,7 +440,7 @@ public sealed class ColdStoreTests : IDisposable
     private string[] FillLongValues(int count = 20)
     {
         string[] keys = [.. Enumerable.Range(0, count).Select(static i => $"{{t}}{i}")];
-        foreach (string key in keys) _memory.Apply1(1, Put(++_sequence, key, new string('x', LongBytes)));
+        foreach (string key in keys) _memory.Apply1(1, Put(++_sequence, key, Filler.Text(1, LongBytes)));
         Freeze();
         return keys;
     }

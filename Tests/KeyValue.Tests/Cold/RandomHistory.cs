@@ -40,7 +40,8 @@ internal sealed class RandomHistory
         int raiseAt = random.Next(length / 4);
         while (Steps.Count < length)
         {
-            if (Steps.Count >= raiseAt && _own.Machine.ClusterVersion == 3) _own.ApplyPayload(RaiseVersion.Encode(4), wantResult: true);
+            int version = Steps.Count >= 3 * raiseAt ? ClusterFormats.Newest : Steps.Count >= raiseAt ? 4 : 3;
+            if (_own.Machine.ClusterVersion < version) _own.ApplyPayload(RaiseVersion.Encode(version), wantResult: true);
             int dice = random.Next(100);
             if (dice < 6) Pass(random.Next(40));
             else if (dice < (_isMoving ? 45 : 7)) Move();

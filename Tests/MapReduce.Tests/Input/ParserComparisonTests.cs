@@ -221,8 +221,10 @@ public sealed class ParserComparisonTests : IDisposable
 
     private static List<string[]> ParsedRows(string text, bool isByLine)
     {
+        // If line feeds stand only at the end of a file, its carriage returns end the lines.
+        char lineEnd = text.TrimEnd('\r', '\n').Contains('\n', StringComparison.Ordinal) ? '\n' : '\r';
         IEnumerable<JsonElement> objects = isByLine
-            ? text.Split('\n').Where(static line => line.Trim().Length > 0).Select(static line => JsonElement.Parse(line))
+            ? text.Split(lineEnd).Where(static line => line.Trim().Length > 0).Select(static line => JsonElement.Parse(line))
             : JsonElement.Parse(text).EnumerateArray();
         return [.. objects.Select(static item =>
             item.EnumerateObject().Select(static field => $"{field.Name}={TextOf(field.Value)}").ToArray())];

@@ -34,6 +34,14 @@ public sealed class JobOutputTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void ScratchFiles_AreInFoldersOfTheirOwnerAlone()
+    {
+        Assert.Equal("700", FileModes.Of(JobPaths.Staging(Begin())));
+        using OutputFolder local = OutputFolder.Begin(Path.Combine(_root, "local"), overwrite: false);
+        Assert.Equal("700", FileModes.Of(Path.GetDirectoryName(local.Work)!));
+    }
+
+    [Fact]
     public void ExistingOutput_IsRefused_AtTheBeginning_AndAtTheEnd()
     {
         Directory.CreateDirectory(Output);

@@ -64,6 +64,19 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Theory]
+    [InlineData("awk '{ print } NR == 1000 { exit 3 }' | sort", 200_000)]
+    [InlineData("awk '{ print } NR == 1000 { exit 0 }'", 200_000)]
+    [InlineData("no-such-program | sort", 1)]
+    [InlineData("printf 'no line end' >&2", 1)]
+    public void ProgramThatLeavesInputUnread_GivesAWarning(string command, int lines)
+    {
+        _folder.Add("a", string.Concat(Enumerable.Range(0, lines).Select(static i => $"{i}\n")));
+        Assert.StartsWith("warning: tasks whose mapper left input", Run(command, null).Counters.Keys.Single(), StringComparison.Ordinal);
+        Directory.Delete(_folder.Output, recursive: true);
+        Assert.StartsWith("warning: tasks whose reducer left input", Run(null, command).Counters.Keys.Single(), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("cat; echo what is this >&2; exit 3", "exited with status 3; it last said: what is this")]
     [InlineData("no-such-program", "exited with status 127")]
     [InlineData("kill -9 $$", "exited with status 137")]
@@ -150,7 +163,7 @@ public sealed class ProgramTests : IDisposable
         ProcessStartInfo windows = ProgramCommand.ShellFor(line, isWindows: true), unix = ProgramCommand.ShellFor(line, isWindows: false);
         Assert.Equal(("cmd.exe", "/d /s /c \"" + line + "\""), (windows.FileName, windows.Arguments));
         Assert.Empty(windows.ArgumentList);
-        Assert.Equal(["/bin/sh", "-c", line], unix.ArgumentList.Prepend(unix.FileName));
+        Assert.Equal(("/bin/sh", line), (unix.FileName, unix.ArgumentList[^1]));
     }
 
     [Fact]
@@ -163,6 +176,7 @@ public sealed class ProgramTests : IDisposable
         {
             ProgramCommand command = new("mapper", $"echo ${secret}${other}", Path.GetTempPath(), new Dictionary<string, string>(), null);
             using Process process = command.Start();
+            process.StandardInput.Close();
             Assert.Equal("shown\n", process.StandardOutput.ReadToEnd());
         }
         finally

@@ -79,7 +79,6 @@ internal sealed class HostedCluster : ClusterPlaces, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync() => await KillAsync([.. _running.Keys]);
 
-    // On a busy machine, a node may answer too late, and the others evict it. This method then starts it again, as a supervisor does.
     private async Task WaitReadyAsync(string node)
     {
         try
@@ -94,11 +93,8 @@ internal sealed class HostedCluster : ClusterPlaces, IAsyncDisposable
 
         await Eventually.Holds($"{node} is ready", async () =>
         {
-            if (_running[node].Ended is not { IsCompleted: true } ended) return (await AskReadyAsync(node)).IsReady;
-            Assert.Equal(NodeState.Evicted, (await ended).State);
-            await ForgetAsync(node);
-            await BeginAsync(node);
-            return false;
+            if (_running[node].Ended is { IsCompleted: true } ended) Assert.Fail($"{node} has ended: {await ended}");
+            return (await AskReadyAsync(node)).IsReady;
         });
     }
 

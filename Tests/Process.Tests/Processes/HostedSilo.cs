@@ -30,7 +30,7 @@ internal sealed class HostedSilo : IAsyncDisposable
                 if (silo._ended.IsCompleted) return true;
                 using HttpResponseMessage answer = await Web.GetAsync(new Uri(setup.Http, "/readyz"));
                 return answer.StatusCode == HttpStatusCode.OK;
-            });
+            }, Expected.FailedRequest);
             Assert.False(silo._ended.IsCompleted, $"The silo has ended.\n{silo._error}");
             return silo;
         }

@@ -48,7 +48,7 @@ internal sealed class SiloProcess : IAsyncDisposable
             if (_process.HasExited) return true;
             using HttpResponseMessage answer = await Web.GetAsync(new Uri(Setup.Http, "/readyz"));
             return answer.StatusCode == HttpStatusCode.OK;
-        });
+        }, Expected.FailedRequest);
         await ready;
         if (_process.HasExited) throw new InvalidOperationException($"The silo ended with status {await _process.WaitAsync()}.\n{_process}");
         return Stopwatch.GetElapsedTime(start);

@@ -66,7 +66,9 @@ public sealed class DistributedCacheTests(OneNode cluster)
             cache.SetAsync("absolute", [1], new DistributedCacheEntryOptions { AbsoluteExpiration = DateTimeOffset.UtcNow.AddMilliseconds(300) }),
             cache.SetAsync("both", [1], new DistributedCacheEntryOptions { AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(300), SlidingExpiration = TimeSpan.FromHours(1) }),
             cache.SetAsync("never", [1], new DistributedCacheEntryOptions { AbsoluteExpiration = DateTimeOffset.MaxValue }));
-        foreach (string key in (string[])["relative", "absolute", "both"]) await Eventually.Holds($"'{key}' has expired", async () => await cache.GetAsync(key) is null);
+        foreach (string key in (string[])["relative", "absolute", "both"]) await Eventually.Holds($"'{key}' has expired", async () =>
+            await cache.GetAsync(key) is null,
+            Expected.NoResponse);
         Assert.True(Stopwatch.GetElapsedTime(start) >= TimeSpan.FromMilliseconds(299));
         Assert.NotNull(await cache.GetAsync("never"));
     }

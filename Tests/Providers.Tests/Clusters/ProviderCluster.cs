@@ -33,6 +33,7 @@ public class ProviderCluster : IAsyncLifetime
     protected ProviderCluster(int nodes) => Cluster = new EmbeddedCluster(new EmbeddedClusterOptions
     {
         DataDirectory = _directory.Path,
+        RestartEvictedNodes = false,
         Nodes = nodes,
         SiloPort = 0,
         GatewayPort = 0,
@@ -65,7 +66,8 @@ public class ProviderCluster : IAsyncLifetime
     }
 
     /// <summary>Waits until the store answers.</summary>
-    public Task ServesAsync() => Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0);
+    public Task ServesAsync() => Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0,
+        Expected.NoResponse);
 
     /// <summary>The node that leads the group of all data.</summary>
     public async Task<string> LeaderAsync()

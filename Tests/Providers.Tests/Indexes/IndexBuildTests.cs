@@ -4,6 +4,7 @@ using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Tests.Clusters;
+using Quorleans.Tests.Shared;
 using static Quorleans.Providers.Tests.Indexes.Application;
 
 namespace Quorleans.Providers.Tests.Indexes;
@@ -33,11 +34,11 @@ public sealed class IndexBuildTests(OneNode node)
             "256 states are done", (await Assert.ThrowsAsync<IndexNotReadyException>(() => second.FindAsync(ByAge, 1))).Message);
         Assert.False((await second.States.GetIndexStatusAsync(ByAge)).IsReady);
 
-        await Quorleans.Tests.Shared.Eventually.Holds("the build ends", async () =>
+        await Eventually.Holds("the build ends", async () =>
         {
             await second.WorkAsync();
             return second.Listed(ByAge).IsBuilt;
-        });
+        }, Expected.NoResponse);
         Assert.Equal(300, (await second.States.WaitForIndexAsync(ByAge)).BuiltStates);
         Assert.Equal("u099 u199 u299", await second.FindAsync(ByAge, 99));
     }
@@ -60,7 +61,7 @@ public sealed class IndexBuildTests(OneNode node)
     public async Task Build_IndexesStatesOfEverySize()
     {
         Silo old = _application.Start();
-        int[] lengths = [.. Enumerable.Range(Silo.ValueBytes - 200, 200), 4 * Silo.ValueBytes];
+        int[] lengths = [.. Enumerable.Range(Silo.ValueBytes - 400, 200), 4 * Silo.ValueBytes];
         await Task.WhenAll(lengths.Select(length => old.PutAsync($"u{length}", new() { Age = 1, Notes = new('n', length) })));
         Silo silo = await _application.ReadyAsync(ByAge);
         Assert.Equal(lengths.Length, await silo.States.FindAllAsync(ByAge, 1).CountAsync());
@@ -137,6 +138,19 @@ public sealed class IndexBuildTests(OneNode node)
         Assert.Equal(("", "ann"), (await silo.FindAsync(ByAge, 1), await silo.FindAsync(ByAge, 2)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Function_ThatFailsForAState_LeavesOtherIndexesAlone(bool throws)
+    {
+        GrainIndex<User, int> failing =
+            new("failing", "user", State, user => throws ? [user.Mail!.Length] : Enumerable.Range(0, 100));
+        await _application.Start().PutAsync("ann", new() { Age = 1 });
+        Silo silo = await _application.ReadyAsync(failing, ByAge);
+        Assert.Equal("ann", await silo.FindAsync(ByAge, 1));
+        Assert.Contains("cannot be indexed", (await Assert.ThrowsAsync<IndexNotReadyException>(() => silo.FindAsync(failing, 1))).Message);
+    }
+
     [Fact]
     public async Task Function_WithANewVersion_IsBuiltBesideTheOldOne()
     {
@@ -159,6 +173,16 @@ public sealed class IndexBuildTests(OneNode node)
         await silo.States.RebuildIndexAsync(decades);
         await silo.WorkAsync();
         Assert.Equal("ann", await silo.FindAsync(decades, 3));
+    }
+
+    [Fact]
+    public async Task Entry_OfTheLastTime_ThatAnEarlierVersionShiftedByItsZone_IsNoChangedFunction()
+    {
+        GrainIndex<User, DateTime> earlier = new("end", "user", State, static _ => [DateTime.MaxValue.AddHours(-9)]);
+        GrainIndex<User, DateTime> byEnd = new("end", "user", State, static _ => [DateTime.MaxValue]);
+        await (await _application.ReadyAsync(earlier)).PutAsync("ann", new());
+        Silo silo = await _application.ReadyAsync(byEnd);
+        Assert.Equal("ann", await silo.FindAsync(byEnd, new GrainIndexRange<DateTime> { From = DateTime.UnixEpoch }));
     }
 
     [Fact]

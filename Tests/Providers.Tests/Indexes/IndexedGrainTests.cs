@@ -55,6 +55,7 @@ public sealed class IndexedGrainTests
         await using EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
             DataDirectory = directory.Path, Nodes = 3, SiloPort = 0, GatewayPort = 0, ConfigureSilo = Configure,
+            RestartEvictedNodes = false,
         });
         await cluster.StartAsync();
         IServiceProvider services = cluster.GetServices("n1")!;
@@ -62,14 +63,16 @@ public sealed class IndexedGrainTests
             (services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<GrainStates>());
         await Eventually.Holds(
             "the index waits for n3", async () =>
-                (await states.GetIndexStatusAsync(ByMail)).Reason?.Contains("Upgrade or stop it") == true);
+                (await states.GetIndexStatusAsync(ByMail)).Reason?.Contains("Upgrade or stop it") == true,
+            Expected.Of<QuorleansStorageException>);
         await grains.GetGrain<IMemberGrain>("ann").SetMail("a@x");
 
         isUpgraded = true;
         await cluster.StopNodeAsync("n3");
         await cluster.StartNodeAsync("n3");
         await Eventually.Holds("the index finds ann", async () =>
-            (await states.FindAsync(ByMail, "a@x")).Items is [GrainId found] && found.Key.ToString() == "ann");
+            (await states.FindAsync(ByMail, "a@x")).Items is [GrainId found] && found.Key.ToString() == "ann",
+            Expected.Of<IndexNotReadyException>, Expected.Of<QuorleansStorageException>);
 
         // Both callers get the exception, and at least one of them is on another silo than the grain.
         foreach (string node in (string[])["n1", "n2"])
@@ -81,7 +84,8 @@ public sealed class IndexedGrainTests
 
         IVisitGrain visit = grains.GetGrain<IVisitGrain>("page");
         await visit.Count();
-        await Eventually.Holds("the state expires", async () => await states.ReadAsync<User>(visit.GetGrainId(), "state") is null);
+        await Eventually.Holds("the state expires", async () => await states.ReadAsync<User>(visit.GetGrainId(), "state") is null,
+            Expected.Of<QuorleansStorageException>);
         Assert.Equal(2, await visit.Count());
 
         void Configure(string node, ISiloBuilder silo)

@@ -49,14 +49,14 @@ public sealed class RandomIndexTests(OneNode node)
             await Eventually.Holds("the indexes are built", async () =>
             {
                 if (All.Any(index => checker.Listed(index) is not { IsBuilt: true })) await checker.WorkAsync();
-                return All.All(index => checker.Listed(index).IsBuilt);
-            });
+                return All.All(index => checker.Listed(index) is { IsBuilt: true });
+            }, Expected.NoResponse);
             await CompareAsync(checker, isStrict);
             await Eventually.Holds("no state is pending", async () =>
             {
                 await checker.WorkAsync();
                 return !(await application.KeysAsync("$index/")).Any(static key => key.Contains("/pending/"));
-            });
+            }, Expected.NoResponse);
             await CompareAsync(checker, isStrict);
             await CompareClaimsAsync(checker);
         }

@@ -44,7 +44,9 @@ public sealed class LeaseProviderTests(OneNode cluster)
     public async Task Lease_ThatIsNotRenewed_IsFreeForOthers()
     {
         AcquiredLease lost = Assert.Single(await _leases.Acquire(Category, [new("short", Short)])).AcquiredLease!;
-        await Eventually.Holds("the lease is free", async () => (await _leases.Acquire(Category, [new("short", Long)]))[0].StatusCode == ResponseCode.OK);
+        await Eventually.Holds("the lease is free", async () =>
+            (await _leases.Acquire(Category, [new("short", Long)]))[0].StatusCode == ResponseCode.OK,
+            Expected.NoResponse);
         Assert.Equal(ResponseCode.InvalidToken, Assert.Single(await _leases.Renew(Category, [lost])).StatusCode);
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clerk;
@@ -37,19 +38,20 @@ public sealed class LockTests(OneNode cluster)
     public async Task Lock_OfADeadProcess_GoesToTheNextCaller()
     {
         FakeTimeProvider stopped = new();
+        long start = Stopwatch.GetTimestamp();
         HeldLock dead = await new DistributedLock(cluster.Clerk, "dead", Short, stopped).AcquireAsync();
         DistributedLock mutex = new(cluster.Clerk, "dead", Long);
-        // On a busy machine the lease may have ended already.
-        await using HeldLock next = await mutex.TryAcquireAsync() ?? await mutex.AcquireAsync();
+        await using HeldLock next = await mutex.AcquireAsync();
+        TimeSpan waited = Stopwatch.GetElapsedTime(start);
         Assert.True(next.Token > dead.Token);
         Assert.False((await cluster.Clerk.TransactAsync(Txn.If(dead.IsHeld))).Succeeded);
         Assert.True((await cluster.Clerk.TransactAsync(Txn.If(next.IsHeld))).Succeeded);
         Assert.Null(await mutex.TryAcquireAsync());
 
-        // The process notices it as soon as its clock goes on.
+        // With a running clock, the process would have noticed before the next caller got the lock.
         Assert.False(dead.Lost.IsCancellationRequested);
-        stopped.Advance(Short);
-        Assert.True(dead.Lost.IsCancellationRequested);
+        stopped.Advance(waited);
+        Assert.True(dead.Lost.IsCancellationRequested, $"The lease ended after {waited}.");
         await dead.DisposeAsync();
     }
 
@@ -122,7 +124,8 @@ public sealed class LockTests(OneNode cluster)
     [Fact]
     public async Task Election_RunsTheWorkAgain_AfterItWasLost()
     {
-        LeaderElection election = new(cluster.Clerk, "again", Short);
+        FakeTimeProvider time = new();
+        LeaderElection election = new(cluster.Clerk, "again", Long, time);
         int runs = 0;
         await election.RunAsync("ann", async (term, lost) =>
         {
@@ -130,12 +133,13 @@ public sealed class LockTests(OneNode cluster)
             // The end of the key is the lease's number.
             long lease = long.Parse(term.Key.Span[^16..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
             await cluster.Clerk.RevokeLeaseAsync(lease, CancellationToken.None);
+            // The next renewal finds that the lease has ended.
+            time.Advance(Long / 3);
             // Work may end by an exception or without.
             Task stopped = new TaskCompletionSource().Task.WaitAsync(lost);
             await (runs == 1 ? stopped : Task.WhenAny(stopped));
         });
-        // On a busy machine the lease may end during the last run, too.
-        Assert.True(runs >= 3);
+        Assert.Equal(3, runs);
         await Assert.ThrowsAsync<ClerkException>(() => new LeaderElection(cluster.Clerk, new string('n', 5000), Short).RunAsync("ann", static (_, _) => Task.CompletedTask));
     }
 

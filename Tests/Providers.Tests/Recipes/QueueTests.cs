@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clerk;
@@ -65,10 +66,11 @@ public sealed class QueueTests(OneNode cluster)
         FakeTimeProvider stopped = new();
         await using DistributedQueue queue = new(cluster.Clerk, "return", Long), dying = new(cluster.Clerk, "return", Short, stopped);
         await queue.AddAsync("work");
-        await (await dying.TakeAsync()).DisposeAsync();
+        await (await queue.TakeAsync()).DisposeAsync();
+        long start = Stopwatch.GetTimestamp();
         QueueItem dead = await dying.TakeAsync();
-        // On a busy machine the lease may have ended already.
-        await using QueueItem again = await queue.TryTakeAsync() ?? await queue.TakeAsync();
+        await using QueueItem again = await queue.TakeAsync();
+        Assert.InRange(Stopwatch.GetElapsedTime(start), Short, TimeSpan.MaxValue);
         await using (DistributedQueue other = new(cluster.Clerk, "return", Long)) Assert.Null(await other.TryTakeAsync());
         Assert.Equal("work", again.Text);
         Assert.False(await dead.CompleteAsync());
@@ -145,17 +147,16 @@ public sealed class QueueTests(OneNode cluster)
     [Fact]
     public async Task Limiter_GivesItsPermitsInEachPeriod()
     {
-        DistributedRateLimiter limiter = new(cluster.Clerk, "limit", 3, Short);
-        DistributedRateLimiter daily = new(cluster.Clerk, "daily limit", 3, TimeSpan.FromDays(1));
-        for (int i = 0; i < 3; i++) Assert.True(await daily.TryAcquireAsync());
-        Assert.False(await daily.TryAcquireAsync());
+        // Limiters with one name share their period. The one that begins it decides its length, and only the first is short.
+        TimeSpan day = TimeSpan.FromDays(1);
+        long start = Stopwatch.GetTimestamp();
+        Assert.True(await new DistributedRateLimiter(cluster.Clerk, "limit", 1, Short).TryAcquireAsync());
+        await new DistributedRateLimiter(cluster.Clerk, "limit", 1, day).AcquireAsync();
+        Assert.InRange(Stopwatch.GetElapsedTime(start), Short, TimeSpan.MaxValue);
 
-        // A busy machine may begin further periods before one is used up.
-        int permits = 0;
-        while (await limiter.TryAcquireAsync()) Assert.InRange(++permits, 1, 100);
-        Assert.InRange(permits, 3, 100);
-        await limiter.AcquireAsync();
-        Assert.True(await limiter.TryAcquireAsync());
+        DistributedRateLimiter limiter = new(cluster.Clerk, "limit", 3, day);
+        for (int i = 1; i < 3; i++) Assert.True(await limiter.TryAcquireAsync());
+        Assert.False(await limiter.TryAcquireAsync());
     }
 
     [Fact]

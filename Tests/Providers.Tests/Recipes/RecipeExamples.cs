@@ -29,6 +29,7 @@ public sealed class RecipeExamples(OneNode cluster)
         CancellationToken stoppingToken = stopping.Token;
         LeaderElection scheduler = new(clerk, "scheduler", TimeSpan.FromSeconds(10));
         await scheduler.RunAsync(Environment.MachineName, (term, lost) => ScheduleAsync(term.Token, lost), stoppingToken);
+        Assert.NotNull(await clerk.GetStringAsync("scheduled"));
     }
 
     [Fact]
@@ -62,7 +63,11 @@ public sealed class RecipeExamples(OneNode cluster)
 
     private static Task WriteReportAsync(long token, CancellationToken lost) => token > 0 && !lost.IsCancellationRequested ? Task.CompletedTask : throw new InvalidOperationException("The lock is not held.");
 
-    private static Task ScheduleAsync(long token, CancellationToken lost) => WriteReportAsync(token, lost);
+    private async Task ScheduleAsync(long token, CancellationToken lost)
+    {
+        Assert.True(token > 0);
+        await clerk.PutAsync("scheduled", "yes", lost);
+    }
 
     private static Task SendAsync(string address, CancellationToken lost) => WriteReportAsync(address.Length, lost);
 }

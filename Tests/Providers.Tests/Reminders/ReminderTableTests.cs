@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.KeyValue;
@@ -75,6 +76,22 @@ public sealed class ReminderTableTests(OneNode cluster) : IClassFixture<OneNode>
     }
 
     [Fact]
+    public async Task ReadsOfManyRanges_WarnOnceAMinute()
+    {
+        CountingLog log = new();
+        QuorleansReminderTable table = new(new LossyClerk(cluster.Clerk) { IsBlind = true }, _keys, _time, log);
+        for (int minute = 1; minute <= 2; minute++)
+        {
+            using CancellationTokenSource stop = new();
+            Task reads = Task.WhenAll(Enumerable.Range(1, 30).Select(end => table.ReadRows(0, (uint)end, stop.Token)));
+            await stop.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reads);
+            Assert.Equal(minute, log.Lines);
+            _time.Advance(TimeSpan.FromMinutes(1));
+        }
+    }
+
+    [Fact]
     public async Task ReadOfARange_GivesUpAfterMinutes()
     {
         LossyClerk clerk = new(cluster.Clerk) { IsBlind = true };
@@ -89,7 +106,7 @@ public sealed class ReminderTableTests(OneNode cluster) : IClassFixture<OneNode>
     {
         IRemindedGrain grain = cluster.Grains.GetGrain<IRemindedGrain>(Guid.NewGuid());
         await grain.Register("soon");
-        await Eventually.Holds("the reminder fires", async () => await grain.Count() > 0);
+        await Eventually.Holds("the reminder fires", async () => await grain.Count() > 0, Expected.FailedCall);
         Assert.Equal(["soon"], await grain.Names());
         await grain.Unregister("soon");
         Assert.Empty(await grain.Names());
@@ -101,4 +118,16 @@ public sealed class ReminderTableTests(OneNode cluster) : IClassFixture<OneNode>
         _time.Advance(step);
         return task.IsCompleted;
     });
+
+    private sealed class CountingLog : ILogger<QuorleansReminderTable>
+    {
+        public int Lines { get; private set; }
+
+        IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+        bool ILogger.IsEnabled(LogLevel level) => true;
+
+        void ILogger.Log<TState>(LogLevel level, EventId id, TState state, Exception? error, Func<TState, Exception?, string> format) =>
+            Lines++;
+    }
 }

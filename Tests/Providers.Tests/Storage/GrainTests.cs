@@ -61,6 +61,6 @@ public sealed class GrainTests(RestartedNodes cluster) : IClassFixture<Restarted
     {
         IListenerGrain listener = cluster.Grains.GetGrain<IListenerGrain>(stream);
         await cluster.Grains.GetGrain<ISpeakerGrain>(stream).Say(text);
-        await Eventually.Holds($"'{text}' arrives", async () => (await listener.Heard()).Contains(text));
+        await Eventually.Holds($"'{text}' arrives", async () => (await listener.Heard()).Contains(text), Expected.FailedCall);
     }
 }

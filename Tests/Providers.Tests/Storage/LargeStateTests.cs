@@ -122,7 +122,7 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
 
         Assert.True(await CountKeysAsync() > 1);
         await store.ReadAsync(new StateKeys("service", "").Of(StorageCalls.NewGrain(), "other"), default);
-        await Eventually.Holds("the parts are deleted", async () => await CountKeysAsync() == (isDeletion ? 0 : 1));
+        await Eventually.Holds("the parts are deleted", async () => await CountKeysAsync() == (isDeletion ? 0 : 1), Expected.NoResponse);
     }
 
     [Fact]
@@ -261,7 +261,9 @@ public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNod
         await _store.DeleteAsync(_key, last, now.Text, default);
 
         // A failed writer's background removal can make this deletion leave the list of parts. The next read starts a retry that deletes it.
-        await Eventually.Holds("no key is left", async () => (await _store.ReadAsync(_key, default)).Content is null && await CountKeysAsync() == 0);
+        await Eventually.Holds("no key is left", async () =>
+            (await _store.ReadAsync(_key, default)).Content is null && await CountKeysAsync() == 0,
+            Expected.NoResponse);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using Orleans.Streams;
 using Quorleans.Tests.Shared;
 
@@ -14,7 +15,7 @@ public sealed class Note
     [Id(1)]
     public byte[] Padding { get; set; } = [];
 
-    public static Note Of(int number, int bytes = 0) => new() { Number = number, Padding = new byte[bytes] };
+    public static Note Of(int number, int bytes = 0) => new() { Number = number, Padding = RandomNumberGenerator.GetBytes(bytes) };
 }
 
 /// <summary>Everything that a subscriber got. It outlives the subscriber's activations.</summary>
@@ -35,6 +36,9 @@ public sealed class Inbox : IAsyncObserver<Note>, IAsyncBatchObserver<Note>
     public StreamSequenceToken? Stored { get; set; }
 
     public bool RefusesActivation { get; set; }
+
+    /// <summary>An activation, or <see cref="INoteGrain.SubscribeAndWait"/>, ends only after this task.</summary>
+    public Task Gate { get; set; } = Task.CompletedTask;
 
     public int Attempts => Volatile.Read(ref _attempts);
 

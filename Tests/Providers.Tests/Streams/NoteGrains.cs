@@ -16,6 +16,9 @@ public interface INoteGrain : IGrainWithStringKey
     [Alias("SubscribeAndSend")]
     Task SubscribeAndSend(string provider, StreamId stream, int count);
 
+    [Alias("SubscribeAndWait")]
+    Task SubscribeAndWait(string provider, StreamId stream);
+
     [Alias("Unsubscribe")]
     Task<int> UnsubscribeOne(string provider, StreamId stream);
 
@@ -39,6 +42,13 @@ public sealed class NoteGrain : Grain, INoteGrain, IStreamSubscriptionObserver
     {
         await Subscribe(provider, stream);
         await Send(provider, stream, 0, count);
+    }
+
+    public async Task SubscribeAndWait(string provider, StreamId stream)
+    {
+        await Subscribe(provider, stream);
+        await Get(provider, stream).OnNextAsync(Note.Of(0));
+        await Inbox.Of(this.GetPrimaryKeyString()).Gate;
     }
 
     public async Task<int> UnsubscribeOne(string provider, StreamId stream)
@@ -75,7 +85,7 @@ public sealed class NoteListenerGrain : Grain, INoteListenerGrain, IStreamSubscr
     private Inbox Inbox => Inbox.Of(this.GetPrimaryKeyString());
 
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
-        Inbox.RefusesActivation ? throw new InvalidOperationException("The grain cannot start.") : Task.CompletedTask;
+        Inbox.RefusesActivation ? throw new InvalidOperationException("The grain cannot start.") : Inbox.Gate;
 
     public Task Deactivate()
     {

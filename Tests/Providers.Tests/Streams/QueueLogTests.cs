@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Streams.Appending;
 using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Queues;
 using Quorleans.Providers.Tests.Clusters;
@@ -37,6 +38,17 @@ public sealed class QueueLogTests(OneNode node)
             ],
             items.Select(item => Encoding.ASCII.GetString(item.Key.Span[prefix.Length..]) + "="
                 + (item.Value.Span[0] == 1 ? Convert.ToHexString(item.Value.Span) : Encoding.ASCII.GetString(item.Value.Span))));
+    }
+
+    [Theory]
+    [InlineData(1000, 1)]
+    [InlineData((1 << 20) - 50, 3)]
+    public async Task PartOfARecord_IsSetAsideAlone_UnlessTheRecordHasNoRoomForTheSelection(int bytes, int expected)
+    {
+        QueueLog queue = Open();
+        RecordPart part = new(StreamRecord.Create(Stream, _time.GetUtcNow(), 3, [], new byte[bytes]), 1, 1);
+        await queue.SetAsideAsync(part, new SetAsideRecord(1, Guid.NewGuid(), "", "", 1, default, default, ""), Cancel);
+        Assert.Equal(expected, Assert.Single(await queue.ListAsideAsync(1, Cancel).ToListAsync(Cancel)).Events);
     }
 
     [Fact]
@@ -183,7 +195,7 @@ public sealed class QueueLogTests(OneNode node)
         keeper.Start(default, await EpochAsync());
         keeper.Report((delivered, long.MaxValue));
         using CancellationTokenSource stop = new();
-        Task running = keeper.RunAsync(static _ => { }, stop.Token);
+        Task running = keeper.RunAsync(_name, static _ => { }, loops: null, stop.Token);
         try
         {
             await HasRecordsAsync(3);
@@ -193,7 +205,7 @@ public sealed class QueueLogTests(OneNode node)
             {
                 _time.Advance(TimeSpan.FromSeconds(1));
                 return QueuePosition.Decode((await node.Clerk.GetAsync(new QueueKeys(_name, 0).Delivered, Cancel)).Value.Span) == delivered;
-            });
+            }, Expected.NoResponse);
         }
         finally
         {
@@ -205,7 +217,7 @@ public sealed class QueueLogTests(OneNode node)
         {
             _time.Advance(TimeSpan.FromSeconds(1));
             return (await queue.ReadAsync(0, long.MaxValue - 1, 10, Cancel)).Count == count;
-        });
+        }, Expected.NoResponse);
     }
 
     [Fact]

@@ -71,7 +71,7 @@ public sealed class RewindTests(StreamCluster cluster)
         await cluster.SendAsync(Forgetful, stream, 0, 3);
         await first.HasAsync(0, 1, 2);
         await Eventually.Holds("the events are deleted", async () =>
-            (await cluster.QueueOf(Forgetful).ReadAsync(0, long.MaxValue - 1, 1, CancellationToken.None)).Count == 0);
+            (await cluster.QueueOf(Forgetful).ReadAsync(0, long.MaxValue - 1, 1, CancellationToken.None)).Count == 0, Expected.NoResponse);
         await cluster.RestartAgentsAsync(Forgetful);
 
         Inbox late = await cluster.SubscribeAsync(Forgetful, stream, first.TokenOf(1));

@@ -41,6 +41,7 @@ public sealed class StreamCluster : IAsyncLifetime
     public StreamCluster() => _cluster = new EmbeddedCluster(new EmbeddedClusterOptions
     {
         DataDirectory = _directory.Path, Nodes = Nodes.Length, SiloPort = 0, GatewayPort = 0, ConfigureSilo = ConfigureSilo,
+        RestartEvictedNodes = false,
     });
 
     public IEnumerable<IServiceProvider> Silos => Nodes.Select(node => _cluster.GetServices(node)!);
@@ -65,7 +66,7 @@ public sealed class StreamCluster : IAsyncLifetime
     {
         await _cluster.StartAsync();
         _client = await StartClientAsync();
-        await Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0);
+        await Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0, Expected.NoResponse);
     }
 
     public async ValueTask DisposeAsync()
@@ -124,7 +125,11 @@ public sealed class StreamCluster : IAsyncLifetime
 
     /// <summary>Waits until the store says that everything in a provider with one queue is delivered.</summary>
     public Task DrainAsync(string provider) => Eventually.Holds("the backlog is empty", async () =>
-        await QueueOf(provider).ReadPositionsAsync(CancellationToken.None) is var (_, delivered, end) && delivered == end);
+        await QueueOf(provider).ReadPositionsAsync(CancellationToken.None) is var (_, delivered, end) && delivered == end,
+        Expected.NoResponse);
+
+    internal async Task<List<SetAsideRecord>> ListAsideAsync(string provider, StreamId stream) => await QueueOf(provider)
+        .ListAsideAsync(long.MaxValue, CancellationToken.None).Where(failure => failure.Stream == stream.ToString()).ToListAsync();
 
     internal QueueLog QueueOf(string provider) => new(
         Clerk, StreamStore.NameOf(Silos.First().GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, provider), 0,

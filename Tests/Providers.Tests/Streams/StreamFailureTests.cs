@@ -24,7 +24,7 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         await cluster.SendAsync(Strict, stream, 0, 3);
         await failing.HasAsync(0, 2);
         await cluster.DrainAsync(Strict);
-        SetAsideRecord failure = Assert.Single(await ListAsideAsync(Strict, stream));
+        SetAsideRecord failure = Assert.Single(await cluster.ListAsideAsync(Strict, stream));
         Assert.Equal("System.IO.InvalidDataException: No such product.", failure.Error);
         Assert.Contains(stream.GetKeyAsString(), failure.Subscriber, StringComparison.Ordinal);
 
@@ -34,7 +34,32 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         await cluster.SendAsync(Strict, stream, 3, 1);
         await failing.HasAsync(0, 2, 1, 3);
         await healthy.HasAsync(0, 1, 2, 3);
-        Assert.Empty(await ListAsideAsync(Strict, stream));
+        Assert.Empty(await cluster.ListAsideAsync(Strict, stream));
+    }
+
+    [Theory]
+    [InlineData(Strict, true)]
+    [InlineData(Batched, true)]
+    [InlineData(Batched, false)]
+    public async Task BadEvents_OfABatch_AreSetAsideAndSentAgain_WithoutTheGoodOnes(string provider, bool isOneCall)
+    {
+        (StreamId stream, Inbox inbox) = NewListened();
+        inbox.Handler = static note => note.Number is 2 or 38 ? throw new InvalidDataException("No such product.") : Task.CompletedTask;
+        int[] all = [.. Enumerable.Range(0, 40)];
+        await cluster.StopAgentsAsync(provider);
+        if (isOneCall) await cluster.Get(provider, stream).OnNextBatchAsync(all.Select(static number => Note.Of(number)));
+        else await cluster.SendAsync(provider, stream, 0, all.Length);
+        await cluster.StartAgentsAsync(provider);
+        await cluster.DrainAsync(provider);
+        Assert.Equal(all.Except([2, 38]), inbox.Numbers.Distinct());
+        List<SetAsideRecord> failures = await cluster.ListAsideAsync(provider, stream);
+        Assert.Equal(isOneCall ? [2] : [1, 1], failures.Select(static failure => failure.Events));
+
+        int before = inbox.Numbers.Length;
+        inbox.Handler = static _ => Task.CompletedTask;
+        foreach (SetAsideRecord failure in failures) await cluster.QueueOf(provider).ResendAsync(failure, toAll: false, Cancel);
+        await cluster.DrainAsync(provider);
+        Assert.Equal([2, 38], inbox.Numbers[before..]);
     }
 
     [Fact]
@@ -44,7 +69,7 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         inbox.RefusesActivation = true;
         await cluster.SendAsync(Batched, stream, 0, 3);
         await cluster.DrainAsync(Batched);
-        List<SetAsideRecord> failures = await ListAsideAsync(Batched, stream);
+        List<SetAsideRecord> failures = await cluster.ListAsideAsync(Batched, stream);
         Assert.Equal(3, failures.Count);
         Assert.All(failures, static failure => Assert.Contains("The grain cannot start.", failure.Error, StringComparison.Ordinal));
     }
@@ -69,7 +94,7 @@ public sealed class StreamFailureTests(StreamCluster cluster)
 
         // A record is counted before the delivered position passes it.
         await cluster.DrainAsync(Strict);
-        Assert.Equal((2, 4L), ((await ListAsideAsync(Strict, stream)).Count, Interlocked.Read(ref events)));
+        Assert.Equal((2, 4L), ((await cluster.ListAsideAsync(Strict, stream)).Count, Interlocked.Read(ref events)));
     }
 
     [Theory]
@@ -96,7 +121,7 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         inbox.Handler = static _ => Task.CompletedTask;
         await inbox.HasAsync(0, 1, 2, 3, 4, 5);
         await cluster.DrainAsync(provider);
-        Assert.Empty(await ListAsideAsync(provider, stream));
+        Assert.Empty(await cluster.ListAsideAsync(provider, stream));
         Assert.Equal((0.0, 0.0), (Measure("quorleans.streams.backlog", provider), Measure("quorleans.streams.lag", provider)));
         Assert.Equal(0.0, Measure("quorleans.streams.backlog_size", provider));
     }
@@ -116,7 +141,7 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         await grain.Deactivate();
         await cluster.StartAgentsAsync(Forgetful);
         await inbox.HasAsync(0, 1, 2);
-        Assert.Empty(await ListAsideAsync(Forgetful, stream));
+        Assert.Empty(await cluster.ListAsideAsync(Forgetful, stream));
     }
 
     [Fact]
@@ -191,7 +216,4 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         listener.RecordObservableInstruments();
         return sum;
     }
-
-    private async Task<List<SetAsideRecord>> ListAsideAsync(string provider, StreamId stream) => await cluster.QueueOf(provider)
-        .ListAsideAsync(long.MaxValue, Cancel).Where(failure => failure.Stream == stream.ToString()).ToListAsync(Cancel);
 }

@@ -45,6 +45,21 @@ public sealed class StreamHostingTests
         Assert.Contains(expected, message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("IStreamConsumerExtension", "IStreamConsumerExtension.DeliverBatch")]
+    [InlineData("IPubSubRendezvousGrain", "IPubSubRendezvousGrain.RegisterConsumer")]
+    [InlineData("IStreamProviderRuntime", "IStreamProviderRuntime.PubSub")]
+    [InlineData("PersistentStreamPullingAgent", "PersistentStreamPullingAgent.AddSubscriber_Impl")]
+    public void Orleans_WithAMissingOrChangedMember_IsRefusedByItsName(string type, string expected)
+    {
+        foreach (Type? replacement in (Type?[])[null, typeof(IChangedOrleans)])
+        {
+            OrleansConfigurationException refusal = Assert.Throws<OrleansConfigurationException>(() => new OrleansInternals(
+                name => name == $"Orleans.Streams.{type}" ? replacement : typeof(IBatchContainer).Assembly.GetType(name)));
+            Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task Backlog_LargerThanTheMemory_WaitsOnDisk_AndIsDelivered()
     {
@@ -82,7 +97,7 @@ public sealed class StreamHostingTests
         {
             await notes.OnNextAsync(Note.Of(sent, 200_000));
             return true;
-        });
+        }, Expected.FailedCall, Expected.Of<QuorleansStorageException>);
         await inbox.HasAsync(Enumerable.Range(0, sent + 1));
     }
 
@@ -111,7 +126,7 @@ public sealed class StreamHostingTests
         {
             await notes.OnNextAsync(Note.Of(sent, 200_000));
             return true;
-        });
+        }, Expected.FailedCall, Expected.Of<QuorleansStorageException>);
         await Eventually.Holds("the last event arrives", () => inbox.Numbers.Contains(sent));
         Assert.Equal(Enumerable.Range(0, sent + 1), inbox.Numbers.Distinct());
     }
@@ -137,6 +152,7 @@ public sealed class StreamHostingTests
         EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
             DataDirectory = directory.Path, Nodes = nodes, SiloPort = 0, GatewayPort = 0, MemoryBudgetBytes = budget,
+            RestartEvictedNodes = false,
             ConfigureNode = node => node with { HighestVersion = version ?? node.HighestVersion },
             ConfigureSilo = (_, silo) =>
             {
@@ -161,5 +177,15 @@ public sealed class StreamHostingTests
         return builder.Build();
 
         static void Keep(QuorleansStreamOptions options) => options.RetentionBytesPerQueue = 5;
+    }
+
+    // The arguments have other positions or types.
+    private interface IChangedOrleans
+    {
+        Task DeliverBatch(GuidId subscription, IBatchContainer batch, QualifiedStreamId stream);
+
+        Task RegisterConsumer(QualifiedStreamId stream, GuidId subscription);
+
+        IStreamPubSub PubSub(string provider);
     }
 }

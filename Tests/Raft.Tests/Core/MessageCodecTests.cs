@@ -35,7 +35,7 @@ public sealed class MessageCodecTests
     });
 
     private static readonly Gen<RaftMessage> Messages = Gen.Select(
-        Gen.Int[1, 12], Gen.Select(Number, Number, Number, Number), Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool), Entries, Memberships, Bytes, Build);
+        Gen.Int[1, 14], Gen.Select(Number, Number, Number, Number), Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool), Entries, Memberships, Bytes, Build);
 
     [Fact]
     public void DecodeGivesTheSame_ForEveryKindOfMessage() => Messages.Sample(
@@ -200,7 +200,7 @@ public sealed class MessageCodecTests
         // Only the fields that this kind of message contains. Others would be lost.
         MessageKind k = (MessageKind)kind;
         bool request = k == MessageKind.AppendEntries;
-        bool snapshot = k == MessageKind.InstallSnapshot;
+        bool repair = k >= MessageKind.Repair, snapshot = k == MessageKind.InstallSnapshot || (repair && flags.A);
         bool appendReply = k == MessageKind.AppendEntriesReply;
         bool vote = k is MessageKind.RequestVote or MessageKind.RequestVoteReply;
         if (request)
@@ -208,10 +208,12 @@ public sealed class MessageCodecTests
         return new RaftMessage
         {
             Kind = k, From = new MemberId(1 + (int)(n.B % 9)), To = new MemberId(7), Term = new Term(20 + n.C), Sequence = n.D,
-            PreVote = vote && flags.A, Forced = k == MessageKind.RequestVote && flags.B, Accepted = kind % 2 == 0 && flags.C,
+            PreVote = vote && flags.A, Forced = k == MessageKind.RequestVote && flags.B, Accepted = kind % 2 == 0 && !repair && flags.C,
             Removed = k == MessageKind.RequestVoteReply && flags.B,
             NodeId = k == MessageKind.Join ? new Guid((int)(n.A & int.MaxValue), 1, 2, new byte[8]) : default, Initial = k == MessageKind.Join ? membership : null,
-            Index = k is MessageKind.RequestVote or MessageKind.ReadIndexReply || request || appendReply ? new LogIndex(n.A) : default,
+            Index = k is MessageKind.RequestVote or MessageKind.ReadIndexReply || request || appendReply || repair
+                ? new LogIndex(n.A)
+                : default,
             IndexTerm = k == MessageKind.RequestVote || request ? new Term(n.B % 6) : default, Entries = request ? entries : [],
             Commit = request ? new LogIndex(n.B) : default, Time = request ? new LogTime(n.D) : default, ReadRound = request || appendReply ? n.C : 0,
             Match = appendReply || k == MessageKind.InstallSnapshotReply ? new LogIndex(n.B) : default,

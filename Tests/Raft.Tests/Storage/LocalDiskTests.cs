@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Quorleans.Raft.Storage;
+using Quorleans.Tests.Shared;
 using Xunit;
 using static Quorleans.Raft.Tests.WalHarness;
 
@@ -70,6 +71,44 @@ public abstract class LocalDiskTests : IDisposable
         Assert.False(Disk.Exists("a"));
         Assert.Equal("open", Assert.Throws<DiskException>(() => Disk.Open("a")).Operation);
         Assert.Throws<ArgumentException>(() => Disk.Open("../a"));
+    }
+
+    [Fact]
+    public void NewData_IsForItsOwnerAlone_AndExistingDataKeepsItsMode()
+    {
+        string path = FileOf("n1"), file = Path.Combine(path, "a");
+        using (NodeDirectory created = NodeDirectory.Open(path, "n1", Cluster, Files))
+        {
+            created.Disk.Create("a").Dispose();
+            created.Disk.Allocate("b", 1).Dispose();
+            Assert.Equal("700", FileModes.Of(path));
+            Assert.Empty(FileModes.FindShared(path));
+        }
+
+        FileModes.Set(path, "750");
+        FileModes.Set(file, "640");
+        using NodeDirectory opened = NodeDirectory.Open(path, "n1", Cluster, Files);
+        opened.Disk.Create("a").Dispose();
+        opened.Disk.Rename("b", "a");
+        Assert.Equal(("750", "640"), (FileModes.Of(path), FileModes.Of(file)));
+    }
+
+    [Fact]
+    public void AnError_HasTheNumberOfUnix_NotThatOfWindows()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The test uses the error numbers of Linux.");
+        Directory.CreateDirectory(FileOf("folder"));
+        (int Errno, Action Fail)[] cases =
+        [
+            (2, () => Disk.Open("missing")), (2, () => new LocalDisk(FileOf("missing"), Files).List()),
+            (2, () => new LocalDisk(FileOf("missing"), Files).Create("a")), (36, () => Disk.Create(new string('a', 300))),
+            // .NET reports this as a missing permission, which root could not cause otherwise.
+            (13, () => Disk.Open("folder")),
+        ];
+        Assert.All(cases, static one => Assert.Equal(one.Errno, Assert.Throws<DiskException>(one.Fail).Errno));
+        Assert.Equal(1, Files.Translate("delete", "a", new UnauthorizedAccessException("", new IOException("", 1))).Errno);
+        Assert.Equal("open of 'a' failed: Permission denied (errno 13).",
+            Files.Translate("open", "a", new UnauthorizedAccessException()).Message);
     }
 
     [Fact]

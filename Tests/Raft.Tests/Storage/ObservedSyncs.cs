@@ -18,6 +18,8 @@ internal sealed class ObservedSyncs(Action<string> synced) : SystemFiles
 
     public override bool IsForbidden(int error) => Current.IsForbidden(error);
 
+    protected override int ErrorOf(Exception cause) => UnixFiles.ErrnoOf(cause);
+
     protected override bool IsFull(int error) => false;
 
     protected override bool IsBusy(string operation, int error) => false;

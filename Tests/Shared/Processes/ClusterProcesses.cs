@@ -7,7 +7,6 @@ namespace Quorleans.Tests.Shared.Processes;
 /// <summary>A cluster of silo processes, one node each; nodes are started and killed by name. Threads may start and kill different nodes at the same time, but not the same node.</summary>
 internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
 {
-    private const int Evicted = 3;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
     private readonly ConcurrentDictionary<string, ChildProcess> _running = new(StringComparer.Ordinal);
 
@@ -29,6 +28,9 @@ internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
 
     /// <summary>The silo program of the nodes that start next.</summary>
     public string Silo { get; set; } = Programs.Silo;
+
+    /// <summary>Another program with its arguments, in place of the silo. It must serve <c>/readyz</c> at the node's HTTP port.</summary>
+    public Func<NodePlace, string[]>? Command { get; init; }
 
     /// <summary>More arguments for every node's process.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
@@ -55,6 +57,7 @@ internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
         {
             NodePlace place = Place(node);
             string[] command = [.. place.Wrapper, Silo, "--config", Config, "--node", node, .. IPAddress.IsLoopback(place.Address) ? (string[])[] : ["--insecure"], .. Dashboard ? (string[])[] : ["--no-dashboard"]];
+            if (Command is not null) command = [.. place.Wrapper, .. Command(place)];
             if (Has(node)) throw new InvalidOperationException($"{node} runs already.");
             _running[node] = await ChildProcess.StartAsync(
                 command[0], [.. command[1..], .. Arguments], log: place.Log, environment: Environment?.Invoke(node));
@@ -68,7 +71,7 @@ internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
         foreach (string node in nodes) await WaitReadyAsync(node);
     }
 
-    /// <summary>Waits until a node's <c>/readyz</c> says so. Starts it again if the others have evicted it, as a supervisor does: on a busy machine it may answer too late.</summary>
+    /// <summary>Waits until a node's <c>/readyz</c> says so.</summary>
     /// <exception cref="TimeoutException">It did not for <see cref="Timeout"/>.</exception>
     /// <exception cref="InvalidOperationException">Its process has ended.</exception>
     public async Task WaitReadyAsync(string node, CancellationToken cancellationToken = default)
@@ -79,15 +82,7 @@ internal sealed class ClusterProcesses : ClusterPlaces, IAsyncDisposable
         using PeriodicTimer look = new(Look);
         while (Stopwatch.GetElapsedTime(start) < Timeout)
         {
-            if (process.HasExited)
-            {
-                int status = await process.WaitAsync();
-                if (status != Evicted) throw new InvalidOperationException($"{node} ended with status {status}.\n{process}");
-                await ForgetAsync(node);
-                await BeginAsync(node);
-                process = _running[node];
-            }
-
+            if (process.HasExited) throw new InvalidOperationException($"{node} ended with status {await process.WaitAsync()}.\n{process}");
             (bool isReady, said) = await AskReadyAsync(node, cancellationToken);
             if (isReady) return;
             await look.WaitForNextTickAsync(cancellationToken);

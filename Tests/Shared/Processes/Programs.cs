@@ -14,6 +14,9 @@ internal static class Programs
     /// <summary>The chaos.</summary>
     public static string Chaos => Find("Quorleans.Chaos");
 
+    /// <summary>The application that the chaos runs.</summary>
+    public static string ChaosApplication => Find("Quorleans.ChaosApplication");
+
     /// <summary>An application whose dependencies are other versions of the client's.</summary>
     public static string DependentApplication => Metadata("Program:Quorleans.DependentApplication");
 
@@ -28,6 +31,9 @@ internal static class Programs
 
     /// <summary>The sample application.</summary>
     public static string Shop => Find("Quorleans.Samples.Shop");
+
+    /// <summary>The sample application without outbox and inbox.</summary>
+    public static string UnsafeShop => Find("Quorleans.UnsafeShop");
 
     private static string Find(string name)
     {

@@ -91,6 +91,7 @@ internal sealed partial class Checker
     /// <inheritdoc/>
     public void Answers(SimulatedNode node, GroupId group, RaftMessage request, RaftRole roleAtArrival, RaftMessage? reply)
     {
+        if (request.Kind == MessageKind.Repair) return;
         MarkAnswer(request, roleAtArrival, reply);
         if (reply is null) return;
         DiskMirror disk = MirrorOf(reply.From);

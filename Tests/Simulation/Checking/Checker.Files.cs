@@ -9,8 +9,11 @@ internal sealed partial class Checker
 {
     private readonly Dictionary<StoreFiles, Work> _work = [];
 
-    /// <summary>The run files that were damaged at rest.</summary>
-    internal HashSet<string> DamagedRuns { get; } = [];
+    /// <summary>The run files of a replica's state and snapshots.</summary>
+    internal static IEnumerable<string> RunFilesOf(Replica replica) => replica.Machine.Disk is StoreFiles { Current: { } current }
+        ? replica.Snapshots.AllFiles.Cast<Catalog>().Append(current).SelectMany(static catalog => catalog.Sets)
+            .SelectMany(static set => set.Runs).Select(static run => run.Info.File)
+        : [];
 
     /// <summary>Describes a run file that no replica names, or one that is named and missing; null if there is none.</summary>
     internal static string? FindStrayFile(IEnumerable<SimulatedNode> nodes)
@@ -18,14 +21,9 @@ internal sealed partial class Checker
         foreach (SimulatedNode node in nodes)
         {
             if (node.Raft is not { } raft || node.HasStopped) continue;
-            SortedSet<string> files = new(StringComparer.Ordinal);
-            foreach (Replica replica in raft.Groups.Select(group => node.ReplicaOf(group.Name)).OfType<Replica>())
-            {
-                if (replica.Machine.Disk is not StoreFiles { Current: { } current }) continue;
-                foreach (Catalog catalog in replica.SnapshotFiles.Cast<Catalog>().Append(current))
-                    files.UnionWith(catalog.Sets.SelectMany(static set => set.Runs).Select(static run => run.Info.File));
-            }
-
+            IEnumerable<Replica> replicas = raft.Groups.Select(group => node.ReplicaOf(group.Name)).OfType<Replica>();
+            SortedSet<string> files = new(replicas.SelectMany(RunFilesOf), StringComparer.Ordinal);
+            files.RemoveWhere(name => node.Damaged.Contains(name) && !node.Disk.Exists(name));
             files.SymmetricExceptWith(node.Disk.List().Where(static name => name.StartsWith(RunStore.Prefix, StringComparison.Ordinal)));
             if (files.Min is { } stray) return $"{node.Name} has exactly the files that it names, unlike {stray}";
         }
@@ -33,22 +31,17 @@ internal sealed partial class Checker
         return null;
     }
 
-    /// <summary>Whether a replica has stopped for a file that was really damaged. Damage in any other file is a violation.</summary>
-    private bool AcceptsDamage(SimulatedNode node, Exception reason)
-    {
-        // A replica that its group cannot do without does not stop. It only logs the file's name.
-        bool isInjected = (reason as RunDamagedException ?? reason.InnerException as RunDamagedException) is { } damage
-            ? DamagedRuns.Contains(damage.File)
-            : DamagedRuns.Any(file => reason.Message.Contains($"{file}' is damaged", StringComparison.Ordinal));
-        if (!isInjected || !GoneDisks.Contains(node.NodeId)) return false;
-        Lost.Add(node);
-        return true;
-    }
+    /// <summary>Whether a replica reports a file that was really damaged. It must neither stop for that nor lose a key.</summary>
+    private static bool AcceptsDamage(SimulatedNode node, Exception reason) =>
+        reason is InvalidOperationException && !reason.Message.Contains("are lost", StringComparison.Ordinal)
+        && node.Damaged.Any(file => reason.Message.Contains(file, StringComparison.Ordinal));
 
     private void MarkFiles(Replica replica)
     {
         if (replica.Machine.Disk is not StoreFiles files) return;
-        (Work before, Work now) = (_work.GetValueOrDefault(files), new Work(replica.ApplyWaits, files.Merges, files.ReceivedBytes));
+        if (replica.IsBlocked) marks.Reached(replica.Healer.HasNoState ? "repair: a manifest is lost" : "repair: an entry is blocked");
+        if (files.Engine.Counters.Repairs.Value > 0) marks.Reached("repair: a shard is merged with copies");
+        (Work before, Work now) = (_work.GetValueOrDefault(files), new Work(replica.Fetcher.ApplyWaits, files.Merges, files.ReceivedBytes));
         if (now == before) return;
         _work[files] = now;
         if (now.ApplyWaits > before.ApplyWaits) marks.Reached("files: an entry waits for a cold key");

@@ -76,8 +76,8 @@ internal static class DiskFaults
             long offset = f.Random.Between(0, f.Random.OneIn(4) ? node.Disk.LengthOf(file) : Math.Min(32 << 10, node.Disk.LengthOf(file)));
             node.Disk.Corrupt(file, offset, (byte)(1 << f.Random.Below(8)));
             f.World.Trace?.Line($"{node.Name}: a bit rots in {file} at {offset}");
-            if (file.StartsWith("run-", StringComparison.Ordinal)) f.Checker.DamagedRuns.Add(file);
-            else f.Checker.Damaged.Add(node);
+            node.Damaged.Add(file);
+            if (!file.StartsWith("run-", StringComparison.Ordinal)) f.Checker.Damaged.Add(node);
             f.Checker.GoneDisks.Add(node.NodeId);
         }
 

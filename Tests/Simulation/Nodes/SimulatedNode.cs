@@ -57,6 +57,9 @@ public sealed class SimulatedNode : SimulatedProcess
     /// <summary>The storage engine of its current or last life, or null.</summary>
     internal StorageEngine? Engine { get; private set; }
 
+    /// <summary>The files that a fault has damaged. The node may call no other one damaged.</summary>
+    internal HashSet<string> Damaged { get; } = [];
+
     /// <summary>Why the last start failed, or null.</summary>
     public Exception? StartFailure { get; private set; }
 
@@ -249,7 +252,7 @@ public sealed class SimulatedNode : SimulatedProcess
         // Exceptions caused by a power failure are not failures of the node: it is dead.
         if (Disk.IsCrashed) return;
         World.Trace?.Line($"{Name} reports: {text()} {reason?.Message}");
-        if (level == LogLevel.Critical) Failed?.Invoke(this, reason ?? new InvalidOperationException(text()));
+        if (level >= LogLevel.Error) Failed?.Invoke(this, reason ?? new InvalidOperationException(text()));
     }
 
     internal void LosePower()
@@ -280,6 +283,9 @@ public sealed class SimulatedNode : SimulatedProcess
         {
             BlockBytes = sizes.BlockBytes, BufferBytes = 4 * sizes.BlockBytes, CacheBytes = sizes.IndexBytes, MaxOpenFiles = 4,
         };
-        return new StorageEngine(Disk, options, _random.Next()) { FileBytes = sizes.FileBytes, LongMergeBytes = sizes.FileBytes };
+        return new StorageEngine(Disk, options, _random.Next())
+        {
+            FileBytes = sizes.FileBytes, LongMergeBytes = sizes.FileBytes, CopyBytes = 2 * sizes.BlockBytes,
+        };
     }
 }

@@ -18,6 +18,9 @@ internal sealed class ShardedSimulator
     /// <summary>The profile with transactions, and clients that capture the store.</summary>
     internal const string CaptureProfile = "captures";
 
+    /// <summary>The profile in which runs and manifests rot, besides.</summary>
+    internal const string DamageProfile = "damage";
+
     private readonly SimulationOptions _options;
     private readonly Swarm _swarm;
     private readonly ShardedSwarm _sharded;
@@ -35,6 +38,7 @@ internal sealed class ShardedSimulator
     {
         _options = options;
         if (options.Profile == CaptureProfile) options = options with { Profile = TransactionProfile };
+        if (options.Profile == DamageProfile) options = options with { Profile = Profile };
         _sharded = ShardedSwarm.Of(options);
         Swarm swarm = Swarm.Of(options);
         // Faults that remove a node's data for good are left to the other profiles. Here the quorum of every group would have to survive them.
@@ -49,6 +53,7 @@ internal sealed class ShardedSimulator
             };
         }
 
+        if (_options.Profile == DamageProfile) _swarm = RotFaults.AddTo(_swarm, options);
         _world = new World(options.Seed, options.Trace is null ? null : new Trace(options.Trace));
         int nodes = _swarm.Nodes + _swarm.Spares;
         FaultyNetwork network = new(_world.Random.Fork(), nodes + _swarm.Clients + 1 + SimulatedWatches.Clients, nodes)
@@ -97,7 +102,8 @@ internal sealed class ShardedSimulator
     }
 
     /// <summary>Whether a profile is of the sharded world.</summary>
-    internal static bool Runs(string profile) => profile is Profile or WatchProfile or TransactionProfile or CaptureProfile;
+    internal static bool Runs(string profile) =>
+        profile is Profile or WatchProfile or TransactionProfile or CaptureProfile or DamageProfile;
 
     private ClerkOptions ClerkOptionsOf(ClerkOptions clerk, IReadOnlyList<string> nodes) => new()
     {

@@ -32,6 +32,7 @@ public sealed record SimulationOptions
     [
         "full", "network", "process", "disk", "leader", "client", "membership", "calm",
         ShardedSimulator.Profile, ShardedSimulator.WatchProfile, ShardedSimulator.TransactionProfile, ShardedSimulator.CaptureProfile,
+        ShardedSimulator.DamageProfile,
         AutopilotSimulator.Profile,
     ];
 

@@ -114,8 +114,8 @@ internal sealed class DecodedInput : IDisposable
         if (encoding.CodePage != System.Text.Encoding.UTF8.CodePage)
             _bytes = new PeekedStream(System.Text.Encoding.CreateTranscodingStream(_bytes, encoding, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false)));
         else
-            _isPlain = _compression is null && !HasReturnsOnly(Peek());
-        if (HasReturnsOnly(Peek())) _bytes = new PeekedStream(new ReturnsToLineFeeds(_bytes));
+            _isPlain = _compression is null && !ReturnsToLineFeeds.IsNeeded(Peek(), _reading.Format);
+        if (ReturnsToLineFeeds.IsNeeded(Peek(), _reading.Format)) _bytes = new PeekedStream(new ReturnsToLineFeeds(_bytes));
     }
 
     // The encoding of a text without a mark.
@@ -136,7 +136,7 @@ internal sealed class DecodedInput : IDisposable
         { Name: "utf-8" } => true,
         null => reading.IsUtf8 && (reading.Encoding is not null || InputEncodings.OfZeros(head) is null),
         _ => false,
-    } && !HasReturnsOnly(head) && FileSignature.OfBinary(path, head) is null;
+    } && !ReturnsToLineFeeds.IsNeeded(head, reading.Format) && FileSignature.OfBinary(path, head) is null;
 
     // Reads the file once more, in most cases only to its first letter that is not ASCII.
     private bool IsValidUtf8()
@@ -168,23 +168,6 @@ internal sealed class DecodedInput : IDisposable
             string why = FileSignature.UnsupportedBecause(e, _reading) ?? "that is truncated or damaged";
             throw new MapReduceException(JobFailure.Format, $"the input {_path} is {_compression} {why}", e);
         }
-    }
-
-    // Whether lines end with carriage returns alone. Quoted fields of such a file may hold line feeds.
-    private static bool HasReturnsOnly(ReadOnlySpan<byte> head)
-    {
-        int first = head.IndexOf((byte)'\r');
-        if (first < 0 || first == head.Length - 1) return false;
-        bool isQuoted = false;
-        bool hasReturn = false;
-        foreach (byte b in head)
-        {
-            if (b == '"') isQuoted = !isQuoted;
-            else if (b == '\n' && !isQuoted) return false;
-            else if (b == '\r' && !isQuoted) hasReturn = true;
-        }
-
-        return hasReturn;
     }
 
     private MapReduceException Refused(string why) => new(JobFailure.Format, $"the input {_path} {why}");

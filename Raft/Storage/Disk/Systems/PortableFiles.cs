@@ -71,7 +71,7 @@ internal sealed partial class PortableFiles(bool hasWindowsErrors) : SystemFiles
     {
         try
         {
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            return PrivateFiles.Open(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
         catch (IOException cause) when ((cause.HResult & 0xFFFF) == (OperatingSystem.IsWindows() ? SharingViolation : UnixFiles.WouldBlock))
         {
@@ -81,6 +81,10 @@ internal sealed partial class PortableFiles(bool hasWindowsErrors) : SystemFiles
 
     /// <inheritdoc/>
     public override bool IsForbidden(int error) => hasWindowsErrors && error is (AccessDenied or WriteProtected);
+
+    /// <inheritdoc/>
+    protected override int ErrorOf(Exception cause) =>
+        !hasWindowsErrors ? UnixFiles.ErrnoOf(cause) : (uint)cause.HResult >> 16 == 0x8007 ? cause.HResult & 0xFFFF : 0;
 
     /// <inheritdoc/>
     protected override bool IsFull(int error) =>

@@ -46,11 +46,6 @@ internal abstract class SystemFiles
     /// <summary>Whether the error means that too many files are open, or that another program uses the file.</summary>
     protected abstract bool IsBusy(string operation, int error);
 
-    // On Unix the HResult of the system's IOException is the error number. On Windows it contains the number.
-    private static int ErrorOf(Exception cause) => cause.HResult switch
-    {
-        > 0 and < 4096 => cause.HResult,
-        < 0 when (uint)cause.HResult >> 16 == 0x8007 => cause.HResult & 0xFFFF,
-        _ => 0,
-    };
+    /// <summary>The system's error number behind an exception of .NET; 0 if unknown.</summary>
+    protected abstract int ErrorOf(Exception cause);
 }

@@ -11,11 +11,24 @@ internal abstract partial class UnixFiles : SystemFiles
 {
     internal const int Efbig = 27, Enospc = 28;
     protected const int Einval = 22;
-    private const int Eperm = 1, Eintr = 4, Eacces = 13, Enfile = 23, Emfile = 24, Erofs = 30;
+    private const int Eperm = 1, Enoent = 2, Eintr = 4, Eacces = 13, Enfile = 23, Emfile = 24, Erofs = 30;
     private const int Exclusive = 2, NonBlocking = 4, Unlock = 8;
 
     /// <summary>EWOULDBLOCK.</summary>
     internal static int WouldBlock { get; } = OperatingSystem.IsLinux() ? 11 : 35;
+
+    /// <summary>The errno behind an exception of .NET; 0 if unknown.</summary>
+    /// <remarks>Only a plain <see cref="IOException"/> has it as its HResult. The other types have the numbers of Windows.</remarks>
+    internal static int ErrnoOf(Exception cause) => cause switch
+    {
+        UnauthorizedAccessException => cause.InnerException?.HResult is > 0 and < 4096 and int inner ? inner : Eacces,
+        FileNotFoundException or DirectoryNotFoundException => Enoent,
+        PathTooLongException => OperatingSystem.IsLinux() ? 36 : 63,
+        _ => cause.HResult is > 0 and < 4096 ? cause.HResult : 0,
+    };
+
+    /// <inheritdoc/>
+    protected override int ErrorOf(Exception cause) => ErrnoOf(cause);
 
     /// <inheritdoc/>
     public override bool IsForbidden(int error) => error is Eperm or Eacces or Erofs;
@@ -40,7 +53,7 @@ internal abstract partial class UnixFiles : SystemFiles
         try
         {
             // .NET takes a shared lock here, which must be released before the exclusive one.
-            file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite);
+            file = PrivateFiles.Open(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite);
             _ = Lock(file.SafeFileHandle, Unlock);
             while (Lock(file.SafeFileHandle, Exclusive | NonBlocking) != 0)
             {

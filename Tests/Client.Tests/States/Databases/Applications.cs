@@ -109,7 +109,7 @@ internal sealed class OldApplication(IHost host) : IAsyncDisposable
 /// <summary>A silo of the application after its move to Quorleans, and the console beside it.</summary>
 internal sealed class NewApplication : IAsyncDisposable
 {
-    private const string Secret = "an-example-secret-of-these-tests-0123456789";
+    private const string Secret = "tV3qk9XbR0mZ7wLf2HdYs8NcJ5uAe1GoP6iTxK4rBnE=";
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
     private readonly int _port = Ports.FindRun(3);
     private SharedConnector? _connector;
@@ -147,8 +147,6 @@ internal sealed class NewApplication : IAsyncDisposable
         {
             _connector = new SharedConnector(new OrleansConnector());
             await File.WriteAllTextAsync(secret, Secret);
-            await Eventually.Holds("the console connects", async () =>
-                await RunAsync("grains", "types") is { Status: not ExitCode.Ok } failed ? throw new IOException(failed.Error) : true);
         }
 
         return await Ran.OfAsync(_connector, [.. args, .. connection]);

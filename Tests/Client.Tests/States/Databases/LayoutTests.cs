@@ -75,6 +75,21 @@ public sealed class LayoutTests
     }
 
     [Fact]
+    public void RedisKeys_WithoutStateNames_AreNotSplitInSilence()
+    {
+        // UseGetRedisKeyIgnoringGrainType writes these keys for the grains "west/0", "west/1" and so on.
+        byte[][] keys = [.. Enumerable.Range(0, 17).Select(static i => Encoding.UTF8.GetBytes($"cart/west/{i}"))];
+        RedisLayout layout = new([]), told = new(Enumerable.Range(0, 17).Select(static i => $"{i}"));
+
+        foreach (byte[] key in keys[..2]) layout.StatesOf(key);
+        Assert.Contains("state names: \"0\", \"1\" for cart", layout.Remark, StringComparison.Ordinal);
+        ClientException refusal = Assert.Throws<ClientException>(() => Array.ForEach(keys, key => layout.StatesOf(key)));
+        Assert.Contains("UseGetRedisKeyIgnoringGrainType", refusal.Message, StringComparison.Ordinal);
+        Assert.All(keys, key => Assert.Equal(GrainId.Create("cart", "west"), Assert.Single(told.StatesOf(key)).Grain));
+        Assert.Null(told.Remark);
+    }
+
+    [Fact]
     public void RedisKey_OfASubscription_NeedsNoName_AndOneWithoutANameIsRefused()
     {
         RedisLayout layout = new([]);

@@ -91,11 +91,15 @@ public sealed class FaultyCluster : IAsyncLifetime
         string parent = Path.GetDirectoryName(spec.Output)!, staging = Path.GetFileName(JobPaths.Staging(spec));
         await Eventually.Holds($"nothing is left of {staging}", () => !Directory.Exists(parent) || !Directory.EnumerateFileSystemEntries(parent, staging).Any());
         await Eventually.Holds($"nothing is left of job {spec.Id} in the nodes' folders", () => Cluster.Nodes.All(node =>
-            Directory.EnumerateDirectories(Path.Combine(node.DataDirectory, "mr", "work")).All(start => !Directory.Exists(Path.Combine(start, spec.Id)))));
+            Directory.EnumerateDirectories(Path.Combine(node.DataDirectory, "mr", "work"))
+                .All(start => !Directory.Exists(Path.Combine(start, spec.Id)))),
+            Expected.Of<DirectoryNotFoundException>);
     }
 
     private Task<TimeSpan> AllAreUpAsync() => Eventually.Holds("all trackers have a slot", async () =>
-        (await _running.CoordinatorAsync(_clerk)).Trackers.Count(static tracker => tracker.EndsWith("of 1 slots busy", StringComparison.Ordinal)) == 3);
+        (await _running.CoordinatorAsync(_clerk))
+            .Trackers.Count(static tracker => tracker.EndsWith("of 1 slots busy", StringComparison.Ordinal)) == 3,
+        Expected.FailedCall);
 
     // Short leases and frequent heartbeats, because many of these tests wait for them.
     private void AddFaults(string node, ISiloBuilder silo)

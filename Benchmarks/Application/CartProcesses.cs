@@ -1,0 +1,132 @@
+using System.Diagnostics;
+using System.Net.Http.Json;
+using System.Security.Cryptography;
+using Quorleans.Benchmarks.Carts;
+using Quorleans.Benchmarks.Peers.Servers;
+using Quorleans.Tests.Shared;
+using Quorleans.Tests.Shared.Processes;
+
+namespace Quorleans.Benchmarks.Application;
+
+/// <summary>Three processes of <c>Benchmarks/Carts</c>. Each has a content root of its own, as on three machines.</summary>
+internal sealed class CartProcesses : IPeerServers
+{
+    private const int Count = 3, Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4;
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50), Timeout = TimeSpan.FromMinutes(2);
+    private readonly int _firstPort = Ports.FindRun(Count * PortsOfOne);
+    private readonly List<ChildProcess> _processes = [];
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
+
+    /// <inheritdoc/>
+    public string Endpoints => Address(0, Web);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<int> ProcessIds => [.. _processes.Select(static process => process.Id)];
+
+    private static IEnumerable<int> All => Enumerable.Range(0, Count);
+
+    /// <summary>Starts the processes, and waits until they form one cluster.</summary>
+    /// <param name="program">The application.</param>
+    /// <param name="folder">An empty folder.</param>
+    /// <param name="database">The setting that names a database; null for Quorleans.</param>
+    /// <param name="features">The settings that add streams or the placement.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public async Task StartAsync(
+        string program, DirectoryInfo folder, string? database, string[] features, CancellationToken cancellationToken)
+    {
+        // These are .NET's defaults, which QuickStart has changed.
+        Dictionary<string, string> environment = new() { ["DOTNET_TieredPGO"] = "1", ["DOTNET_EnableWriteXorExecute"] = "1" };
+        if (database is null) environment["Orleans__Quorleans__Secret"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+        foreach (int i in All)
+        {
+            string[] storage = database is null
+                ? [$"--Orleans:Quorleans:Node=n{i + 1}", .. All.Select(node => $"--Orleans:Quorleans:Nodes:{node}={Address(node, Peer)}")]
+                : [database, $"--PrimarySilo={Address(0, Silo)}"];
+            string[] arguments =
+            [
+                $"--urls=http://{Address(i, Web)}", .. features, "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1",
+                $"--Orleans:Endpoints:SiloPort={Port(i, Silo)}", $"--Orleans:Endpoints:GatewayPort={Port(i, Gateway)}", .. storage,
+            ];
+            string root = folder.CreateSubdirectory($"process{i}").FullName;
+            _processes.Add(await ChildProcess.StartAsync(program, arguments, environment: environment, folder: root));
+            if (i == 0 && database is not null) await WaitForSilosAsync(0, 1, cancellationToken);
+        }
+
+        foreach (int i in All) await WaitForSilosAsync(i, Count, cancellationToken);
+    }
+
+    /// <summary>Spreads a load's callers over the processes.</summary>
+    public async Task<Latencies> RunAsync(Load load, CancellationToken cancellationToken) => Latencies.Sum(
+        await Task.WhenAll(All.Select(i => RunAsync(i, load with { Callers = (load.Callers + i) / Count }, cancellationToken))));
+
+    /// <summary>The calls a second of one caller, who works in each process for a third of the time.</summary>
+    public async Task<double> RunAloneAsync(Work work, TimeSpan time, bool isBesideLeader, CancellationToken cancellationToken)
+    {
+        List<Latencies> parts = [];
+        foreach (int i in All) parts.Add(await RunAsync(i, new Load(work, 1, time / Count, isBesideLeader), cancellationToken));
+        return parts.Sum(static part => part.Calls()) / parts.Sum(static part => part.Seconds);
+    }
+
+    /// <summary>Keeps up a load until the autopilot has given each process a group to lead.</summary>
+    public async Task RunUntilAllLeadAsync(Load load, CancellationToken cancellationToken)
+    {
+        if (!await Poll.UntilAsync(AllHaveCartsAsync, Look, 3 * Timeout, cancellationToken)) throw Failure("A process leads no group.");
+
+        async Task<bool> AllHaveCartsAsync() =>
+            (await Task.WhenAll(All.Select(i => RunAsync(i, load, cancellationToken)))).All(static one => one.Calls() > 0);
+    }
+
+    /// <summary>The events a second of a load that sends one with each call, counted until the last is delivered.</summary>
+    public async Task<double> RunUntilDeliveredAsync(Load load, CancellationToken cancellationToken)
+    {
+        long before = await DeliveredAsync(), start = Stopwatch.GetTimestamp();
+        int sent = (await RunAsync(load, cancellationToken)).Calls();
+        return await Poll.UntilAsync(async () => await DeliveredAsync() >= before + sent, Look, Timeout, cancellationToken)
+            ? sent / Stopwatch.GetElapsedTime(start).TotalSeconds
+            : throw Failure($"Only {await DeliveredAsync() - before} of {sent} events were delivered.");
+
+        async Task<long> DeliveredAsync() =>
+            (await Task.WhenAll(All.Select(i => _http.GetFromJsonAsync<long>(Url(i, "delivered"), cancellationToken)))).Sum();
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ChildProcess process in _processes) await process.DisposeAsync();
+        _http.Dispose();
+    }
+
+    private async Task<Latencies> RunAsync(int process, Load load, CancellationToken cancellationToken)
+    {
+        using HttpResponseMessage response = await _http.PostAsJsonAsync(Url(process, "load"), load, cancellationToken);
+        return response.IsSuccessStatusCode
+            ? (await response.Content.ReadFromJsonAsync<Latencies>(cancellationToken))!
+            : throw Failure($"A call failed in {load}.");
+    }
+
+    private async Task WaitForSilosAsync(int process, int silos, CancellationToken cancellationToken)
+    {
+        if (!await Poll.UntilAsync(SeesAllAsync, Look, Timeout, cancellationToken)) throw Failure("The application has not started.");
+
+        async Task<bool> SeesAllAsync()
+        {
+            if (_processes.Exists(static one => one.HasExited)) throw Failure("A process of the application has ended.");
+            try
+            {
+                return await _http.GetFromJsonAsync<int>(Url(process, "silos"), cancellationToken) == silos;
+            }
+            catch (HttpRequestException)
+            {
+                return false;
+            }
+        }
+    }
+
+    private InvalidOperationException Failure(string what) => new($"{what}\n{string.Join('\n', _processes)}");
+
+    private int Port(int process, int kind) => _firstPort + (process * PortsOfOne) + kind;
+
+    private string Address(int process, int kind) => $"127.0.0.1:{Port(process, kind)}";
+
+    private Uri Url(int process, string path) => new($"http://{Address(process, Web)}/{path}");
+}

@@ -1,0 +1,42 @@
+using System.Diagnostics;
+
+namespace Quorleans.Benchmarks.Carts;
+
+/// <summary>Calls carts of this process, as the handlers of requests would. Each caller makes one call at a time.</summary>
+internal sealed class Callers(IGrainFactory grains)
+{
+    // A single caller takes these in turn, so its figure does not depend on the group of one key.
+    private const int CartsOfSingleCaller = 32;
+    private readonly Guid _owner = Guid.NewGuid();
+
+    public async Task<Latencies> RunAsync(Load load)
+    {
+        int count = load.Callers == 1 ? CartsOfSingleCaller : load.Callers;
+        string type = (load.IsBesideLeader ? typeof(LeaderCartGrain) : typeof(LocalCartGrain)).FullName!;
+        // An active grain stays when its shard moves, so each load with the placement has new carts.
+        Guid owner = load.IsBesideLeader ? Guid.NewGuid() : _owner;
+        List<ICartGrain> carts = [];
+        for (int i = 0; i < count; i++)
+        {
+            ICartGrain cart = grains.GetGrain<ICartGrain>(FormattableString.Invariant($"{owner}-{i}"), type);
+            if (load.IsBesideLeader && await cart.GetProcessAsync() != Environment.ProcessId) continue;
+            if (load.Work == Work.Read) await cart.RunAsync(Work.Write);
+            carts.Add(cart);
+        }
+
+        int[] histogram = new int[Latencies.Buckets];
+        long start = Stopwatch.GetTimestamp();
+        await Task.WhenAll(Enumerable.Range(0, Math.Min(load.Callers, carts.Count)).Select(CallAsync));
+        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram);
+
+        async Task CallAsync(int caller)
+        {
+            for (int next = caller; Stopwatch.GetElapsedTime(start) < load.Time; next = (next + load.Callers) % carts.Count)
+            {
+                long sent = Stopwatch.GetTimestamp();
+                await carts[next].RunAsync(load.Work);
+                Interlocked.Increment(ref histogram[Latencies.BucketOf(Stopwatch.GetElapsedTime(sent))]);
+            }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+namespace Quorleans.Benchmarks.Carts;
+
+/// <summary>The effect of one call of a cart.</summary>
+public enum Work
+{
+    /// <summary>It changes and writes its state.</summary>
+    Write,
+
+    /// <summary>It reads its state from the storage.</summary>
+    Read,
+
+    /// <summary>It sends an event by Quorleans' streams.</summary>
+    Send,
+
+    /// <summary>It sends an event by Orleans' memory streams.</summary>
+    SendInMemory,
+
+    /// <summary>It writes its state with an event in the outbox.</summary>
+    WriteWithOutbox,
+
+    /// <summary>It writes its state, and then sends an event.</summary>
+    WriteThenSend,
+}
+
+/// <summary>The calls that one process makes.</summary>
+/// <param name="Work">The effect of each.</param>
+/// <param name="Callers">The number of calls at a time.</param>
+/// <param name="Time">The duration.</param>
+/// <param name="IsBesideLeader">Whether the carts have the placement beside their data. Only those of this process are called.</param>
+internal sealed record Load(Work Work, int Callers, TimeSpan Time, bool IsBesideLeader = false);
+
+/// <summary>The result of a <see cref="Load"/>.</summary>
+/// <param name="Seconds">The time until the last answer.</param>
+/// <param name="Histogram">The numbers of calls by their latency. Each bucket is 2 % wider than the one before.</param>
+internal sealed record Latencies(double Seconds, int[] Histogram)
+{
+    public const int Buckets = 1000;
+    private const double Growth = 1.02;
+
+    public static int BucketOf(TimeSpan latency) => Math.Min((int)Math.Log(latency.TotalMicroseconds + 1, Growth), Buckets - 1);
+
+    /// <summary>Combines loads that ran at the same time.</summary>
+    public static Latencies Sum(Latencies[] all) =>
+        new(all.Max(static one => one.Seconds), [.. Enumerable.Range(0, Buckets).Select(i => all.Sum(one => one.Histogram[i]))]);
+
+    public int Calls() => Histogram.Sum();
+
+    public double Rate() => Calls() / Seconds;
+
+    public double P99Milliseconds()
+    {
+        int bucket = Buckets - 1;
+        for (int slower = Calls() / 100; bucket > 0 && (slower -= Histogram[bucket]) >= 0;) bucket--;
+        return Math.Pow(Growth, bucket + 1) / 1000;
+    }
+}

@@ -1,0 +1,29 @@
+using System.Net;
+using Orleans.Configuration;
+using Quorleans.Benchmarks.Carts;
+using StackExchange.Redis;
+
+// The application of `Benchmarks -- application`. It sets no option of .NET, Orleans or Quorleans, other than addresses.
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Logging.SetMinimumLevel(LogLevel.Warning);
+ConfigurationManager settings = builder.Configuration;
+builder.UseOrleans(silo =>
+{
+    if (settings["Redis"] is { } redis)
+        silo.AddRedisGrainStorageAsDefault(options => options.ConfigurationOptions = ConfigurationOptions.Parse(redis));
+    else if (settings["PostgreSQL"] is { } postgres)
+        silo.AddAdoNetGrainStorageAsDefault(options => (options.Invariant, options.ConnectionString) = ("Npgsql", postgres));
+    else silo.UseQuorleans();
+    if (settings["PrimarySilo"] is { } primary) silo.UseDevelopmentClustering(IPEndPoint.Parse(primary));
+    if (settings.GetValue<bool>("Streams")) silo.AddQuorleansStreams(Events.Quorleans).AddMemoryStreams(Events.Memory);
+    // The mere presence of this class lets the autopilot create further groups.
+    if (!settings.GetValue<bool>("Placement"))
+        silo.Services.PostConfigure<GrainTypeOptions>(static options => options.Classes.Remove(typeof(LeaderCartGrain)));
+});
+builder.Services.AddSingleton<Events>().AddSingleton<Callers>();
+
+WebApplication app = builder.Build();
+app.MapGet("/silos", static async (IGrainFactory grains) => (await grains.GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count);
+app.MapPost("/load", static (Load load, Callers callers) => callers.RunAsync(load));
+app.MapGet("/delivered", static (Events events) => events.Delivered);
+await app.RunAsync();

@@ -1,0 +1,121 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+
+namespace Quorleans;
+
+/// <summary>
+/// Repeats a step until it is stopped. No exception ends the loop: it logs the error now and then, and retries with back-off. Thread-safe.
+/// </summary>
+/// <param name="name">The loop's work in messages, such as <c>the autopilot</c>.</param>
+/// <param name="step">Does the work once, and returns the pause before the next step.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Receives the errors.</param>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer or a link holds no resource.")]
+internal sealed partial class BackgroundLoop(string name, Func<CancellationToken, Task<TimeSpan>> step, TimeProvider time, ILogger logger)
+{
+    /// <summary>The time for which steps may fail, or one step may run, before the loop has a <see cref="Problem"/>.</summary>
+    public static readonly TimeSpan StallTime = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan LongestRetryPause = TimeSpan.FromSeconds(5);
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly RepeatedProblem _errors = new(leastGap: TimeSpan.FromMinutes(1), time);
+    private volatile TaskCompletionSource _wake = NewWake();
+    private volatile Task _running = Task.CompletedTask;
+    private volatile Attempt? _attempt;
+
+    /// <summary>The loop's work in messages.</summary>
+    public string Name => name;
+
+    /// <summary>The pause before the first step. Default: none.</summary>
+    public TimeSpan FirstPause { get; init; }
+
+    /// <summary>The pause after a failure. It doubles with each further one, up to five seconds. Default: one second.</summary>
+    public TimeSpan RetryPause { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether a step may take any time, as a backup does. Only failures are then a <see cref="Problem"/>.</summary>
+    public bool HasLongSteps { get; init; }
+
+    /// <summary>Logs an error with the owner's own event id; null for the loop's message.</summary>
+    public Action<Exception>? LogError { get; init; }
+
+    /// <summary>The reason why no step has succeeded for <see cref="StallTime"/>; null if the loop works or pauses.</summary>
+    public string? Problem =>
+        _attempt is { } attempt && (attempt.Error is not null || !HasLongSteps) && time.GetElapsedTime(attempt.Since) is var lasted
+        && lasted >= StallTime
+            ? string.Create(CultureInfo.InvariantCulture,
+                $"{name} has not succeeded for {(long)lasted.TotalMinutes} minutes: {attempt.Error ?? "a step does not end"}")
+            : null;
+
+    /// <summary>Starts the loop on the thread pool, outside of Orleans' schedulers and the caller's context. Call it once.</summary>
+    /// <param name="host">The host's loops, which this one joins while it runs; null in a host that has no such list.</param>
+    /// <param name="stopping">Stops the loop, as <see cref="StopAsync"/> does.</param>
+    /// <returns>The end of the loop. It never fails.</returns>
+    public Task RunAsync(BackgroundLoops? host, CancellationToken stopping = default)
+    {
+        host?.Add(this);
+        using (ExecutionContext.SuppressFlow()) return _running = Task.Run(RunAndLeaveAsync, CancellationToken.None);
+
+        async Task RunAndLeaveAsync()
+        {
+            await using (stopping.Register(_stopping.Cancel).ConfigureAwait(false)) await RepeatAsync().ConfigureAwait(false);
+            host?.Remove(this);
+        }
+    }
+
+    /// <summary>Ends the current pause, or the next one if a step is running. A back-off is not shortened.</summary>
+    public void Wake() => _wake.TrySetResult();
+
+    /// <summary>Cancels the running step, and waits for its end.</summary>
+    public async Task StopAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(false);
+    }
+
+    private static TaskCompletionSource NewWake() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private async Task RepeatAsync()
+    {
+        CancellationToken stopping = _stopping.Token;
+        for (TimeSpan pause = FirstPause, backOff = RetryPause; !stopping.IsCancellationRequested;)
+        {
+            try
+            {
+                if (pause != TimeSpan.Zero)
+                    await _wake.Task.WaitAsync(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (stopping.IsCancellationRequested) return;
+                if (_wake.Task.IsCompleted) _wake = NewWake();
+                _attempt ??= new Attempt(time.GetTimestamp(), null);
+                pause = await step(stopping).ConfigureAwait(false);
+                (_attempt, backOff) = (null, RetryPause);
+            }
+            catch (Exception e)
+            {
+                // During a stop, the step's resources may already be closed, which causes other exceptions than a cancellation.
+                if (stopping.IsCancellationRequested) return;
+                Report(e);
+                await Task.Delay(backOff, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                pause = TimeSpan.Zero;
+                if (backOff < LongestRetryPause) backOff = backOff * 2 < LongestRetryPause ? backOff * 2 : LongestRetryPause;
+            }
+        }
+    }
+
+    private void Report(Exception error)
+    {
+        string line = error.Message.Split('\r', '\n')[0].TrimEnd('.');
+        _attempt = new Attempt(_attempt?.Since ?? time.GetTimestamp(), line);
+        if (!_errors.IsDue(line)) return;
+        if (LogError is { } log) log(error);
+        else LogFailed(logger, error, name);
+    }
+
+    [LoggerMessage(9350, LogLevel.Warning, "A step of {Loop} has failed; it will be repeated.")]
+    private static partial void LogFailed(ILogger logger, Exception reason, string loop);
+
+    /// <summary>The steps since the last success.</summary>
+    /// <param name="Since">The timestamp at which the first of them began.</param>
+    /// <param name="Error">The last one's error; null while the first one runs.</param>
+    private sealed record Attempt(long Since, string? Error);
+}

@@ -1,0 +1,114 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Quorleans.GrainInterfaces;
+
+namespace Quorleans.Hosting;
+
+/// <summary>
+/// The checks of <c>doctor --production</c> (docs/checklist.md). They are no alarms, because a developer's cluster rightly fails them.
+/// </summary>
+internal static class ProductionChecklist
+{
+    private static readonly TimeSpan SlowDetection = TimeSpan.FromSeconds(10);
+
+    private static readonly (string Kind, Func<Setup, bool> IsUnmet, string Problem, string Action)[] Items =
+    [
+        ("not-linux", static _ => !OperatingSystem.IsLinux(), "the operating system is not Linux", "Use others for development only."),
+        ("no-tls", static node => node.Host.Peers.Certificates is not { AcceptsPlain: false },
+            "ports accept connections without TLS", "Give all processes the same secret, with TlsMode Require."),
+        ("service-id", static node => node.LacksServiceId, "the ServiceId is not set",
+            "Set Orleans:ServiceId. If the store has grain states already, set it to 'default': another name hides them."),
+        ("temporary-data", static node => node.HasTemporaryData,
+            "the data is in a temporary folder, in memory, in a container without a volume, or in the program's folder",
+            "Stop the process, move the data to a disk that outlives deployments, and set the data directory."),
+        ("no-backups", static node => node.Host.Plan.Backup is null,
+            "no backups are scheduled", "Set Orleans:Quorleans:Backup:Folder, or the server's --backup-folder."),
+        ("local-backups", static node => node.HasLocalBackups,
+            "backups go to the file system of the data", "Mount the backup folder from another machine."),
+        ("slow-detection", static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
+            "Orleans is slow to move the grains of a frozen host", "Call UseQuorleansFailureDetection on all silos."),
+    ];
+
+    /// <summary>Checks a node's own set-up, for its report.</summary>
+    public static (string[] Unmet, string[] Settings) Inspect(NodeHost host, IServiceProvider silo)
+    {
+        Setup node = new(host, silo);
+        (AutopilotOptions autopilot, BackupOptions? backup) = (host.Plan.Autopilot, host.Plan.Backup);
+        FormattableString[] settings =
+        [
+            $"ServiceId: {node.ServiceId}", $"Autopilot:Enabled: {autopilot.Enabled}", $"Autopilot:Voters: {autopilot.Voters}",
+            $"Autopilot:TimeUntilDead: {autopilot.TimeUntilDead}", $"Backup:Interval: {backup?.Interval}", $"Backup:Keep: {backup?.Keep}",
+        ];
+        return ([.. from item in Items where item.IsUnmet(node) select item.Kind], [.. settings.Select(FormattableString.Invariant)]);
+    }
+
+    /// <summary>Finds the unmet items in the reports of the nodes that answer.</summary>
+    public static IEnumerable<ClusterAlarm> Find(ClusterOverview overview)
+    {
+        NodeDetails[] nodes = [.. overview.Nodes.Select(static node => node.Details).OfType<NodeDetails>()];
+        if (overview.Nodes.Count < 3) yield return new("few-machines", false, "The cluster has fewer than three nodes.", "Start more.");
+        foreach (IGrouping<string?, NodeDetails> machine in nodes.GroupBy(static node => node.Machine))
+        {
+            if (machine.Key is not null && machine.Count() > 1)
+                yield return new("few-machines", false, $"{Names(machine)} share the machine {machine.Key}.", "Give each node its own.");
+        }
+
+        if (Names(nodes.Where(static node => node.UnmetItems is null)) is { Length: > 0 } old)
+            yield return new("unchecked", false, $"On {old}, the program is too old to report its set-up.", "Upgrade it.");
+        foreach ((string kind, _, string problem, string action) in Items)
+        {
+            if (Names(nodes.Where(node => node.UnmetItems?.Contains(kind) == true)) is { Length: > 0 } names)
+                yield return new(kind, false, $"On {names}, {problem}.", action);
+        }
+
+        IEnumerable<string> differences =
+            from node in nodes
+            from setting in node.SharedSettings ?? []
+            group node by setting into same
+            let parts = same.Key.Split(": ", 2)
+            group $"'{parts[^1]}' on {Names(same)}" by parts[0] into values
+            where values.Count() > 1
+            select $"{values.Key} is {string.Join(", but ", values)}.";
+        foreach (string text in differences) yield return new("settings-differ", false, text, "Give all processes the same settings.");
+    }
+
+    private static string Names(IEnumerable<NodeDetails> nodes) => string.Join(", ", nodes.Select(static node => node.Node));
+
+    private sealed record Setup(NodeHost Host, IServiceProvider Silo)
+    {
+        public string ServiceId => Silo.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+
+        public ClusterMembershipOptions Probes => Silo.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value;
+
+        public bool LacksServiceId =>
+            ServiceId == ClusterOptions.DefaultServiceId && Silo.GetService<IConfiguration>()?["Orleans:ServiceId"] is null;
+
+        public bool HasTemporaryData =>
+            IsIn(Data, Path.GetTempPath()) || IsIn(Data, AppContext.BaseDirectory)
+            || MountOf(Data) is [_, _, "tmpfs" or "ramfs" or "overlay", ..];
+
+        public bool HasLocalBackups =>
+            Host.Plan.Backup?.Folder is { } folder && MountOf(folder) is [var device, ..] && device == MountOf(Data)?[0];
+
+        private string Data => Host.Self!.Data;
+
+        private static bool IsIn(string path, string folder) => $"{path}/".StartsWith($"{folder.TrimEnd('/')}/", StringComparison.Ordinal);
+
+        // Returns device, folder and type. Only paths are compared, because a look at a network folder may hang.
+        private static string[]? MountOf(string path)
+        {
+            try
+            {
+                return File.ReadLines("/proc/self/mounts").Select(static line => line.Split(' '))
+                    .Where(mount => mount.Length > 2 && IsIn(path, mount[1].Replace(@"\040", " ", StringComparison.Ordinal)))
+                    .OrderBy(static mount => mount[1].Length).LastOrDefault();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return null;
+            }
+        }
+    }
+}

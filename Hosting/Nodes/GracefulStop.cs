@@ -1,0 +1,137 @@
+using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Quorleans.Grains.Placement;
+using Quorleans.Raft;
+
+namespace Quorleans.Hosting;
+
+/// <summary>
+/// Keeps the store available for the writes of <c>OnDeactivateAsync</c> when several silos of an application stop together.
+/// <code>
+/// the application stops   the silo sends a StopNotice to all nodes, once a second
+/// the silo stops          Raft's messages and the Clerk's calls use direct connections, because Orleans rejects grain calls
+/// the silo has left       it sends its last notice. Its node serves on while other silos stop, within the host's time limit
+/// </code>
+/// Each silo sends its last notice before its node waits, so no two processes wait for each other.
+/// </summary>
+internal sealed partial class GracefulStop(NodeHost host, BackgroundLoops loops, IServiceProvider services, ILogger<GracefulStop> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    // Processes get their signals at slightly different times. Only a node that a majority depends on waits for a later one.
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan NoticePause = TimeSpan.FromSeconds(1), NoticeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
+    private readonly TimeProvider _time = TimeProvider.System;
+    private BackgroundLoop? _notices;
+    private volatile bool _isStopping;
+
+    private string Silo => SiloEntry.Key(services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+
+    /// <inheritdoc/>
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        if (host.Plan.Connection is not null) return;
+        lifecycle.Subscribe("Quorleans stop", ServiceLifecycleStage.Last, _ => ArmAsync(), _ => BeginAsync());
+        lifecycle.Subscribe("Quorleans stop", NodeHost.OpenStage + 1, static _ => Task.CompletedTask, EndAsync);
+    }
+
+    private Task ArmAsync()
+    {
+        _notices = new("the notice of the silo's stop", NotifyAsync, _time, logger) { FirstPause = Timeout.InfiniteTimeSpan };
+        _ = _notices.RunAsync(loops);
+        // A web server finishes its requests before the silo begins to stop, which may take long.
+        services.GetService<IHostApplicationLifetime>()?.ApplicationStopping.Register(() => _ = BeginAsync());
+        return Task.CompletedTask;
+    }
+
+    private Task BeginAsync()
+    {
+        if (!_isStopping) _notices?.Wake();
+        _isStopping = true;
+        return Task.CompletedTask;
+    }
+
+    private async Task<TimeSpan> NotifyAsync(CancellationToken cancellationToken)
+    {
+        await SendAsync(isDone: false, cancellationToken).ConfigureAwait(false);
+        return NoticePause;
+    }
+
+    private async Task EndAsync(CancellationToken limit)
+    {
+        if (_notices is not { } notices) return;
+        await notices.StopAsync().ConfigureAwait(false);
+        await SendAsync(isDone: true, CancellationToken.None).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (limit.IsCancellationRequested || host.Service is not { Problem: null }) return;
+        try
+        {
+            await ServeAsync(limit).WaitAsync(limit).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            if (host.StopNotices.FindStopping() is [_, ..] silos) LogGaveUp(logger, host.Name, silos);
+        }
+    }
+
+    private async Task ServeAsync(CancellationToken limit)
+    {
+        long quietSince = _time.GetTimestamp();
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            if (host.StopNotices.FindStopping().Length > 0) quietSince = _time.GetTimestamp();
+            else if (_time.GetElapsedTime(quietSince) >= Grace || !await IsNeededAsync().ConfigureAwait(false)) return;
+            if (isFirst) LogServing(logger, host.Name);
+            await Task.Delay(Poll, _time, limit).ConfigureAwait(false);
+        }
+    }
+
+    // Whether other silos go on running, and a group of this node has no majority among their nodes.
+    private async Task<bool> IsNeededAsync()
+    {
+        SiloNodes nodes = services.GetRequiredService<SiloNodes>();
+        string?[] staying =
+        [
+            .. from silo in services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+               let key = SiloEntry.Key(silo.SiloAddress)
+               where silo.Status == SiloStatus.Active && key != Silo && !host.StopNotices.Contains(key)
+               select nodes.Find(silo.SiloAddress),
+        ];
+        if (staying.Length == 0 || host.Service is not { Raft: { } raft, Node: var self }) return false;
+        foreach (GroupId group in raft.Groups)
+        {
+            if (await raft.GetStateAsync(group.Name).ConfigureAwait(false) is not { } state) continue;
+            string[] voters = [.. state.Membership.Voters.Select(static voter => voter.Node)];
+            if (voters.Contains(self) && 2 * voters.Count(voter => staying.Contains(voter)) <= voters.Length) return true;
+        }
+
+        return false;
+    }
+
+    private Task SendAsync(bool isDone, CancellationToken cancellationToken)
+    {
+        byte[] notice = JsonSerializer.SerializeToUtf8Bytes(new StopNotice(Silo, isDone), PeerProtocol.Json);
+        return Task.WhenAll(host.Peers.Configuration.Nodes.Where(node => node.Name != host.Self?.Name).Select(SendToAsync));
+
+        async Task SendToAsync(ConfiguredNode node)
+        {
+            try
+            {
+                await host.Peers.SendAsync(node, HttpMethod.Post, PeerProtocol.StoppingPath, notice, NoticeTimeout, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (PeerException)
+            {
+                // The node is down, or runs an earlier program.
+            }
+        }
+    }
+
+    [LoggerMessage(9351, LogLevel.Information, "{Node} serves on, so that silos that stop with it can save their grains.")]
+    private static partial void LogServing(ILogger logger, string node);
+
+    [LoggerMessage(9352, LogLevel.Warning, "{Node} stops although these silos still deactivate grains: {Silos}. Their writes may fail, "
+        + "and their logs then name the grains. Raise HostOptions.ShutdownTimeout.")]
+    private static partial void LogGaveUp(ILogger logger, string node, string[] silos);
+}

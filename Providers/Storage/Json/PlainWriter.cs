@@ -1,0 +1,148 @@
+using System.Collections;
+using System.Globalization;
+using System.Text;
+using Newtonsoft.Json;
+
+namespace Quorleans.Providers.Storage.Json;
+
+/// <summary>Writes the JSON of one state that is certain to be read back unchanged, with the bytes that Json.NET would write.</summary>
+/// <remarks>
+/// The state must be a tree of <see cref="PlainTypes"/>: each value has exactly its declared type, no object occurs twice, collections have
+/// their default comparers, and each number, time or text has an exact form in JSON. The writer gives up at the first other value.
+/// </remarks>
+internal sealed class PlainWriter(PlainTypes types)
+{
+    // A list takes two levels of JSON.
+    private const int MaxDepth = StateJsonSerializer.MaxDepth / 4;
+
+    // Json.NET's reader may round the last of a decimal's 29 digits.
+    private const int MaxDecimalLength = 27;
+    private const int LongestSpare = 16 << 10;
+
+    // A writer takes the thread's buffer, because a getter or a proof may begin another writer.
+    [ThreadStatic] private static StringBuilder? _spare;
+    private readonly StringBuilder _json = Interlocked.Exchange(ref _spare, null) ?? new();
+    private readonly HashSet<object> _seen = new(16, ReferenceEqualityComparer.Instance);
+    private readonly List<Type> _written = [];
+    private int _ids, _depth;
+    private bool _hasAliases;
+
+    /// <summary>Returns the record; null if the state is not plain.</summary>
+    public BinaryData? TryWrite(object? state, Type declared)
+    {
+        try
+        {
+            if (state is null || !TryWriteValue(state, declared)) return null;
+        }
+        catch (JsonSerializationException)
+        {
+            // The getter of a computed property has failed.
+            return null;
+        }
+
+        string json = _json.ToString();
+        if (json.Length <= LongestSpare) _spare = _json.Clear();
+        if (!_hasAliases) return new BinaryData(json);
+        WrittenTypes list = types.NewList();
+        foreach (Type type in _written) list.Note(type);
+        return new BinaryData(list.AddAliases(json));
+    }
+
+    /// <summary>Writes the members of an object. Returns false if a value is not plain.</summary>
+    public bool TryWriteMembers(object target, PlainType type)
+    {
+        foreach (PlainMember member in type.Members)
+        {
+            object? value = member.Value.GetValue(target);
+            if (member.IsWritten?.Invoke(target, value) == false) continue;
+            _json.Append(member.Label);
+            if (!TryWriteValue(value, member.Type)) return false;
+        }
+
+        return true;
+    }
+
+    private bool TryWriteValue(object? value, Type declared)
+    {
+        if (value is null) return Write("null");
+        if (value.GetType() != declared) return false;
+        return value switch
+        {
+            string text => TryWriteText(text),
+            int or long or short or byte or uint or ushort or sbyte => Write(Convert.ToString(value, CultureInfo.InvariantCulture)!),
+            bool flag => Write(flag ? "true" : "false"),
+            decimal number => number.ToString(CultureInfo.InvariantCulture) is { Length: <= MaxDecimalLength } digits && Write(digits),
+            double number => double.IsFinite(number) && Write(JsonConvert.ToString(number)),
+            Guid or TimeSpan => TryWriteText(value.ToString()!),
+            DateTime time => time.Kind != DateTimeKind.Local && WriteTime(time.ToString("O", CultureInfo.InvariantCulture)),
+            DateTimeOffset time => WriteTime(time.ToString("O", CultureInfo.InvariantCulture)),
+            Enum choice => types.Of(declared) is not null && Write(((int)(object)choice).ToString(CultureInfo.InvariantCulture)),
+            _ => types.Of(declared) is { } type && TryWriteObject(value, declared, type),
+        };
+    }
+
+    private bool TryWriteObject(object value, Type declared, PlainType type)
+    {
+        // All empty arrays of a type are usually one object.
+        if (++_depth > MaxDepth || (value is not Array { Length: 0 } && !_seen.Add(value))) return false;
+        if (_written.Count == 0 || _written[^1] != declared) _written.Add(declared);
+        _hasAliases |= type.HasAliases;
+        if (value is Array) _json.Append("{\"$type\":");
+        else _json.Append("{\"$id\":\"").Append(_ids++).Append(type.Collection?.TagOf(value)).Append("\",\"$type\":");
+        _json.Append(type.Name);
+        bool isPlain = declared == typeof(byte[]) ? Write($",\"$value\":\"{Convert.ToBase64String((byte[])value)}\"")
+            : type.Collection is { } shape ? shape.ComparerOf(value) is null && TryWriteItems((IEnumerable)value, shape)
+            : TryWriteMembers(value, type);
+        _depth--;
+        return isPlain && Write("}");
+    }
+
+    private bool TryWriteItems(IEnumerable items, CollectionShape shape)
+    {
+        Type type = Nullable.GetUnderlyingType(shape.ItemType) ?? shape.ItemType;
+        if (items is IDictionary entries)
+        {
+            foreach (DictionaryEntry entry in entries)
+            {
+                // The format's own names begin with these characters.
+                if (Convert.ToString(entry.Key, CultureInfo.InvariantCulture) is not { } key || key is ['$' or '#', ..]) return false;
+                if (!(Write(",") && TryWriteText(key) && Write(":") && TryWriteValue(entry.Value, type))) return false;
+            }
+
+            return true;
+        }
+
+        _json.Append(",\"$values\":[");
+        string separator = "";
+        foreach (object? item in items)
+        {
+            if (!(Write(separator) && TryWriteValue(item, type))) return false;
+            separator = ",";
+        }
+
+        return Write("]");
+    }
+
+    private bool TryWriteText(string text)
+    {
+        // UTF-8 cannot hold half of a surrogate pair.
+        if (text.AsSpan().ContainsAnyExceptInRange(' ', '~') || text.AsSpan().ContainsAny('"', '\\'))
+            return Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text && Write(JsonConvert.ToString(text));
+        _json.Append('"').Append(text).Append('"');
+        return true;
+    }
+
+    // Json.NET omits the zeros at the end of a fraction.
+    private bool WriteTime(string time)
+    {
+        int zone = "2000-01-01T00:00:00.0000000".Length;
+        _json.Append('"').Append(time.AsSpan(0, zone).TrimEnd('0').TrimEnd('.')).Append(time.AsSpan(zone)).Append('"');
+        return true;
+    }
+
+    private bool Write(string json)
+    {
+        _json.Append(json);
+        return true;
+    }
+}

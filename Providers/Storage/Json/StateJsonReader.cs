@@ -1,0 +1,52 @@
+using System.Text;
+using Newtonsoft.Json;
+
+namespace Quorleans.Providers.Storage.Json;
+
+/// <summary>Reads the dates that Json.NET would change.</summary>
+internal sealed class StateJsonReader(TextReader text) : JsonTextReader(text)
+{
+    private const string First = "0001-01-01T00:00:00", Last = "9999-12-31T23:59:59.9999999";
+    private static readonly byte[][] LocalExtremes =
+        [.. ((string[])[First + '+', First + '-', Last + '+', Last + '-']).Select(Encoding.ASCII.GetBytes)];
+
+    /// <summary>Whether to look at the text of each date, which is slower. Default: false.</summary>
+    public bool ChecksDates { get; init; }
+
+    /// <summary>Whether a record needs <see cref="ChecksDates"/>.</summary>
+    public static bool HasLocalExtremes(ReadOnlySpan<byte> json)
+    {
+        foreach (byte[] extreme in LocalExtremes)
+            if (json.IndexOf(extreme) >= 0) return true;
+        return false;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>A local <c>MinValue</c> or <c>MaxValue</c> stands for no time, so it is not converted to this zone.</remarks>
+    public override DateTime? ReadAsDateTime()
+    {
+        if (!ChecksDates) return base.ReadAsDateTime();
+        if (ReadAsString() is not { } date) return null;
+        using JsonTextReader plain = new(new StringReader(JsonConvert.ToString(date)));
+        DateTime? time = (date is [.. var clock, '+' or '-', _, _, ':', _, _] ? clock : null) switch
+        {
+            First => DateTime.SpecifyKind(DateTime.MinValue, DateTimeKind.Local),
+            Last => DateTime.SpecifyKind(DateTime.MaxValue, DateTimeKind.Local),
+            _ => plain.ReadAsDateTime(),
+        };
+        SetToken(time is null ? JsonToken.Null : JsonToken.Date, time, updateIndex: false);
+        return time;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The text of a <c>$value</c> stays as it is, because the <c>$type</c> before it says whether it is a date.</remarks>
+    public override bool Read()
+    {
+        if (TokenType != JsonToken.PropertyName || Value is not "$value") return base.Read();
+        DateParseHandling dates = DateParseHandling;
+        DateParseHandling = DateParseHandling.None;
+        bool hasToken = base.Read();
+        DateParseHandling = dates;
+        return hasToken;
+    }
+}

@@ -1,0 +1,142 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Providers.Streams.Queues;
+
+/// <summary>The events that grains have committed with their states, and that wait for one queue.</summary>
+/// <remarks>
+/// An entry's key is <c>$outbox/SERVICE/PROVIDER/QUEUE/{GRAIN}/NUMBER-RANDOM</c>. Its tag puts it into the shard of the grain's states,
+/// and its number orders the entries of a grain. One transaction deletes entries and appends their records, so that happens exactly once.
+/// </remarks>
+internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
+{
+    // An entry must fit into the transaction of one append.
+    private const int EntryRecords = 50, PageEntries = 512, RandomDigits = 16;
+    private const byte Format = 1;
+    private readonly QueueKeys _keys = new(store.Name, number);
+
+    // An instance makes one append at a time, and the producers have the other one.
+    private readonly QueueLog _appends = new(clerk, store.Name, number, store.Time);
+
+    /// <summary>The beginning of all entries' keys.</summary>
+    public ReadOnlyMemory<byte> Prefix { get; } = Encoding.ASCII.GetBytes(FormattableString.Invariant($"$outbox/{store.Name}/{number}/"));
+
+    /// <summary>The queue.</summary>
+    public QueueLog Log => store.Queues[number];
+
+    /// <summary>Packs records into the values of entries.</summary>
+    public static IEnumerable<byte[]> Encode(IEnumerable<StreamRecord> records)
+    {
+        foreach (StreamRecord[] chunk in records.Chunk(EntryRecords))
+        {
+            ArrayBufferWriter<byte> value = new(1 + chunk.Sum(static record => sizeof(int) + record.Value.Length));
+            value.Write([Format]);
+            foreach (StreamRecord record in chunk)
+            {
+                BinaryPrimitives.WriteInt32LittleEndian(value.GetSpan(sizeof(int)), record.Value.Length);
+                value.Advance(sizeof(int));
+                value.Write(record.Value);
+            }
+
+            yield return value.WrittenSpan.ToArray();
+        }
+    }
+
+    /// <summary>The key of a new entry. Its random end keeps two activations of a grain from overwriting each other's entries.</summary>
+    public byte[] NewKey(byte[] grain, long entry) =>
+    [
+        .. Prefix.Span, .. grain, (byte)'/', .. QueuePosition.ToHex(entry), (byte)'-',
+        .. Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(RandomDigits)),
+    ];
+
+    /// <summary>Creates the queue, and tells its reader to relay. Queues without an outbox save that work.</summary>
+    public async Task EnableAsync(CancellationToken cancellationToken)
+    {
+        await store.CreateAsync(cancellationToken).ConfigureAwait(false);
+        if ((await clerk.GetAsync(_keys.HasOutbox, cancellationToken).ConfigureAwait(false)).Found) return;
+        await Log.CreateAsync(cancellationToken).ConfigureAwait(false);
+        await clerk.PutAsync(_keys.HasOutbox, ReadOnlyMemory<byte>.Empty, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Counts the entries that wait.</summary>
+    /// <param name="grain">The tag of one grain; empty for all.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<OutboxBacklog> ReadBacklogAsync(byte[] grain, CancellationToken cancellationToken)
+    {
+        OutboxBacklog sum = default;
+        ScanRequest request = new() { Prefix = (byte[])[.. Prefix.Span, .. grain] };
+        await foreach (ScanItem item in clerk.ScanAllAsync(request, cancellationToken).ConfigureAwait(false))
+        {
+            long entry = QueueKeys.SequenceOf(item.Key.Span[..^(RandomDigits + 1)]);
+            sum = new(entry, sum.Entries + 1, sum.Events + (Decode(item).Records?.Count ?? 0), sum.Bytes + item.Value.Length);
+        }
+
+        return sum;
+    }
+
+    /// <summary>Reads one page. It has the oldest entries of each of its grains, because a page shows each shard at one moment.</summary>
+    /// <param name="from">The result of an earlier call; empty for the first grain.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The entries, and where the next page begins; null if no entry follows.</returns>
+    public async Task<(List<OutboxEntry> Entries, byte[]? Next)> ReadAsync(byte[] from, CancellationToken cancellationToken)
+    {
+        ScanRequest request = new() { Prefix = Prefix, From = from, Limit = PageEntries };
+        ScanPage page = await clerk.ScanAsync(request, cancellationToken).ConfigureAwait(false);
+
+        // The page's own continuation lies within a grain, and could pass entries that the grain adds meanwhile.
+        byte[] next = page.Items.Count == 0 ? from : [.. GrainOf(page.Items[^1].Key).Span, 0xFF];
+        return ([.. page.Items.Select(Decode)], page.Continuation is null ? null : next);
+    }
+
+    /// <summary>Moves entries to the end of the queue, in one step.</summary>
+    /// <param name="entries">Entries with records, in their order.</param>
+    /// <param name="epoch">The queue's <see cref="QueueHead.Epoch"/>. A restore that has begun since refuses the move.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>False if another reader has moved one of them.</returns>
+    public Task<bool> MoveAsync(List<OutboxEntry> entries, long epoch, CancellationToken cancellationToken) => _appends.AppendAsync(
+        [.. entries.SelectMany(static entry => entry.Records!)],
+        [
+            When.Version(_keys.State, CompareOperator.Equal, epoch),
+            .. entries.Select(static entry => When.Version(entry.Key, CompareOperator.Equal, entry.Version)),
+        ],
+        [.. entries.Select(static entry => Do.Delete(entry.Key))], cancellationToken);
+
+    /// <summary>Watches the entries.</summary>
+    public IWatch Watch() => clerk.Watch(new WatchRequest { Prefix = Prefix, Start = WatchStart.State, RestartsWhenBehind = true });
+
+    /// <summary>The beginning of an entry's key, up to the end of its grain.</summary>
+    public static ReadOnlyMemory<byte> GrainOf(ReadOnlyMemory<byte> key) => key[..(key.Span.IndexOf((byte)'}') + 1)];
+
+    /// <inheritdoc/>
+    public override string ToString() => FormattableString.Invariant($"queue {number} of {store.Name}");
+
+    private static OutboxEntry Decode(ScanItem item)
+    {
+        List<StreamRecord> records = [];
+        ReadOnlySpan<byte> rest = item.Value.Span;
+        if (rest is not [Format, _, ..]) return new(item.Key, item.Version, null);
+        try
+        {
+            for (rest = rest[1..]; !rest.IsEmpty; rest = rest[(sizeof(int) + records[^1].Value.Length)..])
+                records.Add(StreamRecord.Decode(0, rest.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(rest))));
+            return new(item.Key, item.Version, records);
+        }
+        catch (Exception e) when (e is QuorleansStorageException or ArgumentOutOfRangeException)
+        {
+            return new(item.Key, item.Version, null);
+        }
+    }
+}
+
+/// <summary>Events of one write for one queue.</summary>
+/// <param name="Key">Its key.</param>
+/// <param name="Version">The key's version.</param>
+/// <param name="Records">One record for each event; null if the value has an unknown format.</param>
+internal sealed record OutboxEntry(ReadOnlyMemory<byte> Key, long Version, IReadOnlyList<StreamRecord>? Records);
+
+/// <summary>Entries that wait, and the number of the last one.</summary>
+internal readonly record struct OutboxBacklog(long LastNumber, long Entries, long Events, long Bytes);

@@ -1,0 +1,83 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Net.Sockets;
+using System.Text.Json;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Chaos;
+
+/// <summary>Sends each request to a random process of the application, as a load balancer without health checks does.</summary>
+/// <param name="hosts">The addresses of the processes.</param>
+/// <param name="recovery">How long the application may need after the last fault.</param>
+/// <param name="log">Counts failed requests by their cause.</param>
+internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10), CheckTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Look = TimeSpan.FromSeconds(2);
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private string _lastFailure = "none";
+
+    /// <summary>Sends a request once.</summary>
+    /// <returns>Whether it was acknowledged. Otherwise it may have taken effect, or may still do so.</returns>
+    public async Task<bool> TryAsync(string path) => await SendAsync(path, null, Timeout) is not null;
+
+    /// <summary>Sends a request once.</summary>
+    /// <returns>The response; null if the outcome is unknown.</returns>
+    public async Task<T?> TryAsync<T>(string path, object? body = null) => Parse<T>(await SendAsync(path, body, Timeout));
+
+    /// <summary>Repeats a request until it gets a response.</summary>
+    /// <exception cref="TimeoutException">The application has not recovered.</exception>
+    public async Task<T> AskAsync<T>(string path, object? body = null)
+    {
+        string? text = null;
+        return await WaitAsync(async () => (text = await SendAsync(path, body, CheckTimeout)) is not null)
+            ? Parse<T>(text)!
+            : throw new TimeoutException($"{path} fails for {recovery.TotalMinutes} minutes. The last failure: {_lastFailure}");
+    }
+
+    /// <summary>Waits for a condition as long as the application may need to recover.</summary>
+    public Task<bool> WaitAsync(Func<Task<bool>> condition) => Poll.UntilAsync(condition, Look, recovery);
+
+    /// <summary>Whether all processes are ready and each of them may stop, so that every group has three current copies.</summary>
+    public async Task<bool> IsWholeAsync()
+    {
+        foreach (string path in (string[])["/readyz", "/may-stop"])
+        {
+            foreach (Uri host in hosts)
+                if ((await ExchangeAsync(new Uri(host, path), null, Timeout)).Status != HttpStatusCode.OK) return false;
+        }
+
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _http.Dispose();
+
+    private static T? Parse<T>(string? text) => text is null ? default : JsonSerializer.Deserialize<T>(text, JsonSerializerOptions.Web);
+
+    private async Task<string?> SendAsync(string path, object? body, TimeSpan timeout)
+    {
+        (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(hosts[Random.Shared.Next(hosts.Count)], path), body, timeout);
+        if (status == HttpStatusCode.OK) return text;
+        if (status is not (null or HttpStatusCode.ServiceUnavailable)) throw new InvalidOperationException($"{path}: {status} {text}");
+        _lastFailure = text;
+        string cause = text.Split(':')[0];
+        if (log.Count($"request failed ({cause})") == 1) log.Say($"the first request with this failure: {path}: {text.Split('\n')[0]}");
+        return null;
+    }
+
+    private async Task<(HttpStatusCode? Status, string Text)> ExchangeAsync(Uri uri, object? body, TimeSpan timeout)
+    {
+        using CancellationTokenSource limit = new(timeout);
+        try
+        {
+            // Every request has a body, because HttpClient repeats one without a body if the connection ends.
+            using HttpResponseMessage response = await _http.PostAsJsonAsync(uri, body, limit.Token);
+            return (response.StatusCode, await response.Content.ReadAsStringAsync(limit.Token));
+        }
+        catch (Exception e) when (e is HttpRequestException or SocketException || limit.IsCancellationRequested)
+        {
+            return (null, $"no response: {e.Message}");
+        }
+    }
+}

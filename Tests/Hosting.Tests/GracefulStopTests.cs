@@ -1,0 +1,180 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
+using Orleans.Concurrency;
+using Orleans.Placement;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Hosting.Tests;
+
+/// <summary>Grains that save only in <c>OnDeactivateAsync</c>, in silos that stop together.</summary>
+public sealed class GracefulStopTests
+{
+    private const string ServesOn = "serves on, so that silos that stop with it can save their grains";
+    private readonly string _secret = ClusterSecret.Create();
+
+    [Fact]
+    public async Task Writes_AreKept_WhenAllStopTogether_OrOneAfterTheOther_AndALostOneIsLogged()
+    {
+        await using SecuredSilos silos = new(3);
+        await silos.StartAllAsync(Secure, AddGate);
+        await ChangeAsync(silos, "together", 0, 1, 2);
+        await StopTogetherAsync(silos, slow: 2, 0, 1);
+        await silos.StartAllAsync(Secure, AddGate);
+        await ReadsAsync(silos, "together", 0, 1, 2);
+
+        // The first node is not needed, as in a rolling restart. The last process gets its signal when the second silo has left.
+        await ChangeAsync(silos, "staggered", 0, 1, 2);
+        silos.Log.Clear();
+        await silos.StopAsync(0);
+        Assert.Equal(0, Count(silos, ServesOn));
+        Task second = silos.StopAsync(1);
+        await Eventually.Holds("the second silo has left", () => second.IsCompleted || Count(silos, ServesOn) == 1);
+        await Task.WhenAll(second, silos.StopAsync(2));
+        await silos.StartAllAsync(Secure, AddGate);
+        await ReadsAsync(silos, "staggered", 0, 1, 2);
+
+        // The majority is gone, and the host's time limit ends during the write.
+        await silos.ServicesOf(2).GetRequiredService<IGrainFactory>().GetGrain<ILocalDraftGrain>("lost").Change("edited");
+        await Task.WhenAll(silos.StopAsync(0), silos.StopAsync(1));
+        using CancellationTokenSource limit = new();
+        Task writing = GateOf(silos, 2).Writing.Task;
+        Task last = silos.ServicesOf(2).GetRequiredService<IHost>().StopAsync(limit.Token);
+        await writing.WaitAsync(Eventually.Timeout, TestContext.Current.CancellationToken);
+        await limit.CancelAsync();
+        await last.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await silos.StopAsync(2);
+        Assert.Contains(silos.Log, static line =>
+            line.StartsWith("Error", StringComparison.Ordinal) && line.Contains("localdraft/lost", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Writes_OfASiloWithoutANode_AreKept_WhenTheOnlyNodeStopsWithIt()
+    {
+        await using SecuredSilos silos = new(2);
+        await silos.StartAsync(0, OnlyNode, AddGate);
+        await silos.StartAsync(1, WithoutNode, AddGate);
+        await ChangeAsync(silos, "together", 0, 1);
+        await StopTogetherAsync(silos, slow: 1, 0);
+        await silos.StartAsync(0, OnlyNode, AddGate);
+        await ReadsAsync(silos, "together", 0);
+        Assert.Equal("edited", await silos.ServicesOf(0).GetRequiredService<IGrainFactory>().GetGrain<IDraftGrain>("together-1").Read());
+
+        static void OnlyNode(QuorleansOptions options) => options.Nodes.RemoveAt(1);
+
+        static void WithoutNode(QuorleansOptions options)
+        {
+            OnlyNode(options);
+            (options.StoresData, options.Node) = (false, null);
+        }
+    }
+
+    [Fact]
+    public void Notices_CountUntilTheLastOne_OrUntilTheyExpire_AndAreLimited()
+    {
+        FakeTimeProvider time = new();
+        StopNotices notices = new(time);
+        foreach (StopNotice notice in (StopNotice[])[new("done", false), new("done", true), new("done", false), new("killed", false)])
+            Assert.True(notices.Receive(notice));
+        Assert.False(notices.Receive(new StopNotice(new string('x', 1000), false)));
+        Assert.Equal(["killed"], notices.FindStopping());
+        time.Advance(StopNotices.Validity);
+        Assert.Empty(notices.FindStopping());
+        Assert.True(notices.Contains("killed"));
+        for (int silo = 0; silo < 1000; silo++) notices.Receive(new StopNotice(FormattableString.Invariant($"{silo}"), true));
+        Assert.False(notices.Contains("killed"));
+    }
+
+    // The slow silo's grain writes only after the other silos have left.
+    private static async Task StopTogetherAsync(SecuredSilos silos, int slow, params int[] others)
+    {
+        TaskCompletionSource open = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        GateOf(silos, slow).Open = open.Task;
+        Task slowStop = silos.StopAsync(slow);
+        Task[] stops = [.. others.Select(silos.StopAsync)];
+        try
+        {
+            await Eventually.Holds("the other silos have left",
+                () => Count(silos, ServesOn) + stops.Count(static stop => stop.IsCompleted) >= others.Length);
+        }
+        finally
+        {
+            open.SetResult();
+            await Task.WhenAll([slowStop, .. stops]);
+        }
+    }
+
+    private static async Task ChangeAsync(SecuredSilos silos, string round, params int[] numbers)
+    {
+        foreach (int silo in numbers) await DraftOf(silos, round, silo).Change("edited");
+    }
+
+    private static async Task ReadsAsync(SecuredSilos silos, string round, params int[] numbers)
+    {
+        foreach (int silo in numbers) Assert.Equal("edited", await DraftOf(silos, round, silo).Read());
+    }
+
+    private static IDraftGrain DraftOf(SecuredSilos silos, string round, int silo) =>
+        silos.ServicesOf(silo).GetRequiredService<IGrainFactory>().GetGrain<IDraftGrain>(FormattableString.Invariant($"{round}-{silo}"));
+
+    private static int Count(SecuredSilos silos, string text) => silos.Log.Count(line => line.Contains(text, StringComparison.Ordinal));
+
+    private static DeactivationGate GateOf(SecuredSilos silos, int silo) => silos.ServicesOf(silo).GetRequiredService<DeactivationGate>();
+
+    private static void AddGate(ISiloBuilder silo) => silo.Services.AddSingleton(new DeactivationGate());
+
+    private void Secure(QuorleansOptions options) => options.Secret = _secret;
+}
+
+/// <summary>Delays the writes of a silo's grains.</summary>
+public sealed class DeactivationGate
+{
+    public Task Open { get; set; } = Task.CompletedTask;
+
+    public TaskCompletionSource Writing { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+}
+
+public interface IDraftGrain : IGrainWithStringKey
+{
+    Task Change(string text);
+
+    Task<string> Read();
+}
+
+public interface ILocalDraftGrain : IDraftGrain;
+
+[GenerateSerializer]
+public sealed class Draft
+{
+    [Id(0)] public string Text { get; set; } = "";
+}
+
+[PreferLocalPlacement]
+public sealed class DraftGrain([PersistentState("draft")] IPersistentState<Draft> draft, DeactivationGate gate) : DraftBase(draft, gate);
+
+/// <summary>It has no entry in the grain directory, so the stop of other silos does not deactivate it.</summary>
+[StatelessWorker(1)]
+public sealed class LocalDraftGrain([PersistentState("draft")] IPersistentState<Draft> draft, DeactivationGate gate)
+    : DraftBase(draft, gate), ILocalDraftGrain;
+
+public abstract class DraftBase(IPersistentState<Draft> draft, DeactivationGate gate) : Grain, IDraftGrain
+{
+    private bool _isUnsaved;
+
+    public Task Change(string text)
+    {
+        (draft.State.Text, _isUnsaved) = (text, true);
+        return Task.CompletedTask;
+    }
+
+    public Task<string> Read() => Task.FromResult(draft.State.Text);
+
+    public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        if (!_isUnsaved) return;
+        await gate.Open;
+        Task write = draft.WriteStateAsync(CancellationToken.None);
+        gate.Writing.TrySetResult();
+        await write;
+    }
+}

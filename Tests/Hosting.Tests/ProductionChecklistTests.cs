@@ -1,0 +1,30 @@
+using System.Security.Cryptography;
+using Orleans.Configuration;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Hosting.Tests;
+
+public sealed class ProductionChecklistTests
+{
+    [Fact]
+    public async Task Findings_FollowTheSettings()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux lists its mounts in a file.");
+        string secret = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+        await using SecuredSilos silos = new(1);
+        await silos.StartAsync(0, static _ => { });
+        Assert.Equal(["few-machines", "no-tls", "service-id", "temporary-data", "no-backups", "slow-detection"], await FindAsync());
+        await silos.StartAsync(
+            0, options => (options.Secret, options.Backup.Folder) = (secret, "backups"),
+            static silo => silo.UseQuorleansFailureDetection().Configure<ClusterOptions>(static ids => ids.ServiceId = "shop"));
+        Assert.Equal(["few-machines", "temporary-data", "local-backups"], await FindAsync());
+
+        async Task<IEnumerable<string>> FindAsync()
+        {
+            ClusterOverview seen = null!;
+            await Eventually.Holds("the node reports", async () =>
+                (seen = await ApplicationObserver.AssessAsync(silos.ServicesOf(0))).Nodes is [{ Details: not null }]);
+            return ProductionChecklist.Find(seen).Select(static finding => finding.Kind);
+        }
+    }
+}

@@ -1,0 +1,291 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
+using Orleans.Streams;
+using Quorleans.Clerk;
+using Quorleans.Providers.Outbox;
+using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Tests.Clusters;
+using Quorleans.Tests.Shared;
+using static Quorleans.Providers.Tests.Outbox.MailCluster;
+
+namespace Quorleans.Providers.Tests.Outbox;
+
+/// <summary>A state and its events become durable together, and the events enter their stream once and in order.</summary>
+[Collection(nameof(SharedMail))]
+public sealed class OutboxTests(MailCluster cluster)
+{
+    private readonly string _name = Guid.NewGuid().ToString("N");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Events_OfSeveralStatesAndActivations_ArriveInOrder_WithoutAnotherActivation()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(async () =>
+        {
+            for (int coin = 0; coin < 600; coin += 100)
+            {
+                await RunAsync(async grain =>
+                {
+                    // More entries than a page has, and one write with more events than an entry has.
+                    for (int i = 0; i < 100; i++) await grain.SendAsync(i % 2 == 0 ? grain.Purse : grain.Second, coin + i);
+                    await grain.DeactivateAsync();
+                });
+            }
+
+            await RunAsync(async grain =>
+            {
+                for (int coin = 600; coin < 720; coin++) grain.Add(grain.Purse, coin);
+                await grain.Purse.WriteStateAsync();
+                await grain.DeactivateAsync();
+            });
+            Assert.Equal(720, (await cluster.Outbox.ReadBacklogAsync([], Cancel)).Events);
+        });
+        await stream.AreAsync([.. Enumerable.Range(0, 720)]);
+        Assert.Equal(default, await cluster.Outbox.ReadBacklogAsync([], Cancel));
+    }
+
+    [Fact]
+    public async Task Events_OfManyGrains_EnterOnce_AlthoughTheRelayLosesRequestsAndResponses()
+    {
+        string[] grains = [.. Enumerable.Range(0, 20).Select(i => _name + i)];
+        Deliveries[] streams = await Task.WhenAll(grains.Select(grain => cluster.ListenAsync(grain)));
+        await cluster.WithoutReaderAsync(async () =>
+        {
+            await Task.WhenAll(grains.Select(name => cluster.RunAsync(name, async grain =>
+            {
+                for (int coin = 0; coin < 5; coin++) await grain.SendAsync(grain.Purse, coin);
+            })));
+
+            // A second relay has read the same entries, and moves them late.
+            QueueOutbox late = cluster.Outbox;
+            List<OutboxEntry> entries = (await late.ReadAsync([], Cancel)).Entries[..3];
+            long epoch = (await late.Log.WatchAsync(Cancel).FirstAsync(Cancel)).Epoch;
+            Assert.False(await late.MoveAsync(entries, epoch + 1, Cancel));
+            Assert.True(await cluster.Outbox.MoveAsync(entries[..1], epoch, Cancel));
+            Assert.False(await late.MoveAsync(entries, epoch, Cancel));
+            cluster.Lossy.Lose(Loss.Answer, Loss.Request, Loss.Answer);
+        });
+        await Task.WhenAll(streams.Select(static stream => stream.AreAsync(0, 1, 2, 3, 4)));
+        await Task.WhenAll(grains.Select(name => cluster.RunAsync(name, static grain => grain.SendAsync(grain.Purse, 5))));
+        await Task.WhenAll(streams.Select(static stream => stream.AreAsync(0, 1, 2, 3, 4, 5)));
+    }
+
+    [Fact]
+    public async Task Events_KeepTheirOrder_IfAnotherStateIsReadDuringAWrite()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        foreach (int coin in (int[])[1, 2, 3]) await RunAsync(grain => grain.SendAsync(grain.Second, coin));
+        await stream.AreAsync(1, 2, 3);
+        await cluster.WithoutReaderAsync(() => RunAsync(async grain =>
+        {
+            Func<Task> release = await cluster.HoldAsync(() => grain.SendAsync(grain.Purse, 4));
+            await grain.Second.ReadStateAsync();
+            await grain.SendAsync(grain.Second, 5);
+            await release();
+            await grain.SendAsync(grain.Purse, 6);
+        }));
+        await stream.AreAsync(1, 2, 3, 4, 5, 6);
+    }
+
+    [Fact]
+    public Task State_WhoseEventIsRefusedDuringAnEarlierWrite_StillRefusesWrites() => RunAsync(async grain =>
+    {
+        Func<Task> release = await cluster.HoldAsync(grain.Purse.WriteStateAsync);
+        Assert.Throws<NotSupportedException>(() => grain.Add(grain.Purse, 1, Memory));
+        await release();
+        await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+    });
+
+    [Fact]
+    public async Task Conflict_SendsNothing_AndAReadDropsTheEvents()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await RunAsync(async grain =>
+        {
+            await cluster.Services.GetRequiredKeyedService<IGrainStorage>("Default")
+                .WriteStateAsync("purse", grain.GetGrainId(), new GrainState<Purse>(new() { Coins = [1] }));
+            await Assert.ThrowsAsync<InconsistentStateException>(() => grain.SendAsync(grain.Purse, 2));
+            await grain.Purse.ReadStateAsync();
+            await grain.SendAsync(grain.Purse, 3);
+        });
+        await stream.AreAsync(3);
+        Assert.Equal((int[])[1, 3], await cluster.StoredAsync(_name));
+    }
+
+    [Theory]
+    [InlineData(Loss.Request)]
+    [InlineData(Loss.Answer)]
+    public async Task Write_WithoutAResponse_SendsItsEventsOnce(Loss loss)
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(() => RunAsync(async grain =>
+        {
+            await grain.SendAsync(grain.Purse, 1);
+            cluster.Lossy.Lose(loss);
+            await grain.SendAsync(grain.Purse, 2);
+            await grain.SendAsync(grain.Purse, 3);
+        }));
+        await stream.AreAsync(1, 2, 3);
+    }
+
+    [Theory]
+    [InlineData(Loss.Request, new[] { 1, 3 })]
+    [InlineData(Loss.Answer, new[] { 1, 2, 3 })]
+    public async Task UnknownOutcome_RefusesWritesUntilARead_SoStateAndEventsAgree(Loss loss, int[] expected)
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(() => RunAsync(async grain =>
+        {
+            await grain.SendAsync(grain.Purse, 1);
+            cluster.Lossy.Lose(loss);
+            cluster.Lossy.IsBlind = true;
+            Assert.Equal(OperationOutcome.Unknown, (await FailureAsync(() => grain.SendAsync(grain.Purse, 2))).Outcome);
+            cluster.Lossy.IsBlind = false;
+            await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+            await grain.Purse.ReadStateAsync();
+            await grain.SendAsync(grain.Purse, 3);
+        }));
+        await stream.AreAsync(expected);
+        Assert.Equal(expected, await cluster.StoredAsync(_name));
+    }
+
+    [Fact]
+    public async Task FullDisk_RefusesTheWrite_WhoseRepetitionHasTheEvents_AndHoldsUpTheRelay()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(() => RunAsync(async grain =>
+        {
+            await grain.SendAsync(grain.Purse, 1);
+            cluster.Lossy.IsFull = true;
+            Assert.Equal(ClerkError.DiskFull, (await FailureAsync(() => grain.SendAsync(grain.Purse, 2))).Error);
+        }));
+        await stream.AreAsync(1);
+        await cluster.WithoutReaderAsync(async () =>
+        {
+            await RunAsync(static grain => grain.Purse.WriteStateAsync());
+            cluster.Lossy.IsFull = true;
+            await cluster.StartReaderAsync();
+            await Eventually.Holds("the metric shows the event", static () => Waiting() == 1);
+        });
+        await stream.AreAsync(1, 2);
+        await Eventually.Holds("the metric is 0", static () => Waiting() == 0);
+    }
+
+    [Fact]
+    public async Task Clear_SendsEvents_AndDeletesTheRecordIfTheProviderDoes()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(() => RunAsync(async grain =>
+        {
+            grain.Add(grain.Purse, 1);
+            await grain.Purse.ClearStateAsync();
+            grain.Add(grain.Deleted, 2);
+            cluster.Lossy.Lose(Loss.Answer);
+            await grain.Deleted.ClearStateAsync();
+            await grain.Deleted.ReadStateAsync();
+            Assert.Null(grain.Deleted.Etag);
+            await grain.SendAsync(grain.Deleted, 3);
+        }));
+        await stream.AreAsync(1, 2, 3);
+    }
+
+    [Fact]
+    public async Task Events_GoWithIndexes_Parts_Expiry_AndMigration()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name, Direct);
+        GrainStates indexed = cluster.Services.GetRequiredKeyedService<GrainStates>(Indexed);
+        await indexed.WaitForIndexAsync(ByName, cancellationToken: Cancel);
+        await cluster.RunAsync(_name + "-owner", grain =>
+        {
+            grain.Indexed.State.Name = _name;
+            return grain.Indexed.WriteStateAsync();
+        });
+        await RunAsync(async grain =>
+        {
+            grain.Indexed.State.Name = _name;
+            await Assert.ThrowsAsync<UniqueIndexException>(() => grain.SendAsync(grain.Indexed, -1, Direct));
+            await grain.Indexed.ReadStateAsync();
+            (grain.Indexed.State.Name, grain.Indexed.State.Notes) = (_name + "-own", new string('n', 3 << 20));
+            await grain.SendAsync(grain.Indexed, 1, Direct);
+            await grain.SendAsync(grain.Expiring, 2, Direct);
+            grain.Add(grain.Migrated, -2, Direct);
+            await grain.Migrated.ReadStateAsync();
+            await grain.SendAsync(grain.Migrated, 3, Direct);
+        });
+        await stream.AreAsync(1, 2, 3);
+        Assert.Single((await indexed.FindAsync(ByName, _name + "-own", cancellationToken: Cancel)).Items);
+    }
+
+    [Fact]
+    public Task OtherProviders_AreRefusedAtOnce_WithTheReason() => RunAsync(async grain =>
+    {
+        Assert.Contains("MemoryGrainStorage", Refusal(() => grain.Add(grain.Memory, 1)), StringComparison.Ordinal);
+        Assert.Contains("AddQuorleansStreams", Refusal(() => grain.Add(grain.Purse, 1, Memory)), StringComparison.Ordinal);
+        Assert.Contains("ClerkKey", Refusal(() => grain.Add(grain.Purse, 1, Direct)), StringComparison.Ordinal);
+        await Assert.ThrowsAsync<NotSupportedException>(
+            () => grain.Stream<int>(_name, Memory).SubscribeWithInboxAsync(grain.Purse, static _ => Task.CompletedTask));
+
+        // The coins in memory have no events.
+        await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+
+        static string Refusal(Action add) => Assert.Throws<NotSupportedException>(add).Message;
+    });
+
+    [Fact]
+    public Task TooManyOrTooLargeEvents_AreRefused_BeforeAnythingIsWritten() => RunAsync(async grain =>
+    {
+        for (int coin = 0; coin < 500; coin++) grain.Add(grain.Purse, coin);
+        Assert.Equal(ClerkError.TransactionTooLarge, Assert.Throws<QuorleansStorageException>(() => grain.Add(grain.Purse, 500)).Error);
+        await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+        Assert.Equal(ClerkError.ValueTooLarge, Assert.Throws<QuorleansStorageException>(
+            () => grain.Second.AddToOutbox(grain.Stream<byte[]>("large"), new byte[512 << 10])).Error);
+        Assert.Empty(await cluster.StoredAsync(_name));
+    });
+
+    [Fact]
+    public async Task Grain_WhoseEventsPileUp_IsRefused_UntilTheyHaveMoved()
+    {
+        QueueOutbox outbox = new StreamStore(cluster.Clerk, $"test/{_name}", 1, TimeProvider.System).Outboxes[0];
+        OutboxOrder order = new("{grain}"u8.ToArray());
+        byte[][] most = [.. Enumerable.Repeat(new byte[1], OutboxOrder.MostEntries)], one = [new byte[1]];
+        var stored = (await order.PutAsync(outbox, one, Cancel))[0];
+        await cluster.Clerk.ExecuteAsync(stored, Cancel);
+        Assert.Equal(ClerkError.Busy, (await Assert.ThrowsAsync<ClerkException>(() => order.PutAsync(outbox, most, Cancel))).Error);
+        await cluster.Clerk.DeleteAsync(stored.Key, Cancel);
+        Assert.Equal(most.Length, (await order.PutAsync(outbox, most, Cancel)).Length);
+    }
+
+    [Fact]
+    public async Task Entry_OfAnUnknownFormat_HoldsUpOnlyItsGrain()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        byte[] key = cluster.Outbox.NewKey("{!first}"u8.ToArray(), 1);
+        await cluster.Clerk.PutAsync(key, new byte[] { 9, 9 }, Cancel);
+        await RunAsync(static grain => grain.SendAsync(grain.Purse, 1));
+        await stream.AreAsync(1);
+        Assert.True(await cluster.Clerk.DeleteAsync(key, Cancel));
+    }
+
+    private static async Task<QuorleansStorageException> FailureAsync(Func<Task> write) =>
+        Assert.IsType<QuorleansStorageException>((await Assert.ThrowsAnyAsync<OrleansException>(write)).GetBaseException());
+
+    private static double? Waiting()
+    {
+        double? waiting = null;
+        using MeterListener listener = new();
+        listener.InstrumentPublished = static (instrument, to) =>
+        {
+            if (instrument.Name == "quorleans.streams.outbox") to.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<double>((_, value, tags, _) =>
+            waiting = tags[0].Value is MailCluster.Streams ? value : waiting);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return waiting;
+    }
+
+    private Task RunAsync(Func<MailGrain, Task> script) => cluster.RunAsync(_name, script);
+}
