@@ -94,6 +94,6 @@ public interface IRaftReplicaGrain : IGrainWithStringKey
 
     /// <summary>Drops a capture.</summary>
     /// <param name="ticket">From <see cref="Capture"/>.</param>
-    [AlwaysInterleave, OneWay, Alias("EndCapture")]
+    [AlwaysInterleave, Alias("EndCapture")]
     Task EndCapture(long ticket);
 }
