@@ -2,7 +2,7 @@ namespace Quorleans.Hosting;
 
 /// <summary>A stopping silo's message to each node. The silo repeats it while its grains may still write.</summary>
 /// <param name="Silo">The silo's address.</param>
-/// <param name="IsDone">Whether the silo needs the store no longer.</param>
+/// <param name="IsDone">Whether the silo has finished using the store.</param>
 internal sealed record StopNotice(string Silo, bool IsDone);
 
 /// <summary>The notices that a node has received; see <see cref="GracefulStop"/>. Thread-safe.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Quorleans.Raft.Node;
 
-// What damaged files mean for clients and for the group. The Healer repairs them.
+// This part handles the effects of damaged files on clients and on the group. The Healer repairs them.
 internal sealed partial class Replica
 {
     /// <summary>The first damage that is not repaired yet, and the way out; null if there is none.</summary>

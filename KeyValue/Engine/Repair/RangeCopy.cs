@@ -3,7 +3,7 @@ using Quorleans.KeyValue.Runs;
 namespace Quorleans.KeyValue.Engine;
 
 /// <summary>
-/// What a replica knows of a range of a shard's keys, as of a revision (<c>u</c> and <c>bytes</c> as in <see cref="KeyValueCodec"/>):
+/// A replica's copy of a key range of a shard, as of a revision (<c>u</c> and <c>bytes</c> as in <see cref="KeyValueCodec"/>):
 /// <code>
 /// question = u shard  u revision  bytes from  bytes to
 /// copy     = u revision  bytes end  u count  (bytes from  bytes to)*  fact*

@@ -40,7 +40,7 @@ internal interface IDiskRepairs
 /// <summary>One attempt to repair a part. It is disposed on the loop, between its steps.</summary>
 internal interface IRepair : IDisposable
 {
-    /// <summary>What to ask the other replicas before the next step, or null.</summary>
+    /// <summary>The request to send to the other replicas before the next step, or null.</summary>
     byte[]? Question { get; }
 
     /// <summary>Null while steps remain.</summary>
