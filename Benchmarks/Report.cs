@@ -25,10 +25,11 @@ internal static class Report
         IAnsiConsole console = AnsiConsole.Console;
         console.WriteLine();
         console.Write(ToTable(marks));
-        int missed = marks.Count(static mark => mark.Met == false);
+        int missed = marks.Count(static mark => mark.Met == false), judged = marks.Count(static mark => mark.Met is not null);
         console.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[grey]Load average at the end: {LoadAverage()}.[/]");
         if (isQuick) console.MarkupLine("[grey]A quick run: its figures prove nothing.[/]");
-        console.MarkupLine(missed == 0 ? "[green]Every mark is met.[/]" : string.Create(CultureInfo.InvariantCulture, $"[red]{missed} of {marks.Count(static mark => mark.Met is not null)} marks are missed.[/]"));
+        if (missed > 0) console.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[red]{missed} of {judged} marks are missed.[/]");
+        else if (judged > 0) console.MarkupLine("[green]Every mark is met.[/]");
         return missed == 0 ? 0 : 1;
     }
 

@@ -59,17 +59,21 @@ internal sealed class ApplicationRounds(string program, DirectoryInfo folder, Ti
         Task<Latencies> WriteAsync(TimeSpan duration) => carts.RunAsync(new Load(Work.Write, Callers, duration), cancellationToken);
     }
 
-    /// <summary>Starts the application with the placement beside the data. All rounds use these processes.</summary>
+    /// <summary>Starts the application with the placement beside the data. Carts with and without it take turns.</summary>
     public async Task MeasurePlacementAsync(int rounds, CancellationToken cancellationToken)
     {
         await using CartProcesses carts = new();
         await carts.StartAsync(program, NewFolder(), database: null, ["--Placement=true"], cancellationToken);
         await carts.RunUntilAllLeadAsync(new Load(Work.Write, Callers, Rest, IsBesideLeader: true), cancellationToken);
-        await carts.RunAsync(new Load(Work.Read, Callers, warmUp / 2, IsBesideLeader: true), cancellationToken);
+        await carts.RunAsync(new Load(Work.Read, Callers, warmUp / 4), cancellationToken);
+        await carts.RunAsync(new Load(Work.Write, Callers, warmUp * 3 / 4), cancellationToken);
         for (int round = 0; round < rounds; round++)
         {
             foreach ((Work work, Figure figure) in ((Work, Figure)[])[(Work.Write, Figure.PlacedWrites), (Work.Read, Figure.PlacedReads)])
+            {
                 Add(figure, Store.Quorleans, await carts.RunAloneAsync(work, time / 2, isBesideLeader: true, cancellationToken));
+                Add(figure, Store.LocalPlacement, await carts.RunAloneAsync(work, time / 2, isBesideLeader: false, cancellationToken));
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 namespace Quorleans.Benchmarks.Application;
 
-/// <summary>The storages, and the ways to send events that ours are compared with.</summary>
+/// <summary>The storages, and the ways to send events or place grains that ours are compared with.</summary>
 internal enum Store
 {
     Quorleans,
@@ -8,6 +8,7 @@ internal enum Store
     PostgreSQL,
     MemoryStreams,
     TwoCalls,
+    LocalPlacement,
 }
 
 /// <summary>A row of the table.</summary>
@@ -42,6 +43,7 @@ internal sealed class Figures
     {
         Store.MemoryStreams => "memory streams",
         Store.TwoCalls => "two calls",
+        Store.LocalPlacement => "without the placement",
         _ => store.ToString(),
     };
 
