@@ -25,7 +25,8 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
     public Task<NodeReport> StartAsync(string node, CancellationToken cancellationToken)
     {
         ConfiguredNode configured = Find(node);
-        throw new ClientException($"node {configured.Name} is a process of its own: start it on its machine with Quorleans.Silo --config {configuration.Source} --node {configured.Name}, or let its supervisor");
+        throw new ClientException($"node {configured.Name} is a process of its own: start it on its machine with "
+            + $"Quorleans.Silo --config {configuration.Source} --node {configured.Name}, or let its supervisor");
     }
 
     /// <inheritdoc/>
@@ -61,7 +62,8 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
         using IDisposable? owned = process as IDisposable;
         try
         {
-            return (await process.ListAsync(cancellationToken).WaitAsync(timeout, cancellationToken)).Single(report => report.Node == node.Name);
+            return (await process.ListAsync(cancellationToken).WaitAsync(timeout, cancellationToken))
+                .Single(report => report.Node == node.Name);
         }
         catch (Exception e) when (e is ClientException or TimeoutException or InvalidOperationException)
         {

@@ -18,7 +18,8 @@ internal sealed class NodeAddCommand : ClientCommand
 
     public NodeAddCommand(ClientContext context)
         : base(context, "add", "Register a new machine with a running cluster of processes.",
-            "All nodes and clients then find the node without changes of their configuration files. Start it on its machine with the same file: Quorleans.Silo --config FILE --node NODE. It joins the cluster "
+            "All nodes and clients then find the node without changes of their configuration files. Start it on its machine with the "
+            + "same file: Quorleans.Silo --config FILE --node NODE. It joins the cluster "
             + "without replicas. Give it some with add-replica, replace-replica, join or node drain; after add-replica members it also stores the membership table. "
             + "To name the cluster by a gateway, put that option before the command: --gateway HOST:PORT node add. "
             + "Repeating the command has no effect. The exit status is 1 if the name or a port is in use, or if the cluster does not answer.",

@@ -104,7 +104,8 @@ internal sealed class RestoreCommand : ClusterCommand
             ? $"the value of {name} has {valueBytes} bytes, but this store's limit is {maxValueBytes}. "
                 + "Restore the backup into a new cluster with a larger maxValueBytes"
             : $"the key {name} has {key.Length + prefixBytes} bytes with the prefix, but the limit is {key.Length + room}. "
-                + $"{(room > 0 ? $"Use a prefix of at most {room} bytes, or restore" : "Restore")} the backup into a new cluster without one";
+                + $"{(room > 0 ? $"Use a prefix of at most {room} bytes, or restore" : "Restore")} "
+                + "the backup into a new cluster without one";
     }
 
     /// <summary>Reads the whole file, so that nothing is written if it is damaged or has a conflict with the store.</summary>

@@ -10,7 +10,7 @@ using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>The unsaved events of a state in an activation. Like its other unsaved changes, a write stores them and a read drops them.</summary>
+/// <summary>The unsaved events of a state in an activation. A write stores them, and a read drops them.</summary>
 internal sealed class Mailbox
 {
     // Together with a state of 1 MiB and the inbox, they fit into one transaction.

@@ -6,7 +6,7 @@ using Xunit;
 namespace Quorleans.Architecture.Tests;
 
 /// <summary>
-/// Released programs accept all formats of their cluster version. Whatever is added to one of these formats later, they accept and cannot read.
+/// Released programs accept all formats of their cluster version. So they accept a later addition to one, but cannot read it.
 /// A row in docs/internals/on-disk.md that names a commit
 /// means that the version is released.
 /// </summary>

@@ -105,7 +105,8 @@ public sealed class ShopStreamTests
     {
         (int status, string output, string error) = await ConsoleProcess.RunAsync(shop.Gateway, "streams", "--json");
         Assert.True(status == 0, error);
-        return output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonSerializer.Deserialize<JsonElement>(line))
+        return output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static line => JsonSerializer.Deserialize<JsonElement>(line))
             .All(static queue => queue.GetProperty("backlog").GetInt64() + queue.GetProperty("outbox").GetInt64() == 0);
     }
 }

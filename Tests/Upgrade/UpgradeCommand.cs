@@ -13,7 +13,11 @@ internal static class UpgradeCommand
             Description = "The commit of the earlier program [default: ee343fb; 3f8c6d94 for an application]", HelpName = "COMMIT",
         };
         Option<string?> programs = new("--programs") { Description = "A folder with that program, built before: silo/ and client/. It is built there when it is missing [default: a temporary folder]", HelpName = "DIR" };
-        RootCommand root = new("Upgrades a cluster of three processes from an earlier commit to this program and back, one node at a time, under load.") { from, programs, application };
+        RootCommand root = new(
+            "Upgrades a cluster of three processes from an earlier commit to this program and back, one node at a time, under load.")
+        {
+            from, programs, application,
+        };
         root.SetAction(async (parsed, stop) =>
         {
             try

@@ -122,11 +122,17 @@ public sealed partial class StoreCapture : IAsyncDisposable
         {
             try
             {
-                return await _calls.CallAsync(part.Node, route => question(Replica(route, part.Group, part.Node)), HedgedCalls.ChangeSilence, ReadTimeout, cancellationToken).ConfigureAwait(false);
+                return await _calls.CallAsync(
+                    part.Node, route => question(Replica(route, part.Group, part.Node)),
+                    HedgedCalls.ChangeSilence, ReadTimeout, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException) && !cancellationToken.IsCancellationRequested)
             {
-                if (_time.GetElapsedTime(start) >= ReadTimeout) throw new InvalidOperationException($"Node {part.Node}, which holds the capture of {part.Group}, does not answer. Begin again.", e);
+                if (_time.GetElapsedTime(start) >= ReadTimeout)
+                {
+                    throw new InvalidOperationException(
+                        $"Node {part.Node}, which holds the capture of {part.Group}, does not answer. Begin again.", e);
+                }
             }
 
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
@@ -139,7 +145,9 @@ public sealed partial class StoreCapture : IAsyncDisposable
         CaptureRange nothing = new(part.Ticket, [], [], [], CaptureContent.Count, IsReverse: false);
         try
         {
-            await _calls.CallAsync(part.Node, route => Replica(route, part.Group, part.Node).ReadCaptureRange(nothing), HedgedCalls.ChangeSilence, ReadTimeout, cancellationToken).ConfigureAwait(false);
+            await _calls.CallAsync(
+                part.Node, route => Replica(route, part.Group, part.Node).ReadCaptureRange(nothing),
+                HedgedCalls.ChangeSilence, ReadTimeout, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellationToken.IsCancellationRequested)
         {

@@ -31,7 +31,8 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
         {
             (ReplicaStatus? leader, string seen) = await FindLeaderAsync(group, [], cancellationToken).ConfigureAwait(false);
             if (leader is not null) return leader;
-            if (_time.GetElapsedTime(start) > Timeout / 2) throw new MembershipException($"{group} has no leader now: {seen}. Bring a majority of its nodes up.");
+            if (_time.GetElapsedTime(start) > Timeout / 2)
+                throw new MembershipException($"{group} has no leader now: {seen}. Bring a majority of its nodes up.");
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -109,7 +110,8 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
         try
         {
             return await _calls.CallAsync(
-                leader.Node, route => Replica(route, leader.Group, leader.Node).ChangeMembership(request), HedgedCalls.ChangeSilence, Timeout, cancellationToken).ConfigureAwait(false);
+                leader.Node, route => Replica(route, leader.Group, leader.Node).ChangeMembership(request),
+                HedgedCalls.ChangeSilence, Timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
         {
@@ -157,7 +159,9 @@ public sealed class GroupAdministrator(IGrainFactory grains, IReadOnlyList<strin
     {
         try
         {
-            return await _calls.CallAsync(node, route => Replica(route, group, node).GetState(), HedgedCalls.QuestionSilence, AnswerTimeout, cancellationToken).ConfigureAwait(false);
+            return await _calls.CallAsync(
+                node, route => Replica(route, group, node).GetState(),
+                HedgedCalls.QuestionSilence, AnswerTimeout, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e)
             when (!cancellationToken.IsCancellationRequested && e is not (OutOfMemoryException or UnauthorizedAccessException))

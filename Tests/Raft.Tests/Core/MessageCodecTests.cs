@@ -35,7 +35,8 @@ public sealed class MessageCodecTests
     });
 
     private static readonly Gen<RaftMessage> Messages = Gen.Select(
-        Gen.Int[1, 14], Gen.Select(Number, Number, Number, Number), Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool), Entries, Memberships, Bytes, Build);
+        Gen.Int[1, 14], Gen.Select(Number, Number, Number, Number), Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool),
+        Entries, Memberships, Bytes, Build);
 
     [Fact]
     public void DecodeGivesTheSame_ForEveryKindOfMessage() => Messages.Sample(
