@@ -69,6 +69,9 @@ internal sealed class FollowerPromises(GroupId id)
         Commit = commit;
     }
 
+    /// <summary>Turns the last message into a heartbeat. A node without room for its entries handles it so.</summary>
+    internal void OmitEntries(int commit) => (_states[^1], Commit) = (_states[^2], commit);
+
     internal void OnReply(int term, int state, RaftMessage reply)
     {
         _termSeen = Math.Max(_termSeen, reply.Term.Value);
@@ -101,6 +104,9 @@ internal sealed class FollowerPromises(GroupId id)
         if (_vote.Term > hard.Term.Value || (_vote.Term == hard.Term.Value && hard.Vote != _vote.Candidate))
             throw new ViolationException($"{id} voted for {_vote.Candidate} in term {_vote.Term}; its disk says {hard.Vote} in {hard.Term}");
         _termSeen = hard.Term.Value;
+        foreach ((int state, int length) in _acknowledged)
+            if (length > _states[state].Count)
+                throw new ViolationException($"{id} acknowledged {length} of {_states[state].Count} entries");
         int snapshot = (int)(group.Snapshot?.Index.Value ?? 0);
         if (snapshot > committed) throw new ViolationException($"{id} has a snapshot of {snapshot}; only {committed} is committed");
         Restart(Find(group, snapshot), Math.Max(snapshot, (int)Math.Min(hard.Commit.Value, snapshot + group.Entries.Count)));

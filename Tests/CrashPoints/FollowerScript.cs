@@ -91,6 +91,8 @@ internal sealed class FollowerScript(Random random)
         _promises.OnAppend(_leaderLog, previous, last, _committed);
         (int state, int term) = (_promises.Latest, _term);
         if (!Send(request, reply => _promises.OnReply(term, state, reply))) _promises.Undo(latest, commit);
+        else if (state > latest && _life!.Await(_life.Node.GetStateAsync(Id.Name)) is { } seen && seen.Last.Value != _promises.Local.Count)
+            _promises.OmitEntries(Math.Max(commit, Math.Min(_committed, previous)));
     }
 
     private void InstallSnapshot()

@@ -27,13 +27,13 @@ public sealed class CrashPointTests
     }
 
     [Theory]
-    [InlineData(nameof(DiskFault.Write))]
-    [InlineData(nameof(DiskFault.Sync))]
-    [InlineData(nameof(DiskFault.Full))]
-    public void NodeStopsAfterAFailedWriteOrSync_AndWaitsForSpaceOnAFullDisk(string kind)
+    [InlineData(nameof(DiskFault.Write), 300)]
+    [InlineData(nameof(DiskFault.Sync), 300)]
+    [InlineData(nameof(DiskFault.Full), 600)] // long enough for the follower to take messages without their entries
+    public void NodeStopsAfterAFailedWriteOrSync_AndWaitsForSpaceOnAFullDisk(string kind, int steps)
     {
         DiskFault fault = Enum.Parse<DiskFault>(kind);
-        FaultSweep sweep = new(seed: 42, steps: 300);
+        FaultSweep sweep = new(seed: 42, steps);
         long operations = sweep.CountOperations(fault);
         Assert.True(operations > 15, $"{operations} operations");
         for (long operation = 0; operation < operations; operation++) sweep.Try(fault, operation);
