@@ -154,9 +154,9 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         int replicas = await CompareReplicasAsync(operators, last);
         Check(path);
         SayCounts();
-        log.Say($"{summary.Operations} operations, {summary.Unknown} of them with unknown outcome, "
-            + $"{summary.Refused} more that surely did not happen; longest gap without a success {summary.LongestGapMs:F0} ms; "
-            + $"{ledger.Acknowledged} new keys, all looked for; {replicas} replicas compared");
+        log.Say($"{summary.Operations} operations, {summary.Unknown} with unknown outcome, {summary.Refused} more surely without effect");
+        log.Say($"longest gap without a success {summary.LongestGapMs:F0} ms");
+        log.Say($"{ledger.Acknowledged} new keys, all looked for; {replicas} replicas compared");
     }
 
     // Returns when the faults are over and all nodes are ready.
