@@ -1,3 +1,4 @@
+using Orleans.Runtime.Placement;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.GuestApplication;
@@ -13,6 +14,11 @@ app.MapPost("/marks/{list}/{mark}", static async (string list, string mark, ICle
 app.MapGet("/marks/{list}", static (string list, IClerk clerk) => clerk.GetStringAsync($"marks/{list}"));
 app.MapPost("/counters/{name}/{mark}", static (string name, string mark, IGrainFactory grains) => grains.GetGrain<ICounterGrain>(name).Add(mark));
 app.MapPost("/counters/{name}/notes/{mark}", static (string name, string mark, IGrainFactory grains) => grains.GetGrain<ICounterGrain>(name).Note(mark));
+app.MapGet("/counters/{name}/here", static (string name, IGrainFactory grains, ILocalSiloDetails silo) =>
+{
+    RequestContext.Set(IPlacementDirector.PlacementHintKey, silo.SiloAddress);
+    return grains.GetGrain<ICounterGrain>(name).Read();
+});
 app.MapGet("/counters/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<ICounterGrain>(name).Read());
 app.MapGet("/greetings/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<IGreeterGrain>(name).Greet());
 app.MapGet("/nodes/{name}", static (string name, IGrainFactory grains) => grains.GetGrain<IGardenNodeGrain>(name).Name());

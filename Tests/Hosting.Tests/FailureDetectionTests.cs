@@ -19,6 +19,8 @@ public sealed class FailureDetectionTests : IDisposable
         await using GuestCluster cluster = new(_folder.Path) { Settings = ["FastFailureDetection=true"] };
         await cluster.StartAsync(0, 1, 2);
         await HasSilosAsync(cluster[0], "3");
+        // Orleans places grains by the silos' load, and may put none on the silo that freezes.
+        Assert.NotNull(await cluster[2].TryGetAsync("/counters/grain0/here"));
         Assert.DoesNotContain(false, await CountAsync(cluster[2], "before"));
 
         await cluster[2].Process.SignalAsync("STOP");
@@ -85,7 +87,6 @@ public sealed class FailureDetectionTests : IDisposable
             .Value.MaxMessageBodySize);
     }
 
-    // Enough grains that each silo has some of them, or of their entries in Orleans' directory.
     private static Task<bool[]> CountAsync(GuestProcess guest, string mark) =>
         Task.WhenAll(Enumerable.Range(0, 24).Select(grain => guest.TryCountAsync($"grain{grain}", mark)));
 
