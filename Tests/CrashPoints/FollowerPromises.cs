@@ -69,7 +69,7 @@ internal sealed class FollowerPromises(GroupId id)
         Commit = commit;
     }
 
-    /// <summary>Turns the last message into a heartbeat. A node without room for its entries handles it so.</summary>
+    /// <summary>Drops the last message's entries, as a node does that has no room for them.</summary>
     internal void OmitEntries(int commit) => (_states[^1], Commit) = (_states[^2], commit);
 
     internal void OnReply(int term, int state, RaftMessage reply)
