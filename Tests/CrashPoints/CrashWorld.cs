@@ -82,7 +82,7 @@ internal sealed class CrashWorld
         {
             case 0 when _solos.Count < MaximumGroups && _random.Next(20) == 0: CreateGroup(); break;
             case 1 or 2: _solos[_random.Next(_solos.Count)].Propose(_random.Next(30) == 0 ? _random.Next(9000) : _random.Next(300)); break;
-            case 3 or 4 or 5 or 6: _follower.Step(); break;
+            case 3 or 4 or 5 or 6: _follower.Step(mayLackRoom: _seen is FaultyDisk { WasFull: true }); break;
             case 7: _life.Tick(_random.Next(1, 6)); break;
             case 8: _life.RunLogAside(); break;
             case 9: _life.RunAside(); break;

@@ -26,6 +26,8 @@ internal sealed class FaultyDisk(SimulatedDisk disk, DiskFault fault, long at) :
 
     internal bool HasFailed => Count > at;
 
+    internal bool WasFull => fault == DiskFault.Full && HasFailed;
+
     public IReadOnlyList<string> List() => disk.List();
 
     public bool Exists(string name) => disk.Exists(name);

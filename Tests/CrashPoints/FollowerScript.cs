@@ -33,14 +33,14 @@ internal sealed class FollowerScript(Random random)
         life.RunLoop();
     }
 
-    internal void Step()
+    internal void Step(bool mayLackRoom)
     {
         switch (random.Next(12))
         {
             case 0 or 1: Elect(); break;
             case 2 or 3: InstallSnapshot(); break;
-            case 4: Append(0); break;
-            default: Append(random.Next(1, 5)); break;
+            case 4: Append(0, mayLackRoom); break;
+            default: Append(random.Next(1, 5), mayLackRoom); break;
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class FollowerScript(Random random)
         _leaderLog.Add(term);
     }
 
-    private void Append(int count)
+    private void Append(int count, bool mayLackRoom)
     {
         if (_term == 0) Elect();
         for (int i = 0; i < count; i++) _leaderLog.Add(_term);
@@ -92,7 +92,10 @@ internal sealed class FollowerScript(Random random)
         (int state, int term) = (_promises.Latest, _term);
         if (!Send(request, reply => _promises.OnReply(term, state, reply))) _promises.Undo(latest, commit);
         else if (state > latest && _life!.Await(_life.Node.GetStateAsync(Id.Name)) is { } seen && seen.Last.Value != _promises.Local.Count)
+        {
+            if (!mayLackRoom) throw new ViolationException("the node omits entries although its disk has room");
             _promises.OmitEntries(Math.Max(commit, Math.Min(_committed, previous)));
+        }
     }
 
     private void InstallSnapshot()
