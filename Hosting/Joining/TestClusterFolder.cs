@@ -74,7 +74,7 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
     public void Dispose()
     {
         _ports.Dispose();
-        if (Interlocked.Exchange(ref _webFolder, null) is { } folder) Delete(folder);
+        if (Atomic.Take(ref _webFolder) is { } folder) Delete(folder);
     }
 
     private static bool IsFactory(Assembly? assembly) => assembly?.GetName().Name == FactoryAssembly;

@@ -106,7 +106,7 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _app, null) is not { } app) return;
+        if (Atomic.Take(ref _app) is not { } app) return;
         using CancellationTokenSource limit = new(StopTimeout);
         try
         {

@@ -70,7 +70,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
             if (isOuter) (_delivers, _next) = (false, null);
         }
 
-        if (next is null || Interlocked.Exchange(ref next._work, null) is not { } work) return;
+        if (next is null || Atomic.Take(ref next._work) is not { } work) return;
         if (work is NodeLoop loop) loop.RunBriefly(isLogThread: false);
         else work.Execute();
     }
@@ -91,7 +91,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
     }
 
     /// <summary>Called on the thread pool. Does nothing if the loop's own thread was first.</summary>
-    void IThreadPoolWorkItem.Execute() => Interlocked.Exchange(ref _work, null)?.Execute();
+    void IThreadPoolWorkItem.Execute() => Atomic.Take(ref _work)?.Execute();
 
     public void Dispose()
     {
@@ -107,7 +107,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
 
     private void Run()
     {
-        while (TryWait()) Interlocked.Exchange(ref _work, null)?.Execute();
+        while (TryWait()) Atomic.Take(ref _work)?.Execute();
     }
 
     /// <summary>Sleeps until a tick is due, or until the pool should have started the loop.</summary>

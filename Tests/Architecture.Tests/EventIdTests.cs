@@ -6,7 +6,7 @@ namespace Quorleans.Architecture.Tests;
 /// <summary>An alert selects a logged condition by its event id.</summary>
 public sealed partial class EventIdTests
 {
-    private static readonly (string File, string Text)[] Sources =
+    internal static readonly (string File, string Text)[] Sources =
     [
         .. from folder in (string[])
             ["Aspire", "Clerk", "Client", "Grains", "Hosting", "KeyValue", "MapReduce", "Providers", "Raft", "Shared", "Silo"]

@@ -82,7 +82,9 @@ public sealed class NodeBatchTests : IAsyncDisposable
             return Task.FromResult(new SubmitReply(OutcomeStatus.Ok, results.Build()) { LogTimeMs = 1 });
         }
 
-        return !request.IsQuery && Interlocked.Exchange(ref _gate, null) is { } gate ? ServeAfterAsync(gate.Task, request) : Task.FromResult(_replicas.Serve(request));
+        return !request.IsQuery && Atomic.Take(ref _gate) is { } gate
+            ? ServeAfterAsync(gate.Task, request)
+            : Task.FromResult(_replicas.Serve(request));
     }
 
     private async Task<SubmitReply> ServeAfterAsync(Task gate, SubmitRequest request)

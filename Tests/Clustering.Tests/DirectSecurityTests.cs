@@ -297,7 +297,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
     /// <summary>Starts the node with the secret; ends it first if it runs.</summary>
     private async Task StartAsync(Func<ClusterConfiguration, ClusterConfiguration>? change = null)
     {
-        if (Interlocked.Exchange(ref _node, null) is { } running) await running.DisposeAsync();
+        if (Atomic.Take(ref _node) is { } running) await running.DisposeAsync();
         ClusterConfiguration cluster = _folder.Cluster("n1").WithSecret(_secret, TlsMode.Require);
         _node = await TableNode.StartAsync(change?.Invoke(cluster) ?? cluster, "n1", NodesAnswer.None, _handshakes);
         _node.Peers.Refusals.Logger = _log;

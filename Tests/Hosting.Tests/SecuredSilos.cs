@@ -112,7 +112,7 @@ internal sealed class SecuredSilos(int count) : IAsyncDisposable, ILoggerProvide
 
     public async Task StopAsync(int silo)
     {
-        if (Interlocked.Exchange(ref _silos[silo], null) is not { } host) return;
+        if (Atomic.Take(ref _silos[silo]) is not { } host) return;
         await host.StopAsync();
         await ((IAsyncDisposable)host).DisposeAsync();
     }

@@ -47,7 +47,7 @@ internal sealed class ShopProcesses(string program) : IAsyncDisposable
 
     public Task KillAsync(params int[] copies) => Task.WhenAll(copies.Select(async copy =>
     {
-        if (Interlocked.Exchange(ref _shops[copy], null) is not { } shop) return;
+        if (Atomic.Take(ref _shops[copy]) is not { } shop) return;
         await shop.KillAsync();
         await shop.DisposeAsync();
     }));

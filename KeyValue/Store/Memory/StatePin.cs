@@ -36,7 +36,7 @@ internal sealed class StatePin
     public void Release()
     {
         _starts = null;
-        Interlocked.Exchange(ref _files, null)?.Dispose();
+        Atomic.Take(ref _files)?.Dispose();
     }
 
     /// <summary>The pinned memory in bytes, and the bytes of all items of any clone that have left the state since this one.</summary>

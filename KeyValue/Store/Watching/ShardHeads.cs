@@ -42,7 +42,7 @@ public sealed class ShardHeads
     internal bool IsLocked(ShardId shard) => _revisions[shard.Value] == Locked;
 
     /// <summary>Releases the files of the state, after its last read.</summary>
-    internal void Release() => Interlocked.Exchange(ref _files, null)?.Dispose();
+    internal void Release() => Atomic.Take(ref _files)?.Dispose();
 
     /// <summary>Withholds a shard's revision. Called before the instance is shared.</summary>
     internal void SetLocked(ShardId shard) => _revisions[shard.Value] = Locked;

@@ -55,7 +55,7 @@ internal sealed class ProgramMessages(StreamReader from)
     }
 
     /// <summary>The newest status, once.</summary>
-    public string? TakeStatus() => Interlocked.Exchange(ref _status, null);
+    public string? TakeStatus() => Atomic.Take(ref _status);
 
     private void Take(string line)
     {

@@ -21,7 +21,7 @@ internal sealed class PlainWriter(PlainTypes types)
 
     // A writer takes the thread's buffer, because a getter or a proof may begin another writer.
     [ThreadStatic] private static StringBuilder? _spare;
-    private readonly StringBuilder _json = Interlocked.Exchange(ref _spare, null) ?? new();
+    private readonly StringBuilder _json = Atomic.Take(ref _spare) ?? new();
     private readonly HashSet<object> _seen = new(16, ReferenceEqualityComparer.Instance);
     private readonly List<Type> _written = [];
     private int _ids, _depth;

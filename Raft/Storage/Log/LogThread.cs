@@ -87,7 +87,7 @@ public sealed class LogThread : ILogExecutor, IDisposable
     private LogWork? Next()
     {
         _ready.Wait();
-        return Interlocked.Exchange(ref _work, null);
+        return Atomic.Take(ref _work);
     }
 
     private void Aside()

@@ -1,0 +1,15 @@
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace Quorleans.Architecture.Tests;
+
+/// <summary>An exchange with a constant null can crash the process. <c>Atomic.Take</c> says why, and replaces it.</summary>
+public sealed partial class ExchangeTests
+{
+    [Fact]
+    public void NoReference_IsExchangedWithNull() => Assert.Empty(
+        EventIdTests.Sources.Where(static source => WithNull().IsMatch(source.Text)).Select(static source => source.File).ToArray());
+
+    [GeneratedRegex(@"Interlocked\.Exchange(<[^(]+>)?\(\s*ref [^,;]+,\s*(null|default)\b")]
+    private static partial Regex WithNull();
+}
