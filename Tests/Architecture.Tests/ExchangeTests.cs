@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Quorleans.Architecture.Tests;
 
-/// <summary>An exchange with a constant null can crash the process. <c>Atomic.Take</c> says why, and replaces it.</summary>
+/// <summary><c>Interlocked.Exchange</c> with a constant null can crash the process. Use <c>Atomic.Take</c>, which explains why.</summary>
 public sealed partial class ExchangeTests
 {
     [Fact]

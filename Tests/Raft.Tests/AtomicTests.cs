@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Quorleans.Raft.Tests;
 
+/// <summary>One thread takes references while another forces garbage collections. A stale reference causes a missed release.</summary>
 public sealed class AtomicTests
 {
     private volatile Resource _newest = new();
@@ -10,7 +11,7 @@ public sealed class AtomicTests
     private long _rounds;
 
     [Fact]
-    public async Task ATakenObject_IsFollowed_WhenACollectionMovesIt()
+    public async Task Take_ReturnsAValidReference_WhileTheGarbageCollectorMovesTheObject()
     {
         Task<int> missed = Task.Factory.StartNew(
             CountMissedReleases, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -18,8 +19,8 @@ public sealed class AtomicTests
         {
             GC.KeepAlive(new byte[64]); // leaves a gap, so that the next object moves
             _newest = new Resource();
-            long inUse = Volatile.Read(ref _rounds) + 100;
-            while (Volatile.Read(ref _rounds) < inUse && !missed.IsCompleted) Thread.Yield();
+            long awaited = Volatile.Read(ref _rounds) + 100;
+            while (Volatile.Read(ref _rounds) < awaited && !missed.IsCompleted) Thread.Yield();
             GC.Collect(0, GCCollectionMode.Forced, blocking: true, compacting: true);
         }
 
@@ -27,7 +28,7 @@ public sealed class AtomicTests
         Assert.Equal(0, await missed);
     }
 
-    // The bug needs optimized code that a collection can interrupt at any instruction. A loop without calls causes that.
+    // The JIT bug occurs only in optimized, fully interruptible code. The loop never runs, but makes the method fully interruptible.
     [MethodImpl(MethodImplOptions.NoInlining | MethodImplOptions.AggressiveOptimization)]
     private static void Release(Pin pin, int spins)
     {
@@ -55,7 +56,7 @@ public sealed class AtomicTests
         internal bool IsHeld { get; set; }
     }
 
-    /// <summary>Has the shape of the store's pin, whose release crashed.</summary>
+    /// <summary>Like <c>StatePin</c>, clears another field just before it takes the reference. The JIT bug needs that sequence.</summary>
     private sealed class Pin
     {
         private volatile object? _state;
