@@ -22,8 +22,11 @@ internal sealed partial class NodeLoop
     internal bool LacksReserve =>
         Log.AvailableBytes < Log.KeptFree && Array.Exists(_replicas, static replica => replica.DiskUse.MergeReserve > 0);
 
-    /// <summary>Whether checkpoints and merges should free whatever space they can.</summary>
+    /// <summary>Whether the disk is so full that transfers, repairs and the scrub must leave its space alone.</summary>
     internal bool IsShortOfSpace => Log.State == Storage.LogState.Full || LacksReserve;
+
+    /// <summary>Whether checkpoints and merges should free whatever space they can. True whenever the node reports a full disk.</summary>
+    internal bool WantsSpace => IsShortOfSpace || Log.RefusesLargestEntry;
 
     /// <summary>Like <see cref="LacksReserve"/>, but asks the disk again once in a tick, because other programs free space, too.</summary>
     internal bool StillLacksReserve()
@@ -82,7 +85,7 @@ internal sealed partial class NodeLoop
     /// <summary>Gives the free threads for merges to the replicas with the most runs.</summary>
     private void BeginMerges()
     {
-        if (!_looksForMerges && !IsShortOfSpace) return;
+        if (!_looksForMerges && !WantsSpace) return;
         _looksForMerges = false;
 
         // The reserve suffices for one merge.

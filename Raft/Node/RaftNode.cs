@@ -97,6 +97,7 @@ public sealed partial class RaftNode : IAsyncDisposable
             WalOptions wal = new()
             {
                 NodeId = options.NodeId, Time = options.Time, SegmentBytes = options.LogSegmentBytes, BeforeReplay = memory.RequireFreeHeap,
+                LargestEntryBytes = options.Raft.MaxEntryBytes + LogEntry.Overhead,
             };
             log = WriteAheadLog.Open(disk, wal, scheduler, out LogRecovery recovery);
             if (recovery.Corruption is { NewerFormat: > 0 } newer) throw Newer(disk, newer.File, $"has format {newer.NewerFormat}; this program knows up to {WriteAheadLog.Format}");

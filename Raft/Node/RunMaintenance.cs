@@ -27,7 +27,7 @@ internal sealed class RunMaintenance(Replica replica, NodeLoop node) : ReplicaPa
     internal bool MayMerge => Replica.Failure is null && DiskUse.MostRuns > 0 && (Node.Ticks >= _retry.NextTick || MustLookForSpace);
 
     /// <summary>Whether the last look is outdated: a shortage of space makes more merges due, and freed space lets more fit.</summary>
-    private bool MustLookForSpace => Node.Log.AvailableBytes > _spaceAtLastLook && MergeFailure is null && Node.IsShortOfSpace;
+    private bool MustLookForSpace => Node.Log.AvailableBytes > _spaceAtLastLook && MergeFailure is null && Node.WantsSpace;
 
     private bool HasNoMergeDue => _foundNoMerge && !MustLookForSpace;
 
@@ -39,7 +39,7 @@ internal sealed class RunMaintenance(Replica replica, NodeLoop node) : ReplicaPa
     {
         // A merge frees its inputs only with the next checkpoint, which must fit beside it.
         long space = Node.Log.MeasureSpace(), room = space - Node.LargestCheckpoint();
-        bool isShortOfSpace = Node.IsShortOfSpace;
+        bool isShortOfSpace = Node.WantsSpace;
         _spaceAtLastLook = isShortOfSpace ? space : -1;
         IMerge? merge = Disk!.BeginMerge(room, isSending: Core.OldestSnapshotInUse is not null, isShortOfSpace);
         _foundNoMerge = merge is null;

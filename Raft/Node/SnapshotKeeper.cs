@@ -73,7 +73,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
             if (HasOldFiles) return false; // the last snapshot has not freed its space yet
             if (spare > 0 && bytes > Math.Max(Node.Options.LogSegmentBytes, spare / 2)) return true;
             // Overwritten data is worth a snapshot only if there is much of it. After deletions the snapshot itself becomes smaller.
-            return Node.IsShortOfSpace && (_hasDeleted || bytes > Math.Max(Node.Options.LogSegmentBytes, _snapshotBytes) / 16);
+            return Node.WantsSpace && (_hasDeleted || bytes > Math.Max(Node.Options.LogSegmentBytes, _snapshotBytes) / 16);
         }
     }
 
@@ -95,7 +95,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
             if (DiskUse.ObsoleteBytes == 0 || _snapshots.Count > 1) return false;
 
             // A checkpoint without changes adds no run, so it cannot cause further merges and checkpoints.
-            bool isCheap = DiskUse.ChangedKeys == 0 || Node.IsShortOfSpace;
+            bool isCheap = DiskUse.ChangedKeys == 0 || Node.WantsSpace;
             return (isCheap && !Replica.Maintenance.ExpectsMerge)
                 || DiskUse.ObsoleteBytes > Math.Max(manifest, Math.Max(2 * limit, DiskUse.FileBytes / 8));
         }
@@ -204,7 +204,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
     private void OnTaken(SnapshotMetadata snapshot, string file, long bytes)
     {
         // On a full disk each deletion may request a snapshot. Snapshots must not use all of the disk's time.
-        long pause = Node.IsShortOfSpace ? 4 * (Node.Ticks - _snapshotBegan) : 0;
+        long pause = Node.WantsSpace ? 4 * (Node.Ticks - _snapshotBegan) : 0;
         (LastFailure, _retry.NextTick) = (null, Node.Ticks + pause);
         _retry.Reset();
         if (Core.Snapshot is { } newer && newer.Index > snapshot.Index)

@@ -38,6 +38,21 @@ public sealed partial class EngineTests
     }
 
     [Fact]
+    public void DeletedData_IsMerged_IfOnlyTheLargestEntryHasNoRoom()
+    {
+        const int entryBytes = 600_000;
+        StartSmall(nodes: 1, entryBytes: entryBytes);
+        Delete(Fill(Capacity, out _), step: 6);
+        Settle();
+        Leader.Disk.Capacity = Leader.Disk.UsedBytes + entryBytes - (Capacity / 100);
+        Assert.True(Leader.ReplicaOf("g1")!.Describe() is { DiskFull: true, DiskExhausted: false });
+
+        _world.RunFor(TimeSpan.FromSeconds(10));
+        Assert.False(Leader.ReplicaOf("g1")!.Describe().DiskFull);
+        ReadAll();
+    }
+
+    [Fact]
     public void Merge_IsUndone_IfItsCheckpointFindsNoSpace()
     {
         StartSmall(nodes: 1);
@@ -195,8 +210,8 @@ public sealed partial class EngineTests
     }
 
     // The log may keep one segment more on one node than on another. A real segment is a much smaller part of its disk, too.
-    private void StartSmall(int nodes = 3, ulong seed = 1) =>
-        Start(nodes, seed: seed, shards: 16, segmentBytes: 64 << 10, retainedBytes: LogBytes);
+    private void StartSmall(int nodes = 3, ulong seed = 1, int entryBytes = 32 << 10) =>
+        Start(nodes, seed: seed, shards: 16, segmentBytes: 64 << 10, retainedBytes: LogBytes, entryBytes: entryBytes);
 
     /// <summary>Writes long values until they have a size, or one is refused.</summary>
     /// <returns>Their number.</returns>

@@ -284,11 +284,13 @@ public sealed partial class EngineTests
 
     private void Start(
         int nodes = 3, int version = ClusterFormats.Newest, ulong seed = 1, int shards = 4, int? scrubSeconds = null,
-        int timeoutSeconds = 60, int segmentBytes = 256 << 10, long retainedBytes = 0, long budgetBytes = long.MaxValue, int spares = 0)
+        int timeoutSeconds = 60, int segmentBytes = 256 << 10, long retainedBytes = 0, long budgetBytes = long.MaxValue, int spares = 0,
+        int entryBytes = 8 << 20)
     {
         _world = new World(seed);
         _cluster = new SimulatedCluster(_world, nodes, new SimulatedNodeOptions
         {
+            Raft = new RaftOptions { MaxEntryBytes = entryBytes },
             Machines = (_, _) => new KeyValueStateMachine(ShardFunction.HashTag(shards), KeyValueLimits.Default)
             {
                 ClusterVersion = version,

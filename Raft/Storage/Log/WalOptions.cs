@@ -35,6 +35,9 @@ public sealed record WalOptions
     /// <summary>The bytes that entries leave free for votes and terms when the disk is full.</summary>
     internal int ReservedBytes => SegmentBytes / 16;
 
+    /// <summary>The encoded size of the largest entry. The log frees old segments early while such an entry has no room.</summary>
+    internal int LargestEntryBytes { get; init; }
+
     internal void Validate()
     {
         if (NodeId == Guid.Empty) throw new ArgumentException("The node id salts the log and may not be empty.");

@@ -50,17 +50,34 @@ public sealed partial class WriteAheadLog
     public bool IsMakingSpace => _preparing || (_isFull && _mayHaveSpace) || _obsoleteBelow != 0 || CanReclaim;
 
     /// <summary>
-    /// Whether a new segment should begin early to free old ones: the disk is full, and clients' writes have no space. Old segments are freed only
+    /// Whether the largest entry had no room at the last check. On a small disk it needs a segment of its own, so this can last although
+    /// the log is not full.
+    /// </summary>
+    internal bool RefusesLargestEntry
+    {
+        get
+        {
+            long needed = BatchBuffer.Pad(_options.LargestEntryBytes) + _options.ReservedBytes;
+            return (_isFull || needed + OpeningRoom() > AvailableBytes - KeptFree) && needed > RoomLeft(isUrgent: false);
+        }
+    }
+
+    /// <summary>
+    /// Whether a new segment should begin early to free old ones, because clients' writes have no space. Old segments are freed only
     /// when a later segment records that they are obsolete.
     /// </summary>
     private bool CanReclaim
     {
         get
         {
-            if (!_isFull || _obsoleteBelow != 0 || _free.Count == 0) return false;
+            if (_obsoleteBelow != 0 || _free.Count == 0) return false;
+            if (!_isFull && !RefusesLargestEntry) return false;
             long room = RoomLeft(isUrgent: false), next = _free[0].Size, freed = 0;
-            if (room >= _options.SegmentBytes / 2) return false;
             for (int i = 0; i < _segments.Count && _segments[i].LiveBytes == 0; i++) freed += _segments[i].Size;
+
+            // The rest of the current segment is lost, so while smaller writes have room the gain must exceed a whole segment.
+            if (!_isFull || room >= _options.SegmentBytes / 2) return RefusesLargestEntry && freed > Math.Max(next, _options.SegmentBytes);
+
             // The freed files must be larger than the new segment. Otherwise the log would start new segments forever.
             return freed > next || (freed == next && next > 2 * room);
         }
@@ -97,7 +114,7 @@ public sealed partial class WriteAheadLog
         int oldest = 0;
         while (oldest < _segments.Count && _segments[oldest].LiveBytes <= _segments[oldest].DyingBytes) oldest++;
         long needed = (LiveBytes + _options.SegmentBytes - 1) / _options.SegmentBytes;
-        if (_segments.Count - oldest <= (_isFull ? 1 : _options.SegmentsBehind) + 2 * needed) return [];
+        if (_segments.Count - oldest <= (_isFull || RefusesLargestEntry ? 1 : _options.SegmentsBehind) + 2 * needed) return [];
 
         // On a full disk the rest of the space is for votes, unless the oldest segment's entries fit into it, which frees a file.
         if (_isFull && _segments[oldest].LiveBytes + _building.Position + _options.ReservedBytes > RoomLeft(isUrgent: true)) return [];

@@ -72,6 +72,39 @@ public sealed class FullDiskTests
         for (int i = 0; i < 500; i++) Assert.Equal(OutcomeStatus.Ok, PutRepeatedly(solo, 6000));
     }
 
+    // The idle group's entries keep all segments in use, and the free segment is too small for the entry.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(400_000)]
+    public void OldSegments_AreFreed_IfOnlyTheLargestEntryHasNoRoom(int freeBytes)
+    {
+        const int entryBytes = 400_000;
+        SoloNode solo = NodeOnSmallDisk(entryBytes);
+        solo.Disk.Capacity = long.MaxValue;
+        while (solo.Segments < 8) Assert.Equal(OutcomeStatus.Ok, PutRepeatedly(solo, 6000));
+        solo.Tick(100);
+        solo.Disk.Capacity = solo.Disk.UsedBytes + freeBytes;
+        solo.Pass(TimeSpan.FromSeconds(1));
+        Assert.True(solo.State("g1") is { DiskFull: true, DiskExhausted: false });
+
+        solo.Tick(300);
+        Assert.False(solo.State("g1").DiskFull);
+        Assert.Equal(OutcomeStatus.Ok, solo.Put("g1", entryBytes));
+    }
+
+    [Fact]
+    public void DiskThatIsTooSmallForTheLargestEntry_RefusesIt_AndRests()
+    {
+        const int entryBytes = 2_000_000;
+        SoloNode solo = NodeOnSmallDisk(entryBytes);
+        for (int i = 0; i < 300; i++) Assert.Equal(OutcomeStatus.Ok, PutRepeatedly(solo, 6000));
+        Assert.Equal(OutcomeStatus.DiskFull, PutRepeatedly(solo, entryBytes));
+        solo.Tick(300);
+        long operations = solo.Disk.Operations;
+        solo.Tick(1000);
+        Assert.Equal(operations, solo.Disk.Operations);
+    }
+
     [Fact]
     public void FollowerWithAFullDisk_IsSentLittle_AndCatchesUpWhenThereIsSpace()
     {
@@ -204,9 +237,12 @@ public sealed class FullDiskTests
         }
     }
 
-    private static SoloNode NodeOnSmallDisk()
+    private static SoloNode NodeOnSmallDisk(int entryBytes = 80 << 10)
     {
-        SoloNode solo = new(["g1", "ctl"], static options => options with { LogSegmentBytes = 160 << 10, SnapshotThresholdBytes = 320 << 10 });
+        SoloNode solo = new(["g1", "ctl"], options => options with
+        {
+            LogSegmentBytes = 160 << 10, SnapshotThresholdBytes = 320 << 10, Raft = options.Raft with { MaxEntryBytes = entryBytes },
+        });
         solo.Machines["g1"].SnapshotBytes = 30_000;
         solo.Disk.Capacity = 1_000_000;
         return solo;
