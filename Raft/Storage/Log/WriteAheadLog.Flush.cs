@@ -45,7 +45,10 @@ public sealed partial class WriteAheadLog
     private bool Send(BatchKind kind)
     {
         LogSegment? segment = _current;
-        bool opens = segment is null || segment.Remaining < _building.PaddedBytes || CanReclaim;
+
+        // The free segment of a full disk may be small. A batch that fits only into the current one must not wait for a larger one.
+        bool opens = segment is null || segment.Remaining < _building.PaddedBytes
+            || (CanReclaim && (kind == BatchKind.Seal || _building.PaddedBytes + OpeningRoom() <= _free[0].Size));
         if (opens)
         {
             segment = Roll();

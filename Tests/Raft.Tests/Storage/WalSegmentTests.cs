@@ -241,6 +241,38 @@ public sealed class WalSegmentTests
     }
 
     [Fact]
+    public void BatchThatIsTooLargeForTheFreeSegment_IsWritten_BeforeOldSegmentsAreFreed()
+    {
+        SimulatedDisk disk = new(1) { Capacity = (2 * (256 << 10)) + (64 << 10) };
+        ManualLogExecutor executor = new();
+        WriteAheadLog log = WriteAheadLog.Open(disk, Options(256 << 10) with { Time = new FakeTimeProvider() }, executor, out _);
+        LogGroup group = log.OpenGroup(new GroupId("g1", 1), new MemberId(1), Three);
+        Append(1, 200_000);
+        Append(2, 130_000);
+        log.SnapshotTaken(group, Snapshot(2), "s", installed: false);
+        Assert.True(log.TryFlush());
+        executor.RunAll();
+        Assert.Equal((LogState.Full, 2), (log.State, log.SegmentCount));
+
+        Append(3, 80_000);
+        Assert.Equal(2, log.SegmentCount);
+        Assert.True(log.Seal());
+        executor.RunAll();
+        Assert.True(log.CanAppend(10_000));
+        Assert.Equal(LogState.Open, log.State);
+
+        void Append(long index, int bytes)
+        {
+            Assert.True(log.CanAppend(bytes + LogEntry.Overhead));
+            log.AppendEntries(group, [Entry(index, payload: bytes)]);
+            Assert.True(log.TryFlush());
+            executor.RunAll();
+            log.TryFlush(); // prepares the next segment
+            executor.RunAll();
+        }
+    }
+
+    [Fact]
     public void FullDiskAtTheStart_IsAStateAndNotAnError()
     {
         SimulatedDisk disk = new(1) { Capacity = 1000 };
