@@ -22,7 +22,7 @@ internal sealed partial class NodeLoop
     internal bool LacksReserve =>
         Log.AvailableBytes < Log.KeptFree && Array.Exists(_replicas, static replica => replica.DiskUse.MergeReserve > 0);
 
-    /// <summary>Whether the disk is so full that transfers, repairs and the scrub must leave its space alone.</summary>
+    /// <summary>Whether the log is full or the reserve is gone. Transfers, repairs and the scrub then must not hold disk space.</summary>
     internal bool IsShortOfSpace => Log.State == Storage.LogState.Full || LacksReserve;
 
     /// <summary>Whether checkpoints and merges should free whatever space they can. True whenever the node reports a full disk.</summary>

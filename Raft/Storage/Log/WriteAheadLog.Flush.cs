@@ -46,7 +46,7 @@ public sealed partial class WriteAheadLog
     {
         LogSegment? segment = _current;
 
-        // The free segment of a full disk may be small. A batch that fits only into the current one must not wait for a larger one.
+        // Begin a segment early only if the batch fits into it. On a full disk it may be small, and no larger one can be created.
         bool opens = segment is null || segment.Remaining < _building.PaddedBytes
             || (CanReclaim && (kind == BatchKind.Seal || _building.PaddedBytes + OpeningRoom() <= _free[0].Size));
         if (opens)

@@ -50,8 +50,8 @@ public sealed partial class WriteAheadLog
     public bool IsMakingSpace => _preparing || (_isFull && _mayHaveSpace) || _obsoleteBelow != 0 || CanReclaim;
 
     /// <summary>
-    /// Whether the largest entry had no room at the last check. On a small disk it needs a segment of its own, so this can last although
-    /// the log is not full.
+    /// Whether the largest entry had no room at the last check. On a small disk, segments are smaller than that entry. So this can be true
+    /// while the log is not full.
     /// </summary>
     internal bool RefusesLargestEntry
     {
@@ -75,7 +75,7 @@ public sealed partial class WriteAheadLog
             long room = RoomLeft(isUrgent: false), next = _free[0].Size, freed = 0;
             for (int i = 0; i < _segments.Count && _segments[i].LiveBytes == 0; i++) freed += _segments[i].Size;
 
-            // The rest of the current segment is lost, so while smaller writes have room the gain must exceed a whole segment.
+            // Smaller writes still have room. A new segment wastes the rest of the current one, so it must free more than a segment.
             if (!_isFull || room >= _options.SegmentBytes / 2) return RefusesLargestEntry && freed > Math.Max(next, _options.SegmentBytes);
 
             // The freed files must be larger than the new segment. Otherwise the log would start new segments forever.
