@@ -26,7 +26,7 @@ public sealed record ClusterFormats
     public const int First = 1;
 
     /// <summary>The newest version that this program supports.</summary>
-    public const int Newest = 5;
+    public const int Newest = 6;
 
     /// <summary>From this version on, the shard controller forgets commands without a deadline, and snapshots name the cluster version.</summary>
     public const int SessionsEnd = 2;
