@@ -68,8 +68,9 @@ internal sealed class StoreModel
     /// <param name="state">The state by key. It is changed even if the results do not match.</param>
     /// <param name="changes">Receives the old values of changed keys.</param>
     /// <param name="texts">The texts of the values.</param>
+    /// <param name="appends">The known order of writes, or null.</param>
     /// <returns>Whether the results match the observed ones.</returns>
-    public bool Run(RegisterState[] state, Stack<(int Key, RegisterState Old)> changes, TextTable texts)
+    public bool Run(RegisterState[] state, Stack<(int Key, RegisterState Old)> changes, TextTable texts, ObservedAppends? appends = null)
     {
         bool holds = true;
         foreach ((int key, RegisterState value) in _compares) holds &= state[key] == value;
@@ -80,6 +81,7 @@ internal sealed class StoreModel
             if (!Next(step, old, texts, out RegisterState next)) return false;
             // An operation whose condition was not met overwrites nothing.
             if (next == old) continue;
+            if (appends?.Allows(old, step.Token, next) == false) return false;
             changes.Push((step.Key, old));
             state[step.Key] = next;
         }

@@ -27,6 +27,7 @@ internal sealed class StoreProblem
         LearnTexts();
         bool unique = !needsValues && FindWriters();
         HashSet<string> seen = unique ? Tighten() : [];
+        Appends = unique ? new ObservedAppends(Models, Terminator) : null;
         HashSet<int> loose = [];
         foreach (StoreModel model in Models)
             if (model.IsLoose) loose.UnionWith(model.Keys);
@@ -52,6 +53,9 @@ internal sealed class StoreProblem
 
     /// <summary>The texts of the values, if an operation needs them.</summary>
     public TextTable Texts { get; }
+
+    /// <summary>The order of writes that the observed values reveal; null if values are not unique.</summary>
+    public ObservedAppends? Appends { get; }
 
     /// <summary>The number of keys.</summary>
     public int Keys => _keys.Count;

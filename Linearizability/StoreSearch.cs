@@ -93,7 +93,7 @@ internal sealed class StoreSearch : HistorySearch<(int Place, ulong Low, ulong H
     private bool TryApply(int write, int changes)
     {
         foreach (int value in _problem.Sees[write]) _observersLeft[value]--;
-        bool fits = _problem.Models[write].Run(_state, _changes, _problem.Texts) && LosesNothing(changes);
+        bool fits = _problem.Models[write].Run(_state, _changes, _problem.Texts, _problem.Appends) && LosesNothing(changes);
         foreach (int value in _problem.Sees[write]) _observersLeft[value]++;
         if (!fits)
         {

@@ -70,6 +70,17 @@ public sealed class VerdictTests
         Assert.Equal([Verdict.Linearizable, Verdict.NotLinearizable], HistoryChecker.Check(history).Select(result => result.Verdict));
     }
 
+    // A history of the simulator: transactions, and bursts of up to ten concurrent appends whose order only a later read reveals.
+    [Theory]
+    [InlineData("203;204;", Verdict.Linearizable)]
+    [InlineData("204;203;", Verdict.NotLinearizable)] // 203 returned before 204 was called
+    public void ConcurrentAppendsBesideTransactions_AreDecidedInASmallBudget(string order, Verdict expected)
+    {
+        string text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "testdata", "concurrent-appends.jsonl"));
+        using MemoryStream file = new(System.Text.Encoding.UTF8.GetBytes(text.Replace("203;204;", order, StringComparison.Ordinal)));
+        Assert.Equal(expected, Assert.Single(HistoryChecker.Check(HistoryReader.Read(file), 20_000)).Verdict);
+    }
+
     [Fact]
     public void Budget_ThatRunsOut_IsNeverAPass()
     {

@@ -32,6 +32,7 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
             return new Catch(true, $"{invariant} (seed {seed})", long.Parse(runs, CultureInfo.InvariantCulture), took);
         }
 
+        if (words is ["undecided", _, var open]) return new Catch(false, $"the history of seed {open} is undecided", seeds, took);
         return NotCaught(status, words[0] == "ok", output, seeds, took);
     }
 

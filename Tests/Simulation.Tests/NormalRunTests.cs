@@ -111,6 +111,15 @@ public sealed class NormalRunTests
         Assert.Equal(Trace(3, ShardedSimulator.CaptureProfile), Trace(3, ShardedSimulator.CaptureProfile));
 
     [Fact]
+    public void SearchThatGivesUp_IsNeitherAViolationNorAPass()
+    {
+        RunResult result = Simulator.Run(new SimulationOptions { Seed = 10, Seconds = 3, HistoryBudget = 1 });
+        using StringWriter output = new();
+        new Report(output, quiet: true).One(result);
+        Assert.Equal((3, "undecided 1 10"), (Report.StatusOf(result), output.ToString().Trim()));
+    }
+
+    [Fact]
     public void Marks_AreManyAndDistinct()
     {
         Assert.True(Marks.Required.Count >= 100);

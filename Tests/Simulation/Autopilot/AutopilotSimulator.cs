@@ -77,7 +77,7 @@ internal sealed class AutopilotSimulator
             _faults.Start();
             _world.RunUntil(_swarm.SafetyUs);
             CheckThatItSettles();
-            Simulator.CheckHistory(_workload, _checker.Fail);
+            Simulator.CheckHistory(_workload, _options.HistoryBudget, _checker.Fail);
         }
         catch (ViolatedException)
         {

@@ -249,4 +249,10 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
 /// <param name="Invariant">The property.</param>
 /// <param name="What">The observation.</param>
 /// <param name="AtUs">The virtual time, in microseconds.</param>
-public sealed record Violation(string Invariant, string What, long AtUs);
+public sealed record Violation(string Invariant, string What, long AtUs)
+{
+    /// <summary>Stands in place of a property if the history's search gave up. The run has then neither passed nor shown a fault.</summary>
+    internal const string Undecided = "undecided";
+
+    internal bool IsUndecided => Invariant == Undecided;
+}

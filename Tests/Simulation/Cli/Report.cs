@@ -21,7 +21,7 @@ internal sealed class Report(TextWriter output, bool quiet)
         CampaignTotals totals = campaign.Totals;
         if (quiet)
         {
-            output.WriteLine(campaign.Failed is { } failed ? $"violation {campaign.RunsToFailure} {failed.Options.Seed} {failed.Violation!.Invariant}" : $"ok {totals.Runs}");
+            output.WriteLine(campaign.Failed is { } failed ? Summary(campaign.RunsToFailure, failed) : $"ok {totals.Runs}");
             return;
         }
 
@@ -47,13 +47,27 @@ internal sealed class Report(TextWriter output, bool quiet)
     {
         Line(string.Create(CultureInfo.InvariantCulture,
             $"seed {result.Options.Seed}: {result.Simulated.TotalSeconds:F1} s, {result.Events} events, {result.Operations} operations, {result.Faults.Values.Sum()} faults of {result.Faults.Count} kinds, {result.Elections} elections, {result.Committed} entries committed"));
-        if (quiet) output.WriteLine(result.Violation is { } violation ? $"violation 1 {result.Options.Seed} {violation.Invariant}" : "ok 1");
+        if (quiet) output.WriteLine(result.Violation is null ? "ok 1" : Summary(1, result));
         else if (result.Violation is not null) Violation(result);
     }
+
+    /// <summary>The exit status for a run.</summary>
+    internal static int StatusOf(RunResult result) => result.Violation is null ? 0 : result.Violation.IsUndecided ? 3 : 1;
+
+    private static string Summary(long runs, RunResult failed) => failed.Violation!.IsUndecided
+        ? $"undecided {runs} {failed.Options.Seed}"
+        : $"violation {runs} {failed.Options.Seed} {failed.Violation.Invariant}";
 
     private void Violation(RunResult failed)
     {
         Violation violation = failed.Violation!;
+        if (violation.IsUndecided)
+        {
+            Line($"UNDECIDED with seed {failed.Options.Seed}: {violation.What}. This shows no fault of the store, and is no pass.");
+            Line($"Repeat {failed.Options.CommandLine()} with a larger --history-budget.");
+            return;
+        }
+
         if (failed.Options.Trace is null)
         {
             Line("");

@@ -20,15 +20,21 @@ internal sealed class SimulationCommand : RootCommand
     private readonly Option<int> _faultsEvery = new("--faults-every") { Description = "So many times fewer faults.", HelpName = "N", DefaultValueFactory = _ => 1 };
     private readonly Option<int> _operationsEvery = new("--operations-every") { Description = "So many times fewer operations.", HelpName = "N", DefaultValueFactory = _ => 1 };
     private readonly Option<bool> _marks = new("--marks") { Description = "Print how often each mark was reached." };
-    private readonly Option<bool> _quiet = new("--quiet") { Description = "Print one line: 'ok RUNS', or 'violation RUNS SEED INVARIANT'." };
+    private readonly Option<bool> _quiet = new("--quiet") { Description = "Print one line: 'ok RUNS', 'violation RUNS SEED INVARIANT' or 'undecided RUNS SEED'." };
+    private readonly Option<long> _historyBudget = new("--history-budget")
+    {
+        Description = "The configurations that the search of a history may try.", HelpName = "N",
+        DefaultValueFactory = _ => SimulationOptions.DefaultHistoryBudget,
+    };
 
     internal SimulationCommand()
         : base("Runs the real nodes, logs and Clerks in a simulated world under faults, a world for each seed, and checks Raft's invariants and linearizability.\n\n"
-            + "Exit status: 0 all seeds passed, 1 a violation, 2 wrong usage, 130 interrupted.")
+            + "Exit status: 0 all seeds passed, 1 a violation, 2 wrong usage, 3 an undecided history, 130 interrupted.")
     {
         _profile.AcceptOnlyFromAmong([.. SimulationOptions.Profiles]);
         foreach (Option option in new Option[] { _seeds, _workers, _minutes, _profile, _seed, _trace, _shrink, _without, _clients, _seconds, _faultsEvery, _operationsEvery, _marks, _quiet })
             Options.Add(option);
+        Options.Add(_historyBudget);
         _workers.Validators.Add(result => Require(result, result.GetValueOrDefault<int>() is > 0 and <= 256, "--workers is 1 to 256"));
         _seeds.Validators.Add(result => Require(result, TryRange(result.GetValueOrDefault<string>(), out _, out _), "--seeds is A-B, such as 1-1000"));
         SetAction(Run);
@@ -46,6 +52,7 @@ internal sealed class SimulationCommand : RootCommand
         {
             Seed = 0, Profile = parsed.GetRequiredValue(_profile), Without = parsed.GetValue(_without) ?? [], Clients = parsed.GetValue(_clients),
             Seconds = parsed.GetValue(_seconds), FaultsEvery = Math.Max(1, parsed.GetValue(_faultsEvery)), OperationsEvery = Math.Max(1, parsed.GetValue(_operationsEvery)),
+            HistoryBudget = parsed.GetValue(_historyBudget),
         };
         Report report = new(Console.Out, parsed.GetValue(_quiet));
         if (parsed.GetValue(_shrink) is { } shrunk) return Shrink(template with { Seed = shrunk }, report, interruption.Token);
@@ -55,7 +62,7 @@ internal sealed class SimulationCommand : RootCommand
         Campaign campaign = new(Runs(template, from, limit is null ? to : ulong.MaxValue), parsed.GetValue(_workers), limit) { Progress = report.Progress };
         campaign.Run(interruption.Token);
         report.Campaign(campaign, parsed.GetValue(_marks));
-        return campaign.Failed is not null ? 1 : interruption.IsRequested ? Interruption.ExitCode : 0;
+        return campaign.Failed is { } failed ? Report.StatusOf(failed) : interruption.IsRequested ? Interruption.ExitCode : 0;
     }
 
     private static IEnumerable<SimulationOptions> Runs(SimulationOptions template, ulong from, ulong to)
@@ -68,7 +75,7 @@ internal sealed class SimulationCommand : RootCommand
     {
         RunResult result = Simulator.Run(options);
         report.One(result);
-        return result.Violation is null ? 0 : 1;
+        return Report.StatusOf(result);
     }
 
     private static int Shrink(SimulationOptions options, Report report, CancellationToken cancel)
@@ -81,7 +88,7 @@ internal sealed class SimulationCommand : RootCommand
         }
 
         report.One(Shrinker.Shrink(result, report.Line, cancel));
-        return 1;
+        return Report.StatusOf(result);
     }
 
     private static bool TryRange(string? text, out ulong from, out ulong to)

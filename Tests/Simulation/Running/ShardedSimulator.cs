@@ -124,7 +124,7 @@ internal sealed class ShardedSimulator
             _world.RunUntil(_swarm.SafetyUs);
             CheckThatItLives();
             if (_captures is not null) _workload.CheckCapturedVersions(_checker.Fail);
-            Simulator.CheckHistory(_workload, _checker.Fail);
+            Simulator.CheckHistory(_workload, _options.HistoryBudget, _checker.Fail);
         }
         catch (ViolatedException)
         {

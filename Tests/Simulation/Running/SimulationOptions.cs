@@ -3,6 +3,8 @@ namespace Quorleans.Simulation;
 /// <summary>Options of a run. Everything except the seed restricts it, to get a smaller counter-example.</summary>
 public sealed record SimulationOptions
 {
+    internal const long DefaultHistoryBudget = 2_000_000;
+
     /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }
 
@@ -23,6 +25,9 @@ public sealed record SimulationOptions
 
     /// <summary>How much rarer operations are than the seed says; 1 by default.</summary>
     public int OperationsEvery { get; init; } = 1;
+
+    /// <summary>The most configurations that the search of a history may try.</summary>
+    public long HistoryBudget { get; init; } = DefaultHistoryBudget;
 
     /// <summary>Takes the trace, or null.</summary>
     public Action<string>? Trace { get; init; }

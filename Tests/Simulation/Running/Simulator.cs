@@ -6,8 +6,6 @@ namespace Quorleans.Simulation;
 /// <summary>One run of one seed: a cluster and its clients under faults, then healed, then judged.</summary>
 public sealed class Simulator
 {
-    private const long HistoryBudget = 2_000_000;
-
     /// <summary>In a healthy cluster a key is removed at most a second after its time. Another second may be lost with the leader that the faults left.</summary>
     private const long LatestEndUs = 2_000_000;
     private readonly SimulationOptions _options;
@@ -145,16 +143,17 @@ public sealed class Simulator
         return true;
     }
 
-    private void CheckHistory() => CheckHistory(_workload, (invariant, what) => _checker.Fail(invariant, what));
+    private void CheckHistory() => CheckHistory(_workload, _options.HistoryBudget, (invariant, what) => _checker.Fail(invariant, what));
 
-    internal static void CheckHistory(Workload workload, Action<string, string> fail)
+    internal static void CheckHistory(Workload workload, long budget, Action<string, string> fail)
     {
         List<History.Operation> history = workload.TakeHistory();
-        foreach (History.KeyResult key in History.HistoryChecker.Check(history, HistoryBudget))
-        {
-            if (key.Verdict == History.Verdict.NotLinearizable) fail("linearizability", $"the history of {key.Key}:\n{key.Explanation}");
-            if (key.Verdict == History.Verdict.GaveUp) fail("linearizability", $"could not be decided for {key.Key} within {HistoryBudget} configurations");
-        }
+        // The first failure counts, so a key that is undecided must not hide one that is wrong.
+        IReadOnlyList<History.KeyResult> keys = History.HistoryChecker.Check(history, budget);
+        if (keys.FirstOrDefault(static key => key.Verdict == History.Verdict.NotLinearizable) is { } wrong)
+            fail("linearizability", $"the history of {wrong.Key}:\n{wrong.Explanation}");
+        else if (keys.FirstOrDefault(static key => key.Verdict == History.Verdict.GaveUp) is { } open)
+            fail(Violation.Undecided, $"the search for an order of the history of {open.Key} gave up after {budget} configurations");
     }
 
     private string Describe() => string.Join("; ", _cluster.Nodes.Select(node =>
