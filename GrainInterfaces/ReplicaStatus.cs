@@ -85,6 +85,12 @@ public sealed record ReplicaStatus
     /// <summary>The ranges in which no replica can read some keys; null if there are none.</summary>
     [Id(24)] internal LostKeys[]? Lost { get; init; }
 
+    /// <summary>The time that operations of its node's disk took, if the disk is or recently was slow; otherwise 0.</summary>
+    [Id(30)] internal int DiskDelayMs { get; init; }
+
+    /// <summary>Whether an operation of its node's disk has been in progress for seconds.</summary>
+    [Id(31)] internal bool DiskHangs { get; init; }
+
     /// <summary><see cref="State"/> as a value.</summary>
     public ReplicaCondition Condition => ConditionOf(State);
 

@@ -48,7 +48,7 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
         RaftFrame request = new(frame);
         RaftFrame response = await (kind switch
         {
-            MessageKind.RequestVote => replica.RequestVote(request),
+            MessageKind.RequestVote or MessageKind.Checkup => replica.RequestVote(request),
             MessageKind.AppendEntries => replica.AppendEntries(request),
             MessageKind.InstallSnapshot or MessageKind.Repair => replica.InstallSnapshot(request),
             MessageKind.TimeoutNow => replica.TimeoutNow(request),

@@ -76,7 +76,7 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
         string[] knownGroups;
         try
         {
-            IDisk disk = options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk;
+            WatchedDisk disk = new(options.ChangeDisk?.Invoke(directory.Disk) ?? directory.Disk);
             knownGroups = [.. ReplicaLedger.Read(disk).Entries.Where(static entry => !entry.Removed).Select(static entry => entry.Group)];
             StorageEngine engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
             Engine = engine;

@@ -42,6 +42,8 @@ internal sealed class ReplicaReports(LocalReplicas replicas, StateMachines machi
             State = ConditionOf(state).ToString(),
             Detail = state.Failure ?? state.Damage,
             Lost = state.Lost.Length == 0 ? null : Describe(state.Lost),
+            DiskDelayMs = state.DiskDelayMs,
+            DiskHangs = state.DiskHangs,
             Role = state.Membership.IsVoter(state.Self) ? state.Role.ToString() : ReplicaStatus.Learner,
             Term = state.Term.Value,
             Leader = state.Leader,

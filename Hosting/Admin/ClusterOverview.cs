@@ -126,6 +126,14 @@ public sealed record ReplicaOverview(string Node, string State, string Role, lon
     [JsonInclude]
     internal bool IsCutOff { get; init; }
 
+    /// <summary>See <see cref="ReplicaStatus.DiskDelayMs"/>.</summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal int DiskDelayMs { get; init; }
+
+    /// <summary>Whether its node's disk hangs.</summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool DiskHangs { get; init; }
+
     /// <summary>Whether its leader sends it a snapshot.</summary>
     [JsonInclude]
     internal bool LoadsSnapshot { get; init; }
@@ -148,6 +156,7 @@ public sealed record ReplicaOverview(string Node, string State, string Role, lon
         ReplicaCondition.Failed or ReplicaCondition.Corrupt => ReplicaFault.Failed,
         _ when HasLostVote => ReplicaFault.LostVote,
         ReplicaCondition.NotMember => ReplicaFault.Missing,
+        _ when DiskHangs => ReplicaFault.HungDisk,
         _ when LoadsSnapshot || Lag > LargestLag => ReplicaFault.Behind,
         _ => IsCutOff ? ReplicaFault.CutOff : ReplicaFault.None,
     };

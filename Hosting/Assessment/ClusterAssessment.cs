@@ -129,6 +129,8 @@ internal static class ClusterAssessment
             LostKeys = answer.Lost is { } lost ? LostKeysText.Of(lost) : null,
             HasLostVote = isListedAsVoter && own is not { IsLearner: false },
             IsCutOff = exists && hasLeader && answer.Leader is null && !answer.IsLeader,
+            DiskDelayMs = answer.DiskDelayMs,
+            DiskHangs = answer.DiskHangs,
             LoadsSnapshot = own is { SnapshotBytes: >= 0 },
             IsTrailing = leader is not null && own is { IsCaughtUp: false },
         };

@@ -54,6 +54,7 @@ internal sealed record Readiness(IReadOnlyList<string> Good, IReadOnlyList<strin
     {
         if (GroupAlarms.DescribeLostVotes(overview, node) is { } lost)
             yield return overview.IsPiloted ? $"{lost}; the autopilot gives its votes back" : $"{lost}; run node replace {node}";
+        if (overview.Groups.Any(group => group.Find(node) is { Fault: ReplicaFault.HungDisk })) yield return $"the disk of {node} hangs";
         foreach (GroupOverview group in overview.Groups.Where(overview.Needs))
         {
             if (group.Find(node) is not { HasVote: true } voter)

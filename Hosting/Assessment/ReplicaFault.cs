@@ -21,6 +21,9 @@ internal enum ReplicaFault
     /// <summary>Its group has a leader, and this replica knows none.</summary>
     CutOff,
 
+    /// <summary>Its node's disk hangs.</summary>
+    HungDisk,
+
     /// <summary>It lacks many entries, or loads a snapshot.</summary>
     Behind,
 }

@@ -52,6 +52,7 @@ internal static class AutopilotViews
         return new NodeView(name, health)
         {
             Disk = node.DiskId, Zone = node.Zone ?? "", Machine = node.Machine ?? "", HasRoom = !isFull, Damage = node.Damage,
+            HasSlowDisk = reports.Replicas.Any(replica => replica.Node == name && replica.DiskDelayMs > 0),
         };
     }
 

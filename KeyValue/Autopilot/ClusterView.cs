@@ -58,6 +58,9 @@ internal sealed record NodeView(string Name, NodeHealth Health)
     /// <summary>The id of its data directory.</summary>
     public Guid Disk { get; init; }
 
+    /// <summary>Whether its disk is or recently was slow, so that it would give a leadership away again.</summary>
+    public bool HasSlowDisk { get; init; }
+
     /// <summary>Its failure domain; empty if it names none.</summary>
     public string Zone { get; init; } = "";
 

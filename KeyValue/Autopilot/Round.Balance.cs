@@ -90,7 +90,7 @@ internal sealed partial class Round
          let leader = one.Leader!
          where one.Name != _view.HomeGroup && !Record.Has(MarkKind.Lead, one.Name, leader) && !Record.Has(MarkKind.Keep)
          from voter in one.Voters
-         where IsCurrent(voter) && _nodes[voter.Node].HasRoom
+         where IsCurrent(voter) && _nodes[voter.Node] is { HasRoom: true, HasSlowDisk: false }
          let data = one.HoldsData ? LeadersOn(leader, onlyData: true) - LeadersOn(voter.Node, onlyData: true) : 1
          let all = LeadersOn(leader, onlyData: false) - LeadersOn(voter.Node, onlyData: false)
          where data >= LeastDifference || (data == 1 && all >= LeastDifference)

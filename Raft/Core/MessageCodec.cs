@@ -88,7 +88,7 @@ public static class MessageCodec
         Guid from = reader.Guid();
         ReadOnlySpan<byte> name = reader.Span(reader.Byte());
         long incarnation = reader.Number();
-        if (reader.Failed || kind is < MessageKind.RequestVote or > MessageKind.RepairReply) return MessageError.Malformed;
+        if (reader.Failed || kind is < MessageKind.RequestVote or > MessageKind.CheckupReply) return MessageError.Malformed;
         if (from != cluster) return MessageError.OtherCluster;
         if (incarnation != group.Incarnation || !Ascii.Equals(name, group.Name)) return MessageError.OtherGroup;
         message = ReadBody(ref reader, kind);
@@ -215,6 +215,12 @@ public static class MessageCodec
                 writer.Flags(m.Accepted, false);
                 writer.Number(m.Index.Value);
                 break;
+            case MessageKind.Checkup or MessageKind.CheckupReply:
+                writer.Flags(m.Accepted, false);
+                writer.Number(m.Index.Value);
+                writer.Number(m.IndexTerm.Value);
+                writer.Number(m.DiskDelayMs);
+                break;
             case MessageKind.TimeoutNow:
             case MessageKind.ReadIndex:
                 break;
@@ -305,6 +311,12 @@ public static class MessageCodec
                 {
                     Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = reader.Flags().First,
                     Index = new LogIndex(reader.Number()),
+                };
+            case MessageKind.Checkup or MessageKind.CheckupReply:
+                return new RaftMessage
+                {
+                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = reader.Flags().First,
+                    Index = new LogIndex(reader.Number()), IndexTerm = new Term(reader.Number()), DiskDelayMs = reader.Int(),
                 };
             default:
                 return new RaftMessage { Kind = kind, From = from, To = to, Term = term, Sequence = sequence };

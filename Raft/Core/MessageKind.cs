@@ -44,4 +44,13 @@ public enum MessageKind : byte
 
     /// <summary>Answers <see cref="Repair"/>.</summary>
     RepairReply = 14,
+
+    /// <summary>
+    /// Tells a member what its disk is known to have stored, and how slow the sender's disk is. The node handles it. Programs before 0.6
+    /// refuse it.
+    /// </summary>
+    Checkup = 15,
+
+    /// <summary>Answers <see cref="Checkup"/> with the same facts in the other direction.</summary>
+    CheckupReply = 16,
 }

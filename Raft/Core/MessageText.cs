@@ -38,6 +38,9 @@ internal static class MessageText
             case MessageKind.ReadIndexReply:
                 text.Append(CultureInfo.InvariantCulture, $" {(m.Accepted ? "index=" + m.Index : "refused")}");
                 break;
+            case MessageKind.Checkup or MessageKind.CheckupReply:
+                text.Append(CultureInfo.InvariantCulture, $" stored={m.Index}/{m.IndexTerm} delay={m.DiskDelayMs}");
+                break;
             default:
                 break;
         }

@@ -13,6 +13,9 @@ internal sealed class Progress(Member member)
     /// <summary>The follower's durable log equals the leader's up to this index. It decreases within a term only if the follower has lost data.</summary>
     internal LogIndex Match { get; private set; }
 
+    /// <summary>The number of the leader's last request before <see cref="Match"/> advanced; the maximum while it is zero.</summary>
+    internal long MatchedAt { get; set; } = long.MaxValue;
+
     /// <summary>The next entry to send; always above <see cref="Match"/>.</summary>
     internal LogIndex Next { get; private set; }
 
@@ -125,7 +128,8 @@ internal sealed class Progress(Member member)
     /// <summary>
     /// Records that it lacks an entry that it has acknowledged, because its disk lost data or is an older copy. The leader then searches for the end of its log.
     /// </summary>
-    internal void HasLost(LogIndex index) => (Match, Next, Probing) = (LogIndex.Zero, index.Next, true);
+    internal void HasLost(LogIndex index, int pauseTicks) =>
+        (Match, MatchedAt, Next, Probing, PauseTicks) = (LogIndex.Zero, long.MaxValue, index.Next, true, pauseTicks);
 
     /// <summary>Records that it refused the entry after <paramref name="previous"/>. The next request begins at <paramref name="next"/>.</summary>
     internal void Refused(LogIndex previous, LogIndex next)

@@ -8,6 +8,9 @@ public sealed partial class RaftCore
     private LogTime _leaderTimeBase;
     private LogTime _heardTime;
 
+    /// <summary>The commit index that a leader sends. Followers can then tell if the leader returns without these entries.</summary>
+    private LogIndex StoredCommit => LogIndex.Min(Commit, Durable);
+
     /// <summary>Records that a request was not delivered. Its content is sent again after a pause.</summary>
     /// <param name="member">The receiver.</param>
     /// <param name="sequence">The request's <see cref="RaftMessage.Sequence"/>.</param>
@@ -91,7 +94,7 @@ public sealed partial class RaftCore
         SendNow(new RaftMessage
         {
             Kind = MessageKind.AppendEntries, From = Self, To = peer.Id, Term = Term, Sequence = _sequence,
-            Index = previous, IndexTerm = previousTerm, Entries = entries, Commit = Commit, ReadRound = _readRound, Time = Now,
+            Index = previous, IndexTerm = previousTerm, Entries = entries, Commit = StoredCommit, ReadRound = _readRound, Time = Now,
         });
         if (!peer.Probing && entries.Length > 0) peer.SentUpTo(entries[^1].Index);
     }
@@ -107,7 +110,7 @@ public sealed partial class RaftCore
             {
                 Kind = MessageKind.AppendEntries, From = Self, To = peer.Id, Term = Term, Sequence = ++_sequence,
                 Index = known ? peer.Match : LogIndex.Zero, IndexTerm = known ? term : Term.Zero,
-                Commit = known ? LogIndex.Min(Commit, peer.Match) : LogIndex.Zero, ReadRound = _readRound, Time = Now,
+                Commit = known ? LogIndex.Min(StoredCommit, peer.Match) : LogIndex.Zero, ReadRound = _readRound, Time = Now,
             });
         }
     }
@@ -194,8 +197,8 @@ public sealed partial class RaftCore
         }
         else
         {
-            // Only an answer to the newest request proves it. An earlier one describes an earlier log.
-            if (answersNewest && message.Sequence != 0 && message.Index <= peer.Match) peer.HasLost(message.Index);
+            // Only a request that was sent after the acknowledgement proves a loss. The pause lets the driver tell the follower first.
+            if (message.Sequence > peer.MatchedAt && message.Index <= peer.Match) peer.HasLost(message.Index, _options.RetransmitTicks);
             peer.Refused(message.Index, BackUp(message));
         }
 
@@ -204,6 +207,7 @@ public sealed partial class RaftCore
 
     private void Matched(Progress peer, LogIndex match, bool answersNewest)
     {
+        if (match > peer.Match) peer.MatchedAt = _sequence;
         if (peer.Matched(match, answersNewest)) AdvanceCommit();
         // The follower's disk is full. Single entries are enough to detect that it has space again.
         if (answersNewest && peer.TookFewer()) peer.PauseTicks = _options.RetransmitTicks << Math.Min(peer.Shortfalls, 3);

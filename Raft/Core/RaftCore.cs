@@ -136,7 +136,7 @@ public sealed partial class RaftCore
             case MessageKind.ReadIndex: StepReadIndex(message); break;
             case MessageKind.ReadIndexReply: StepReadIndexReply(message); break;
             case MessageKind.TimeoutNowReply: break;
-            case >= MessageKind.Join and <= MessageKind.RepairReply: break; // handled by the node
+            case >= MessageKind.Join and <= MessageKind.CheckupReply: break; // handled by the node
             default: break;
         }
     }

@@ -20,7 +20,10 @@ public sealed class RaftMessage
     /// <summary>The receiver. A member refuses messages for another id, which belongs to another disk.</summary>
     public required MemberId To { get; init; }
 
-    /// <summary>The sender's term; for a pre-vote and its grant, the term that the election would have.</summary>
+    /// <summary>
+    /// The sender's term; for a pre-vote and its grant, the term that the election would have. Checkup and its reply: the highest term
+    /// that the receiver is known to have stored.
+    /// </summary>
     public required Term Term { get; init; }
 
     /// <summary>Requests: the sender's number for this request. Replies: the number of the answered request.</summary>
@@ -43,7 +46,10 @@ public sealed class RaftMessage
     /// <summary>Join: the configuration before the log's first entry.</summary>
     public Membership? Initial { get; init; }
 
-    /// <summary>Replies: whether the vote was granted, the entries matched, the chunk was stored, or the read index was confirmed.</summary>
+    /// <summary>
+    /// Replies: whether the vote was granted, the entries matched, the chunk was stored, or the read index was confirmed. Checkup and its
+    /// reply: whether the sender's log would store a vote in time.
+    /// </summary>
     public bool Accepted { get; init; }
 
     /// <summary>AppendEntriesReply: whether the follower's node has used up its memory budget. Only the drivers use it.</summary>
@@ -52,16 +58,22 @@ public sealed class RaftMessage
     /// <summary>AppendEntriesReply: the state of the follower's disk, from cluster version 4 on. Only the drivers use it.</summary>
     internal DiskRoom DiskRoom { get; init; }
 
+    /// <summary>Checkup and its reply: how long operations of the sender's disk take; the maximum if it must not lead.</summary>
+    internal int DiskDelayMs { get; init; }
+
     /// <summary>
     /// RequestVote: the last index of the candidate's log. AppendEntries: the index before the entries, repeated in a refusing
-    /// AppendEntriesReply. ReadIndexReply: the read index.
+    /// AppendEntriesReply. ReadIndexReply: the read index. Checkup and its reply: a committed entry that the receiver has stored.
     /// </summary>
     public LogIndex Index { get; init; }
 
     /// <summary>The term of the entry at <see cref="Index"/> in requests.</summary>
     public Term IndexTerm { get; init; }
 
-    /// <summary>AppendEntries: the leader's commit index, limited to the entries that the message lets the follower match.</summary>
+    /// <summary>
+    /// AppendEntries: the leader's commit index, limited to the entries that the leader has stored and that the message lets the follower
+    /// match.
+    /// </summary>
     public LogIndex Commit { get; init; }
 
     /// <summary>AppendEntries: the leader's log time, so that followers of a quiet group know it too.</summary>

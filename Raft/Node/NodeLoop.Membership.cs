@@ -39,6 +39,7 @@ internal sealed partial class NodeLoop
             AddReplica(group.Id, group.Self, restore, group.Log, machine, group.SnapshotFile, snapshotBytes);
             if (damage is null) replays.Add((machine, group.Entries));
             else _replicas[^1].Healer.OnManifestLost(damage);
+            Vet(_replicas[^1]);
         }
 
         if (Memory.HasBudget) memory.RequireRoomForReplay(Memory.UsedBytes, replays);
@@ -150,11 +151,14 @@ internal sealed partial class NodeLoop
 
     /// <summary>Writes an entry to the ledger on another thread. A full disk or too many open files delay the write.</summary>
     /// <returns>A task that completes when the entry is durable.</returns>
-    internal Task Note(GroupId group, MemberId self, string? removedFrom = null)
+    internal Task Note(GroupId group, MemberId self, string? removedFrom = null) =>
+        Note(EntryOf(group, self, removedFrom is not null) with { Others = removedFrom });
+
+    private Task Note(LedgerEntry entry)
     {
         TaskCompletionSource noted = new(_inbox.Completions);
         _noting.Add(noted);
-        NoteAside(noted, EntryOf(group, self, removedFrom is not null) with { Others = removedFrom });
+        NoteAside(noted, entry);
         return noted.Task;
     }
 

@@ -18,9 +18,13 @@ internal sealed partial class NodeLoop
     private int _plannedTicks = 1;
     private long[] _due = []; // for each replica the tick at which it has work
     private long _nextLook;
+    private long _votesInTimeAt;
 
     /// <summary>The number of ticks since the start.</summary>
     internal long Ticks { get; private set; }
+
+    /// <summary>Whether the log's recent batches were quick enough for a vote to be stored within an election timeout.</summary>
+    internal bool VotesInTime => Ticks >= _votesInTimeAt;
 
     /// <summary>Starts the scheduler's clock, if it has one.</summary>
     /// <returns>False if the caller must provide the ticks by <see cref="NodeInbox.Tick"/>.</returns>
@@ -40,7 +44,7 @@ internal sealed partial class NodeLoop
             return;
         }
 
-        bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal;
+        bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal || DiskHealth.IsInUse;
         int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
         _plannedTicks = idle;
@@ -66,6 +70,7 @@ internal sealed partial class NodeLoop
     private void Tick(int ticks)
     {
         bool stalled = IsDiskStalled(ticks);
+        WatchDisk(ticks);
         // From time to time, and while the disk has a problem, all replicas are due.
         bool looks = Ticks >= _nextLook, all = stalled || IsShortOfSpace || looks;
         if (looks) _nextLook = Ticks + LookTicks;
@@ -143,6 +148,8 @@ internal sealed partial class NodeLoop
         bool waits = Log.IsInFlight || Log.HasPending;
         _stalledTicks = waits && durable == _watchedSequence ? _stalledTicks + ticks : 0;
         _watchedSequence = durable;
+        // A vote waits for the batch in flight, and then for its own.
+        if (2 * _stalledTicks >= Options.Raft.ElectionTicks) _votesInTimeAt = Ticks + (4 * Options.Raft.ElectionTicks);
         return _stalledTicks >= Options.Raft.ElectionTicks;
     }
 

@@ -43,11 +43,13 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
 
     internal NodeLoop(
         RaftNodeOptions options, NodeInbox inbox, ConcurrentDictionary<string, ReplicaPort> ports, Admission admission, TrafficStatistics traffic, IRaftTransport transport,
-        INodeScheduler scheduler, ILogger logger, Func<GroupId, IStateMachine> machines, IDisk disk, WriteAheadLog log, ReplicaLedger ledger)
+        INodeScheduler scheduler, ILogger logger, Func<GroupId, IStateMachine> machines, WatchedDisk disk, WriteAheadLog log,
+        ReplicaLedger ledger)
     {
         (Options, _inbox, _ports, _admission, _traffic, _transport) = (options, inbox, ports, admission, traffic, transport);
         (_scheduler, _logger, _machines, Log, _ledger) = (scheduler, logger, machines, log, ledger);
         Snapshots = new SnapshotStore(disk);
+        DiskHealth = new DiskHealth(disk, options.Raft.TickMilliseconds);
         Memory = new NodeMemory(options);
         if (options.MaxGather > TimeSpan.Zero) _gatherTimer = options.Time.CreateTimer(OnGathered, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         log.Completed = _ => OnLogCompleted();

@@ -91,6 +91,8 @@ public sealed partial class RaftNode : IAsyncDisposable
         scheduler ??= new NodeThreads(options.Node);
         options = options.FitTo(disk.TotalBytes);
         WriteAheadLog? log = null;
+        // A host whose state machines have files passes the disk that they use.
+        WatchedDisk watched = disk as WatchedDisk ?? new WatchedDisk(disk);
         RecoveryMemory memory = new(options, disk);
         try
         {
@@ -99,7 +101,7 @@ public sealed partial class RaftNode : IAsyncDisposable
                 NodeId = options.NodeId, Time = options.Time, SegmentBytes = options.LogSegmentBytes, BeforeReplay = memory.RequireFreeHeap,
                 LargestEntryBytes = options.Raft.MaxEntryBytes + LogEntry.Overhead,
             };
-            log = WriteAheadLog.Open(disk, wal, scheduler, out LogRecovery recovery);
+            log = WriteAheadLog.Open(watched, wal, scheduler, out LogRecovery recovery);
             if (recovery.Corruption is { NewerFormat: > 0 } newer) throw Newer(disk, newer.File, $"has format {newer.NewerFormat}; this program knows up to {WriteAheadLog.Format}");
             if (recovery.Corruption is { } corruption) throw new LogCorruptException(corruption);
 
@@ -107,8 +109,8 @@ public sealed partial class RaftNode : IAsyncDisposable
             ConcurrentDictionary<string, ReplicaPort> ports = new(StringComparer.Ordinal);
             Admission admission = new(options.MaxSubmissions, options.MaxSubmissionBytes, node: null);
             TrafficStatistics traffic = new();
-            ReplicaLedger ledger = ReplicaLedger.Read(disk);
-            NodeLoop loop = new(options, inbox, ports, admission, traffic, transport, scheduler, logger, machines, disk, log, ledger);
+            ReplicaLedger ledger = ReplicaLedger.Read(watched);
+            NodeLoop loop = new(options, inbox, ports, admission, traffic, transport, scheduler, logger, machines, watched, log, ledger);
             inbox.Loop = loop;
             loop.Recover(disk, recovery, memory);
             RaftNode node = new(options, loop, inbox, ports, admission, traffic, scheduler, logger, ledger);

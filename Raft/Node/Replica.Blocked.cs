@@ -33,12 +33,14 @@ internal sealed partial class Replica
     /// <summary>Lets the replica try its next entry again.</summary>
     internal void Unblock() => _blockedAt = default;
 
-    internal void AbandonClients()
+    internal void AbandonClients() => AbandonClients(WhyBlocked);
+
+    private void AbandonClients(string reason)
     {
-        while (_proposals.TryDequeue(out Proposal? proposal)) proposal.SetResult(Answer(OutcomeStatus.Unknown, error: WhyBlocked));
-        AbandonReads(WhyBlocked);
-        Prober.AbandonAll(WhyBlocked);
-        Fetcher.AbandonAll(WhyBlocked);
+        while (_proposals.TryDequeue(out Proposal? proposal)) proposal.SetResult(Answer(OutcomeStatus.Unknown, error: reason));
+        AbandonReads(reason);
+        Prober.AbandonAll(reason);
+        Fetcher.AbandonAll(reason);
     }
 
     /// <summary>Answers a request that a blocked replica cannot serve.</summary>

@@ -10,7 +10,7 @@ internal sealed partial class Replica
 
     internal void Ask(Query query)
     {
-        if (!query.OnFollower && Core.Role != RaftRole.Leader)
+        if (Core.Role != RaftRole.Leader && (!query.OnFollower || _node.DiskHealth.Hangs))
         {
             query.SetResult(Answer(OutcomeStatus.NotLeader));
             return;

@@ -18,7 +18,9 @@ internal sealed partial class Replica
         }
 
         if (reply.Kind == MessageKind.RepairReply) Healer.Questions.OnAnswered(reply.From, reply.Sequence, reply);
-        else Core.Step(reply);
+        else if (reply.Kind == MessageKind.CheckupReply) OnCheckup(reply);
+        else if (!Guard.Withholds(reply)) Core.Step(reply);
+        Guard.OnReply(reply);
     }
 
     /// <summary>

@@ -27,6 +27,7 @@ internal sealed partial class Replica : ReplicaPort
         (Budget, Fetcher, Maintenance) = (new(this, node), new(this, node), new(this, node));
         (Snapshots, Sender, Installer) = (new(this, node, snapshotBytes), new(this, node), new(this, node));
         (Prober, Healer, Copies) = (new(this, node), new(this, node), new(this, node));
+        (Guard, Handover) = (new(this, node), new(this, node));
         _disk?.Start(this);
         if (core.Snapshot is { } snapshot && snapshotFile is not null)
             Snapshots.AddRecovered(new SnapshotFile(snapshot.Index, snapshotFile, _disk?.RetainFiles()));
@@ -58,6 +59,10 @@ internal sealed partial class Replica : ReplicaPort
     internal Healer Healer { get; }
 
     internal CopyServer Copies { get; }
+
+    internal RollbackGuard Guard { get; }
+
+    internal SlowDiskHandover Handover { get; }
 
     /// <summary>The reason why the replica has stopped, or null.</summary>
     internal string? Failure { get; private set; }
@@ -129,6 +134,14 @@ internal sealed partial class Replica : ReplicaPort
     internal void Receive(InboundRequest request)
     {
         RaftMessage message = request.Message;
+        if (message.Kind == MessageKind.Checkup)
+        {
+            request.SetAnswer(Checkup(MessageKind.CheckupReply, message.From));
+            OnCheckup(message);
+            return;
+        }
+
+        if (Guard.TryHold(request)) return;
         if (message.Kind == MessageKind.TimeoutNow && TryRefuseAsBlocked(request)) return;
         if (message.Kind == MessageKind.Repair)
         {
@@ -173,6 +186,7 @@ internal sealed partial class Replica : ReplicaPort
 
     internal void OnUndelivered(RaftMessage request)
     {
+        if (request.Kind == MessageKind.Checkup) return;
         if (request.Kind == MessageKind.ReadIndex) Core.OnReadIndexLost(request.Sequence);
         else if (request.Kind == MessageKind.Repair) Healer.Questions.OnAnswered(request.To, request.Sequence, null);
         else Core.OnUnreachable(request.To, request.Sequence);
@@ -186,7 +200,8 @@ internal sealed partial class Replica : ReplicaPort
     /// <summary>The node's tick at which <see cref="Tick"/> must be called at the latest.</summary>
     internal long DueAt => Failure is not null ? long.MaxValue
         : Healer.IsActive ? _tickedTo + 1
-        : _tickedTo + (HasWork || _waitsToApply || _proposals.Count > 0 || Snapshots.HasOldFiles || Snapshots.IsDue ? 1 : Core.IdleTicks);
+        : HasWork || _waitsToApply || _proposals.Count > 0 || Snapshots.HasOldFiles || Snapshots.IsDue ? _tickedTo + 1
+        : Math.Min(Guard.DueAt, _tickedTo + Core.IdleTicks);
 
     /// <summary>Whether the node's time has advanced since the last <see cref="Tick"/>.</summary>
     internal bool IsBehind => _tickedTo < _node.Ticks && Failure is null;
@@ -207,6 +222,7 @@ internal sealed partial class Replica : ReplicaPort
         Elapse();
         int ticks = (int)(_node.Ticks - _tickedTo);
         _tickedTo = _node.Ticks;
+        Guard.Tick();
         Installer.DropIfUnneeded();
         Snapshots.Clean();
         Installer.ReleaseChunk();
@@ -219,6 +235,7 @@ internal sealed partial class Replica : ReplicaPort
         for (int i = 0; i < ticks; i++) Core.Tick();
         Healer.Tick();
         HandOverIfDamaged();
+        Handover.Tick();
         if (!Healer.AcceptsLoss) PassTime(ticks);
     }
 
@@ -357,6 +374,8 @@ internal sealed partial class Replica : ReplicaPort
     {
         _node.OnRoleChanged(this);
         if (Core.Role == RaftRole.Leader) return;
+        if (_node.DiskHealth.IsSlow) AbandonClients($"The disk of node {_node.Options.Node} is slow or hangs.");
+
         // The next leader decides whether the other entries are committed; their callers ask that leader.
         for (int left = _proposals.Count; left > 0; left--)
         {
@@ -383,6 +402,7 @@ internal sealed partial class Replica : ReplicaPort
         Prober.AbandonAll(reason);
         Fetcher.AbandonAll(reason);
         Copies.AbandonAll(reason);
+        Guard.AbandonAll(reason);
         _requests.RefuseAll(reason);
         _change?.Abandon(reason);
         Budget.DropClaims();
@@ -403,6 +423,8 @@ internal sealed partial class Replica : ReplicaPort
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.
         DiskFull = !HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead),
         DiskExhausted = !HasRoom(LogEntry.Overhead),
+        DiskDelayMs = _node.DiskHealth.RememberedMs,
+        DiskHangs = _node.DiskHealth.Hangs,
         SnapshotFailure = Snapshots.LastFailure?.Message,
         IsMember = Core.Membership.IsMember(Core.Self),
         Role = Core.Role,

@@ -24,6 +24,12 @@ public sealed record ReplicaState
     /// </summary>
     public string? SnapshotFailure { get; init; }
 
+    /// <summary>The time that operations of the node's disk took, if it is or recently was slow; otherwise 0.</summary>
+    internal int DiskDelayMs { get; init; }
+
+    /// <summary>Whether an operation of the node's disk has been in progress for seconds.</summary>
+    internal bool DiskHangs { get; init; }
+
     /// <summary>The damage in the replica's files that is not repaired yet, and the way out; or null.</summary>
     public string? Damage { get; init; }
 

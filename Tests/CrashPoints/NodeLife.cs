@@ -123,7 +123,14 @@ internal sealed class NodeLife
 
     private sealed class Nobody : IRaftTransport
     {
-        public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame) => Task.FromException<byte[]>(new IOException("nobody there"));
+        // After a start, the node waits for the other voters' checkups. They know nothing against it.
+        public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame)
+        {
+            if (kind != MessageKind.Checkup) return Task.FromException<byte[]>(new IOException("nobody there"));
+            MessageCodec.TryDecode(Cluster, group, frame, out RaftMessage? request);
+            RaftMessage reply = new() { Kind = MessageKind.CheckupReply, From = to.Id, To = request!.From, Term = Term.Zero };
+            return Task.FromResult(MessageCodec.Encode(Cluster, group, reply));
+        }
 
         public Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames) => Task.FromException<byte[][]>(new IOException("nobody there"));
     }

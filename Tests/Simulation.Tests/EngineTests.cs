@@ -100,7 +100,7 @@ public sealed partial class EngineTests
         bool isAnswered = false;
         leader.Submit("g1", isQuery: true, GetOf("k2"), _ => isAnswered = true);
         Assert.Equal(_values["k1"], Get("k1"));
-        _world.RunFor(TimeSpan.FromSeconds(5));
+        _world.RunFor(TimeSpan.FromSeconds(1)); // a longer wait would cost the leadership
         Assert.False(isAnswered);
         Assert.Equal((leader, term), (Leader, Leader.Core("g1")!.Term));
     }

@@ -149,6 +149,28 @@ public sealed class SimulatedDisk : IDisk
         }
     }
 
+    /// <summary>Copies all files as a reader sees them, as a snapshot of a virtual machine does.</summary>
+    public IReadOnlyDictionary<string, byte[]> Copy()
+    {
+        lock (_lock) return _names.ToDictionary(static file => file.Key, static file => file.Value.Copy(), StringComparer.Ordinal);
+    }
+
+    /// <summary>Replaces all files by those of a <see cref="Copy"/>. No process may use the disk at that time.</summary>
+    public void RollBack(IReadOnlyDictionary<string, byte[]> copy)
+    {
+        ArgumentNullException.ThrowIfNull(copy);
+        lock (_lock)
+        {
+            Lose(static _ => true);
+            foreach ((string name, byte[] bytes) in copy)
+            {
+                SimulatedInode inode = _names[name] = _durableNames[name] = new SimulatedInode();
+                inode.Write(0, bytes);
+                inode.Sync();
+            }
+        }
+    }
+
     /// <summary>Flips bits of a durable byte, as a rotting disk does.</summary>
     /// <param name="name">The file.</param>
     /// <param name="offset">The byte.</param>

@@ -15,7 +15,16 @@ namespace Quorleans.Raft.Storage;
 /// <param name="Others">For a removed member: the nodes of the group's other members, separated by blanks, to which clients are sent.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LedgerEntry(
-    [property: JsonRequired] string Group, [property: JsonRequired] long Incarnation, [property: JsonRequired] int Member, bool Removed, string? Others = null);
+    [property: JsonRequired] string Group, [property: JsonRequired] long Incarnation, [property: JsonRequired] int Member,
+    bool Removed, string? Others = null)
+{
+    /// <summary>
+    /// The cluster's id when the member was found to be an older copy of itself; otherwise empty. A recovery from a lost majority accepts
+    /// lost writes and changes that id, which ends the mark.
+    /// </summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal Guid OutdatedIn { get; init; }
+}
 
 /// <summary>
 /// The file <c>replicas.json</c>, which records the members that this disk is and was, in case the log itself is lost. A member that has started once
@@ -95,7 +104,10 @@ public sealed class ReplicaLedger
         ArgumentNullException.ThrowIfNull(entry);
         lock (_writing)
         {
-            if (entry == Find(entry.Group)) return;
+            LedgerEntry? present = Find(entry.Group);
+            if (entry == present) return;
+            // A late mark must not replace the record of the member's removal, or of its successor.
+            if (entry.OutdatedIn != Guid.Empty && present is not null && entry != present with { OutdatedIn = entry.OutdatedIn }) return;
             ImmutableSortedDictionary<string, LedgerEntry> entries = _entries.SetItem(entry.Group, entry);
             byte[] content = JsonSerializer.SerializeToUtf8Bytes(new LedgerFile(CurrentFormat, [.. entries.Values]), LedgerJson.Default.LedgerFile);
             _disk.Replace(FileName, [.. content, .. Checksum(content)]);

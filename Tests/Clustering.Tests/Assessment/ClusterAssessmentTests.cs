@@ -32,6 +32,17 @@ public sealed class ClusterAssessmentTests
         Assert.Empty(Readiness.Of(overview, "n3").Bad);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Node_WithASlowDisk_RaisesAnAlarm_AndDoesNotCountWhileItHangs(bool hangs)
+    {
+        ClusterOverview overview = Healthy().Change("n2", old => old with { DiskDelayMs = 200, DiskHangs = hangs }).Assess();
+        Assert.Equal(hangs, Assert.Single(overview.OfKind("slow-disk")).IsSerious);
+        Assert.Equal(hangs ? ["the disk of n2 hangs"] : [], Readiness.Of(overview, "n2").Bad);
+        Assert.Equal(hangs ? ["n1", "n3"] : [], overview.Needed());
+    }
+
     [Fact]
     public void Node_HasNoVote_UntilItsNewDiskIsPromoted()
     {

@@ -35,7 +35,7 @@ public sealed class MessageCodecTests
     });
 
     private static readonly Gen<RaftMessage> Messages = Gen.Select(
-        Gen.Int[1, 14], Gen.Select(Number, Number, Number, Number), Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool),
+        Gen.Int[1, 16], Gen.Select(Number, Number, Number, Number), Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool),
         Entries, Memberships, Bytes, Build);
 
     [Fact]
@@ -201,7 +201,8 @@ public sealed class MessageCodecTests
         // Only the fields that this kind of message contains. Others would be lost.
         MessageKind k = (MessageKind)kind;
         bool request = k == MessageKind.AppendEntries;
-        bool repair = k >= MessageKind.Repair, snapshot = k == MessageKind.InstallSnapshot || (repair && flags.A);
+        bool checkup = k >= MessageKind.Checkup;
+        bool repair = !checkup && k >= MessageKind.Repair, snapshot = k == MessageKind.InstallSnapshot || (repair && flags.A);
         bool appendReply = k == MessageKind.AppendEntriesReply;
         bool vote = k is MessageKind.RequestVote or MessageKind.RequestVoteReply;
         if (request)
@@ -212,10 +213,11 @@ public sealed class MessageCodecTests
             PreVote = vote && flags.A, Forced = k == MessageKind.RequestVote && flags.B, Accepted = kind % 2 == 0 && !repair && flags.C,
             Removed = k == MessageKind.RequestVoteReply && flags.B,
             NodeId = k == MessageKind.Join ? new Guid((int)(n.A & int.MaxValue), 1, 2, new byte[8]) : default, Initial = k == MessageKind.Join ? membership : null,
-            Index = k is MessageKind.RequestVote or MessageKind.ReadIndexReply || request || appendReply || repair
+            Index = k is MessageKind.RequestVote or MessageKind.ReadIndexReply || request || appendReply || repair || checkup
                 ? new LogIndex(n.A)
                 : default,
-            IndexTerm = k == MessageKind.RequestVote || request ? new Term(n.B % 6) : default, Entries = request ? entries : [],
+            DiskDelayMs = checkup ? (int)(n.C & int.MaxValue) : 0,
+            IndexTerm = k == MessageKind.RequestVote || request || checkup ? new Term(n.B % 6) : default, Entries = request ? entries : [],
             Commit = request ? new LogIndex(n.B) : default, Time = request ? new LogTime(n.D) : default, ReadRound = request || appendReply ? n.C : 0,
             Match = appendReply || k == MessageKind.InstallSnapshotReply ? new LogIndex(n.B) : default,
             ConflictIndex = appendReply ? new LogIndex(n.C) : default, ConflictTerm = appendReply ? new Term(n.D) : default,
@@ -228,7 +230,7 @@ public sealed class MessageCodecTests
     {
         Assert.Equal((a.Kind, a.From, a.To, a.Term, a.Sequence), (b.Kind, b.From, b.To, b.Term, b.Sequence));
         Assert.Equal((a.PreVote, a.Forced, a.Accepted, a.Removed, a.NodeId, a.Initial), (b.PreVote, b.Forced, b.Accepted, b.Removed, b.NodeId, b.Initial));
-        Assert.Equal((a.IsMemoryFull, a.DiskRoom), (b.IsMemoryFull, b.DiskRoom));
+        Assert.Equal((a.IsMemoryFull, a.DiskRoom, a.DiskDelayMs), (b.IsMemoryFull, b.DiskRoom, b.DiskDelayMs));
         Assert.Equal((a.Index, a.IndexTerm, a.Commit, a.ReadRound, a.Match, a.Time), (b.Index, b.IndexTerm, b.Commit, b.ReadRound, b.Match, b.Time));
         Assert.Equal((a.ConflictIndex, a.ConflictTerm, a.Snapshot, a.Offset, a.TotalBytes), (b.ConflictIndex, b.ConflictTerm, b.Snapshot, b.Offset, b.TotalBytes));
         Assert.Equal(a.Data.ToArray(), b.Data.ToArray());

@@ -198,6 +198,12 @@ public sealed partial class RaftCoreTests
         MakeDurable(core);
         Assert.Equal(new LogIndex(4), Newest().Index);
         core.Step(Answer(accepted: false, match: 0, previous: 4, conflict: 2));
+        for (int i = 0; i < new RaftOptions().RetransmitTicks; i++)
+        {
+            core.Step(Acknowledge(core, from: 3, match: 4));
+            core.Tick();
+        }
+
         Take(core);
         Assert.Equal(new LogIndex(1), Newest().Index);
 

@@ -307,6 +307,15 @@ public sealed class PlannerTests
         Assert.Empty(cluster.Last.Waits);
     }
 
+    [Fact]
+    public void Leaders_DoNotMoveToASlowDisk()
+    {
+        ModelCluster cluster = new(3);
+        foreach (string node in (string[])["n2", "n3"]) cluster.Change(node, static view => view with { HasSlowDisk = true });
+        cluster.Settle();
+        Assert.Empty(cluster.Taken.OfType<MoveLeader>());
+    }
+
     [Theory]
     [InlineData(3)]
     [InlineData(5)]

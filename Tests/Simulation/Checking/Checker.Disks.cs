@@ -7,6 +7,8 @@ namespace Quorleans.Simulation;
 // The content of disks, the state that a start recovers from them, and the promises in messages.
 internal sealed partial class Checker
 {
+    private const string OlderCopyAbstains = "an older copy neither votes nor acknowledges";
+
     private readonly Dictionary<(Term Term, MemberId Voter), MemberId> _votes = [];
 
     /// <inheritdoc/>
@@ -50,7 +52,7 @@ internal sealed partial class Checker
 
         if (core.Self != watched.Self) CheckBegins(node, core, watched);
         DiskMirror disk = MirrorOf(core.Self);
-
+        if (disk.IsRolledBack) return;
         if (disk.Exists) CheckRecovered(node, core, disk);
         MarkRecovery(core, disk);
         disk.Recovered(group, core.Log);
@@ -77,6 +79,7 @@ internal sealed partial class Checker
     {
         if (request.Kind == MessageKind.RequestVote && !request.PreVote)
         {
+            if (MirrorOf(request.From).IsRolledBack) Fail(OlderCopyAbstains, $"{node.Name} asks for votes in term {request.Term}");
             HardState durable = MirrorOf(request.From).HardState;
             if (durable.Term < request.Term || (durable.Term == request.Term && durable.Vote != request.From))
                 Fail("nothing is promised before it is durable", $"{node.Name} asks for votes in term {request.Term}, but its disk says {durable}");
@@ -91,10 +94,12 @@ internal sealed partial class Checker
     /// <inheritdoc/>
     public void Answers(SimulatedNode node, GroupId group, RaftMessage request, RaftRole roleAtArrival, RaftMessage? reply)
     {
-        if (request.Kind == MessageKind.Repair) return;
+        if (request.Kind is MessageKind.Repair or MessageKind.Checkup) return;
         MarkAnswer(request, roleAtArrival, reply);
         if (reply is null) return;
         DiskMirror disk = MirrorOf(reply.From);
+        if (disk.IsRolledBack && reply.Accepted && reply.Kind != MessageKind.JoinReply)
+            Fail(OlderCopyAbstains, $"{node.Name} sends {reply}");
         HardState durable = disk.HardState;
         switch (reply.Kind)
         {

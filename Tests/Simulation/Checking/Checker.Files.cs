@@ -22,6 +22,7 @@ internal sealed partial class Checker
         {
             if (node.Raft is not { } raft || node.HasStopped) continue;
             IEnumerable<Replica> replicas = raft.Groups.Select(group => node.ReplicaOf(group.Name)).OfType<Replica>();
+            if (replicas.Any(static replica => replica.IsOlderCopy)) continue;
             SortedSet<string> files = new(replicas.SelectMany(RunFilesOf), StringComparer.Ordinal);
             files.RemoveWhere(name => node.Damaged.Contains(name) && !node.Disk.Exists(name));
             files.SymmetricExceptWith(node.Disk.List().Where(static name => name.StartsWith(RunStore.Prefix, StringComparison.Ordinal)));

@@ -66,7 +66,7 @@ internal sealed partial class Checker
     /// <inheritdoc/>
     public void Hears(SimulatedNode node, GroupId group, RaftMessage request, RaftMessage? reply)
     {
-        if (request.Kind == MessageKind.Repair) return;
+        if (request.Kind is MessageKind.Repair or MessageKind.Checkup) return;
         RaftRole role = CoreOf(node)?.Role ?? RaftRole.Follower;
         int heard = reply is null ? 3 : reply.Accepted ? 0 : reply.Term > request.Term ? 2 : 1;
         marks.Reached(HearMarks[(int)role, AskedBy(request), heard]);

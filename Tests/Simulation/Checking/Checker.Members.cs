@@ -41,6 +41,13 @@ internal sealed partial class Checker
         Lost.Remove(node);
     }
 
+    /// <summary>A node that is down has got an older copy of its disk. Its member must never vote, lead or acknowledge again.</summary>
+    internal void RollsBack(SimulatedNode node, MemberId member)
+    {
+        GoneDisks.Add(node.NodeId);
+        MirrorOf(member).IsRolledBack = true;
+    }
+
     /// <summary>Whether the group survives the existing losses together with that of one more node, in every configuration that may turn out to be in force.</summary>
     internal bool Survives(SimulatedNode? besides)
     {
@@ -71,7 +78,7 @@ internal sealed partial class Checker
         self = MemberId.None;
         foreach (Member member in _committed.All())
             if (member.NodeId == node.NodeId) self = member.Id;
-        if (self.IsNone || Lost.Contains(node)) return false;
+        if (self.IsNone || Lost.Contains(node) || MirrorOf(self).IsRolledBack) return false;
         return !(Emptied.Contains(node) && CoreOf(node) is null && node.Raft?.FindPast(GroupName) is { } past && past.Member >= self.Value);
     }
 

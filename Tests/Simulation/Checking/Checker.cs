@@ -83,7 +83,8 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
 
         MarkLog(node.Log!, ref seen);
         if (core.Self != watched.Self) CheckBegins(node, core, watched);
-        if (replica.Failure is not null && !core.IsRemoved) return;
+        if (replica.IsOlderCopy && !MirrorOf(core.Self).IsRolledBack) Fail("no intact disk is called an older copy", replica.Failure!);
+        if ((replica.Failure is not null && !core.IsRemoved) || MirrorOf(core.Self).IsRolledBack) return;
         if (seen.Life != node.Life) seen = new Seen { Life = node.Life };
         if (!ReferenceEquals(core.Membership, seen.Membership)) CheckConfiguration(node, core, seen.Membership);
         CheckMonotonic(node, core, ref seen);
@@ -241,6 +242,8 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
     {
         // A node must stop when its disk reports an error.
         if (reason is DiskException or LogStateException || AcceptsDamage(node, reason)) return;
+        bool isRolledBack = CoreOf(node) is { } core && MirrorOf(core.Self).IsRolledBack;
+        if (isRolledBack && reason.Message.Contains("older copy", StringComparison.Ordinal)) return;
         Fail("no replica stops by itself", $"{node.Name}: {reason.Message}");
     }
 }

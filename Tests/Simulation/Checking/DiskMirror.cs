@@ -22,6 +22,9 @@ internal sealed class DiskMirror
     /// <summary>Whether the disk has the group at all.</summary>
     internal bool Exists { get; private set; }
 
+    /// <summary>Whether the disk was replaced by an older copy. The mirror keeps the state that the member has promised.</summary>
+    internal bool IsRolledBack { get; set; }
+
     internal HardState HardState { get; private set; }
 
     /// <summary>Up to here a snapshot stands for the log.</summary>
@@ -48,6 +51,7 @@ internal sealed class DiskMirror
     /// <summary>Records that the log writes a batch. The group's handle has the state after it.</summary>
     internal void Sent(LogGroup group, RaftLog log, long sequence)
     {
+        if (IsRolledBack) return;
         InFlight = true;
         (_nextHardState, _nextBase, _nextLast) = (group.HardState, group.FirstIndex.Previous, group.LastIndex);
         LogIndex from = _nextLast.Next;
@@ -60,7 +64,7 @@ internal sealed class DiskMirror
     /// <summary>Records that the batch in flight is durable.</summary>
     internal void Durable()
     {
-        if (!InFlight) return;
+        if (!InFlight || IsRolledBack) return;
         (InFlight, Exists, HardState) = (false, true, _nextHardState);
         int kept = (int)Math.Clamp(_nextFrom.Previous - Base, 0, _terms.Count);
         _terms.RemoveRange(kept, _terms.Count - kept);

@@ -20,7 +20,10 @@ internal sealed class SimulationCommand : RootCommand
     private readonly Option<int> _faultsEvery = new("--faults-every") { Description = "So many times fewer faults.", HelpName = "N", DefaultValueFactory = _ => 1 };
     private readonly Option<int> _operationsEvery = new("--operations-every") { Description = "So many times fewer operations.", HelpName = "N", DefaultValueFactory = _ => 1 };
     private readonly Option<bool> _marks = new("--marks") { Description = "Print how often each mark was reached." };
-    private readonly Option<bool> _quiet = new("--quiet") { Description = "Print one line: 'ok RUNS', 'violation RUNS SEED INVARIANT' or 'undecided RUNS SEED'." };
+    private readonly Option<bool> _quiet = new("--quiet")
+    {
+        Description = "Print one line: 'ok RUNS', 'violation RUNS SEED INVARIANT' or 'undecided RUNS SEED'.",
+    };
     private readonly Option<long> _historyBudget = new("--history-budget")
     {
         Description = "The configurations that the search of a history may try.", HelpName = "N",

@@ -3,6 +3,8 @@ namespace Quorleans.Simulation;
 /// <summary>Faults of disks.</summary>
 internal static class DiskFaults
 {
+    private const long CrawlUs = 200_000;
+
     internal static IReadOnlyList<Fault> All { get; } =
     [
         new("slow disk", "disk", SlowDisk),
@@ -13,6 +15,23 @@ internal static class DiskFaults
         new("full disk", "disk", FullDisk),
         new("damage at rest", "disk", DamageAtRest) { LosesDisks = true },
     ];
+
+    /// <summary>Disks that stay sick for long enough to cost a leadership.</summary>
+    internal static IReadOnlyList<Fault> Lasting { get; } =
+    [
+        new("hung reads", "disk", f => Sick(f, (times, _, untilUs) => times.ReadsHangUntilUs = untilUs)),
+        new("hung writes of files", "disk", f => Sick(f, (times, _, untilUs) => times.FilesHangUntilUs = untilUs)),
+        new("crawling reads", "disk", f => Sick(f, (times, isOn, _) => times.LeastReadUs += isOn ? CrawlUs : -CrawlUs)),
+        new("crawling writes", "disk", f => Sick(f, (times, isOn, _) => times.WriteUs += isOn ? CrawlUs : -CrawlUs)),
+    ];
+
+    private static bool Sick(FaultInjector f, Action<DiskTimes, bool, long> change)
+    {
+        DiskTimes times = (f.Leader is { } leader && f.Random.OneIn(2) ? leader : f.Random.Of(f.Nodes)).DiskTimes;
+        long us = f.Random.Between(500_000, 3_500_000), untilUs = f.World.NowUs + us;
+        change(times, true, untilUs);
+        return f.Until(us, () => change(times, false, untilUs));
+    }
 
     private static bool SlowDisk(FaultInjector f)
     {

@@ -10,5 +10,9 @@ internal sealed record Fault(string Name, string Area, Func<FaultInjector, bool>
     internal bool LosesDisks { get; init; }
 
     /// <summary>Every kind there is.</summary>
-    internal static IReadOnlyList<Fault> All { get; } = [.. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. LeaderFaults.All, .. ClientFaults.All, .. MembershipFaults.All];
+    internal static IReadOnlyList<Fault> All { get; } =
+    [
+        .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. LeaderFaults.All, .. ClientFaults.All, .. MembershipFaults.All,
+        .. DiskFaults.Lasting, Rollback.Fault,
+    ];
 }

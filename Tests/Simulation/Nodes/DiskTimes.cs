@@ -15,6 +15,15 @@ public sealed class DiskTimes
     /// <summary>The longest duration of a read of items, in microseconds. Reads take random times, so they overtake each other.</summary>
     public long ReadUs { get; set; } = 300;
 
+    /// <summary>The time that each read of items takes in addition, in microseconds.</summary>
+    public long LeastReadUs { get; set; }
+
+    /// <summary>Until when no read of items ends, in microseconds of the world's time. The log works.</summary>
+    public long ReadsHangUntilUs { get; set; }
+
+    /// <summary>Until when no checkpoint, snapshot or merge ends, in microseconds of the world's time. The log works.</summary>
+    public long FilesHangUntilUs { get; set; }
+
     /// <summary>The time that a merge takes in addition to other work with files, in microseconds.</summary>
     public long MergeUs { get; set; }
 

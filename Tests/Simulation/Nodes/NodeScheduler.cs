@@ -4,7 +4,7 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Simulation;
 
 /// <summary>Runs one life of a node in its world: each turn of its loop, each batch of its log and each work with files is an event.</summary>
-internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock clock) : IClockScheduler, IDiskScheduler
+internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock clock, WatchedDisk disk) : IClockScheduler, IDiskScheduler
 {
     private readonly Queue<LogWork> _aside = new();
     private IThreadPoolWorkItem? _loop;
@@ -39,30 +39,29 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
     }
 
     /// <inheritdoc/>
-    public void RunAside(Action work) => node.After(node.DiskTimes.AsideUs, () => Touch(work));
+    public void RunAside(Action work) => RunFiles(Left(node.DiskTimes.FilesHangUntilUs), node.DiskTimes.AsideUs, work);
 
     /// <inheritdoc/>
-    public void RunFetch(Action read) => node.After(node.NextReadUs(), () => Touch(read));
+    public void RunFetch(Action read) => Occupy(node.NextReadUs(), () => Touch(read));
 
     /// <inheritdoc/>
     public void RunColdRead(Action read) => RunFetch(read);
 
     /// <inheritdoc/>
     public void RunMerge(Action merge) =>
-        node.After(node.DiskTimes.AsideUs + node.DiskTimes.MergeUs + node.NextReadUs(), () => Touch(merge));
+        RunFiles(Left(node.DiskTimes.FilesHangUntilUs) + node.NextReadUs(), node.DiskTimes.AsideUs + node.DiskTimes.MergeUs, merge);
 
     /// <inheritdoc/>
     public void Execute(LogWork work)
     {
         node.Observer?.BatchSent(node);
         // A crash between the two leaves a durable batch without a notification.
-        long hang = Math.Max(0, node.DiskTimes.HangsUntilUs - world.NowUs);
-        node.After(hang + node.DiskTimes.WriteUs, () =>
+        Occupy(Left(node.DiskTimes.HangsUntilUs) + node.DiskTimes.WriteUs, () =>
         {
             long failures = node.Disk.Failures;
             if (!Touch(() => clock.Sync(work.Run, node.DiskTimes.SyncUs))) return;
             if (node.Disk.Failures == failures) node.Observer?.BatchDurable(node);
-            node.After(node.DiskTimes.SyncUs, () => Work(work.Complete));
+            Occupy(node.DiskTimes.SyncUs, () => Work(work.Complete));
         });
     }
 
@@ -75,6 +74,22 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private long Left(long untilUs) => Math.Max(0, untilUs - world.NowUs);
+
+    /// <summary>Lets one operation of the disk take a time. The simulated disk's own operations take none.</summary>
+    private void Occupy(long us, Action then, long allowanceUs = 0)
+    {
+        WatchedDisk.Operation operation = disk.Begin(allowanceUs / 1000);
+        node.After(us, () =>
+        {
+            operation.Dispose();
+            then();
+        });
+    }
+
+    // The work's own time stands for many quick operations.
+    private void RunFiles(long delayUs, long workUs, Action work) => Occupy(delayUs + workUs, () => Touch(work), allowanceUs: workUs);
 
     private void Turn() => Work(_loop!.Execute);
 
@@ -93,8 +108,7 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
 
     private void NextAside()
     {
-        long hang = Math.Max(0, node.DiskTimes.HangsUntilUs - world.NowUs);
-        node.After(hang + node.DiskTimes.AsideUs, () =>
+        node.After(Left(node.DiskTimes.HangsUntilUs) + node.DiskTimes.AsideUs, () =>
         {
             if (!Touch(_aside.Peek().Run)) return;
             LogWork done = _aside.Dequeue();

@@ -93,10 +93,12 @@ public sealed class SimulatedNode : SimulatedProcess
             NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
             ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod, MemoryBudgetBytes = Options.MemoryBudgetBytes,
         };
-        Engine = Options.Engine is { } sizes ? NewEngine(sizes) : null;
+        WatchedDisk disk = new(Disk);
+        Engine = Options.Engine is { } sizes ? NewEngine(disk, sizes) : null;
         try
         {
-            Raft = RaftNode.Start(options, Disk, new NodeTransport(World, _network, this), MakeMachine, _log, new NodeScheduler(World, this, clock));
+            Raft = RaftNode.Start(
+                options, disk, new NodeTransport(World, _network, this), MakeMachine, _log, new NodeScheduler(World, this, clock, disk));
             Engine?.DeleteLeftovers();
             World.Trace?.Line($"{Name} starts");
             Observer?.Started(this);
@@ -184,7 +186,7 @@ public sealed class SimulatedNode : SimulatedProcess
             // Not every node that stops has a replica that tells: the first one may just have been in the making.
             if (raft.StopReason is not null || Log!.State == LogState.Failed) return true;
             foreach (string group in _machines.Keys)
-                if (Failure(group) is not null) return true;
+                if (ReplicaOf(group) is { Failure: not null, IsOlderCopy: false }) return true; // a restart does not help an older copy
             return false;
         }
     }
@@ -236,7 +238,9 @@ public sealed class SimulatedNode : SimulatedProcess
     internal long Elapsing(long delayUs) => delayUs * 1_000_000 / ClockRate;
 
     /// <summary>The duration of the next read of items.</summary>
-    internal long NextReadUs() => Math.Max(0, DiskTimes.HangsUntilUs - World.NowUs) + _random.Between(1, DiskTimes.ReadUs + 1);
+    internal long NextReadUs() =>
+        Math.Max(0, Math.Max(DiskTimes.HangsUntilUs, DiskTimes.ReadsHangUntilUs) - World.NowUs) + DiskTimes.LeastReadUs
+        + _random.Between(1, DiskTimes.ReadUs + 1);
 
     /// <summary>Continues outside of the loop's turn, after the time of a read. A real node's callers have threads of their own.</summary>
     internal Task LeaveLoopAsync()
@@ -277,13 +281,13 @@ public sealed class SimulatedNode : SimulatedProcess
         return _machines[group.Name] = machine;
     }
 
-    private StorageEngine NewEngine(EngineSizes sizes)
+    private StorageEngine NewEngine(IDisk disk, EngineSizes sizes)
     {
         RunOptions options = new()
         {
             BlockBytes = sizes.BlockBytes, BufferBytes = 4 * sizes.BlockBytes, CacheBytes = sizes.IndexBytes, MaxOpenFiles = 4,
         };
-        return new StorageEngine(Disk, options, _random.Next())
+        return new StorageEngine(disk, options, _random.Next())
         {
             FileBytes = sizes.FileBytes, LongMergeBytes = sizes.FileBytes, CopyBytes = 2 * sizes.BlockBytes,
         };

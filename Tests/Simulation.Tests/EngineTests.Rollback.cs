@@ -1,0 +1,152 @@
+using Quorleans.KeyValue;
+using Quorleans.Raft;
+using Quorleans.Raft.Node;
+using Xunit;
+
+namespace Quorleans.Simulation.Tests;
+
+// Nodes that return with an older copy of their disk.
+public sealed partial class EngineTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void OlderCopy_IsNoticedAtItsStart_AndElectsNoVoterThatLacksTheWrites(bool wasLeader)
+    {
+        Start();
+        Write(0, 10);
+        Settle();
+        SimulatedNode older = wasLeader ? Leader : Follower;
+        SimulatedNode behind = _cluster.Nodes.Last(node => node != Leader && node != older);
+        SimulatedNode witness = _cluster.Nodes.Single(node => node != older && node != behind);
+        IReadOnlyDictionary<string, byte[]> copy = older.Disk.Copy();
+        behind.Crash(UnsyncedFate.Kept);
+        Write(10, 10);
+        _world.RunFor(TimeSpan.FromSeconds(1));
+        older.Crash(UnsyncedFate.Kept);
+        older.Disk.RollBack(copy);
+
+        // The witness no longer leads, and it answers later than the other node asks for votes.
+        Assert.True(_cluster.Start(behind));
+        witness.Pause();
+        _world.RunFor(TimeSpan.FromSeconds(1));
+        Assert.True(_cluster.Start(older));
+        older.Core("g1")!.StartElection();
+        behind.Core("g1")!.StartElection();
+        _world.RunFor(TimeSpan.FromMilliseconds(150));
+        witness.Resume();
+
+        _world.RunFor(TimeSpan.FromSeconds(3));
+        Assert.Contains($"{witness.Name} knows that it had stored entry", older.Failure("g1"));
+        ReadAll();
+    }
+
+    [Fact]
+    public void OlderCopy_StaysWithoutAVoteWhenAllRestart_AndIsRebuiltAsANewMember()
+    {
+        Start();
+        SimulatedNode older = RollBackFollower();
+        foreach (SimulatedNode node in _cluster.Nodes) node.Crash(UnsyncedFate.Lost);
+        _cluster.Start();
+        Write(20, 10);
+        Assert.Contains("older copy", older.Failure("g1"));
+
+        ChangeMembers(now => new() { Expected = now.Index, Remove = [older.Core("g1")!.Self] });
+        ChangeMembers(now => new() { Expected = now.Index, Add = [new NewMember(older.Name, older.NodeId)] });
+        _world.RunFor(TimeSpan.FromSeconds(3));
+        older.Crash(UnsyncedFate.Lost);
+        Assert.True(_cluster.Start(older));
+        Settle();
+        Assert.Null(older.Failure("g1"));
+
+        void ChangeMembers(Func<Membership, MembershipChange> change)
+        {
+            Task<MembershipOutcome> outcome = Leader.Raft!.ChangeMembershipAsync("g1", change(Leader.Core("g1")!.Membership));
+            Assert.True(_world.RunUntil(() => outcome.IsCompleted, Limit) && outcome.Result.IsDone);
+        }
+    }
+
+    [Fact]
+    public void OlderCopy_RunsAgain_WhenARecoveryHasChangedTheClustersId()
+    {
+        Start();
+        SimulatedNode older = RollBackFollower();
+        older.Crash(UnsyncedFate.Lost);
+        older.Options = older.Options with { ClusterId = Guid.NewGuid() };
+        Assert.True(_cluster.Start(older));
+        Assert.Null(older.Failure("g1"));
+    }
+
+    [Fact]
+    public void OlderCopy_OfOneOfTwoVoters_GetsTheWritesAgain_WithoutAFurtherWrite()
+    {
+        Start(nodes: 2);
+        SimulatedNode older = RollBackFollower();
+        Assert.Null(older.Failure("g1"));
+        Settle();
+        ReadAll();
+    }
+
+    // A virtual machine that is rolled back with its memory has no start.
+    [Fact]
+    public void OlderCopy_IsToldByItsLeader_WhenItDoesNotAsk()
+    {
+        Start();
+        SimulatedNode older = RollBackFollower(started: static node => node.ReplicaOf("g1")!.Guard.AbandonAll(""));
+        Assert.Contains("older copy", older.Failure("g1"));
+    }
+
+    [Theory]
+    [InlineData(0, 0, null)]
+    [InlineData(1, 0, "had stored term")]
+    [InlineData(0, 1, "had stored entry")]
+    public void OlderCopy_IsKnownByItsTerm_OrByAnotherEntryAtTheIndex(int laterTerms, int laterEntryTerms, string? finding)
+    {
+        Start();
+        Write(0, 1);
+        (SimulatedNode node, RaftCore core) = (Follower, Follower.Core("g1")!);
+        Assert.True(_world.RunUntil(() => core.Log.LastIndex == Leader.Core("g1")!.Log.LastIndex, Limit));
+        Assert.True(core.Commit < core.Log.LastIndex);
+        RaftMessage checkup = new()
+        {
+            Kind = MessageKind.Checkup, From = core.Leader, To = core.Self, Term = new Term(core.Term.Value + laterTerms),
+            Index = core.Log.LastIndex, IndexTerm = new Term(core.Log.LastTerm.Value + laterEntryTerms),
+        };
+        Task answer = node.Raft!.HandleAsync("g1", MessageCodec.Encode(node.Options.ClusterId, core.Group, checkup));
+        Assert.True(_world.RunUntil(() => answer.IsCompleted, Limit));
+        if (finding is null) Assert.Null(node.Failure("g1"));
+        else Assert.Contains(finding, node.Failure("g1"));
+    }
+
+    [Fact]
+    public void OlderCopy_IsNotSuspected_WhenALeaderLosesItsPowerBeforeItsOwnSync()
+    {
+        Start();
+        Write(0, 10);
+        Settle();
+        (SimulatedNode old, LogIndex last) = (Leader, Leader.Core("g1")!.Log.LastIndex);
+        old.DiskTimes.HangsUntilUs = _world.NowUs + 250_000;
+        _clerk.Submit(new(OperationKind.Put, "k9"u8.ToArray(), "new"u8.ToArray()), static _ => { });
+        _world.RunFor(TimeSpan.FromMilliseconds(240));
+        Assert.True(old.Core("g1")!.Commit > last);
+        old.Crash(UnsyncedFate.Lost);
+        Assert.True(_cluster.Start(old));
+        Settle();
+        Assert.Null(old.Failure("g1"));
+    }
+
+    private SimulatedNode RollBackFollower(Action<SimulatedNode>? started = null)
+    {
+        Write(0, 10);
+        SimulatedNode older = Follower;
+        IReadOnlyDictionary<string, byte[]> copy = older.Disk.Copy();
+        Write(10, 10);
+        _world.RunFor(TimeSpan.FromSeconds(1));
+        older.Crash(UnsyncedFate.Kept);
+        older.Disk.RollBack(copy);
+        Assert.True(_cluster.Start(older));
+        started?.Invoke(older);
+        _world.RunFor(TimeSpan.FromSeconds(1));
+        return older;
+    }
+}
