@@ -187,6 +187,7 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
             ReduceSettings settings = new()
             {
                 Definition = definition, Arguments = request.Arguments, MemoryBytes = request.MemoryBytes, Durable = durable, Compression = compression,
+                MaxRecordBytes = request.MaxRecordBytes,
             };
             ReduceResult[] reduces = new ReduceResult[_reducers];
             TaskPool.Run(_reducers, request.Slots, (task, token) =>

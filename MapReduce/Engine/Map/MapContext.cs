@@ -12,6 +12,7 @@ internal abstract class MapContext : TaskContext, IMapTaskContext, IDisposable
     protected MapContext(MapSettings settings, WorkFiles files, Action<string> status, CancellationToken cancellation)
         : base(settings.Arguments, status, cancellation)
     {
+        MaxRecordBytes = settings.MaxRecordBytes;
         Settings = settings;
         _files = files;
         Holds = settings.BadRecords.MaySkip;

@@ -33,6 +33,7 @@ internal sealed class ProgramPipe : IDisposable
     private readonly ProgramMessages _messages;
     private readonly Timer _memoryCheck;
     private readonly Thread[] _threads;
+    private readonly int _maxLineBytes;
     private byte[] _buffer = new byte[BufferBytes];
     private int _used;
     private bool _isInputOver;
@@ -52,6 +53,7 @@ internal sealed class ProgramPipe : IDisposable
     public ProgramPipe(ProgramCommand command, LineTaker take, ITaskContext context)
     {
         (_command, _take, _context) = (command, take, context);
+        _maxLineBytes = (context as TaskContext)?.MaxRecordBytes ?? Array.MaxLength - BufferBytes;
         try
         {
             _process = command.Start();
@@ -195,6 +197,7 @@ internal sealed class ProgramPipe : IDisposable
     {
         for (int end = output.IndexOf((byte)'\n'); end >= 0; end = output.IndexOf((byte)'\n'))
         {
+            RequireRoom(end);
             _lines++;
             if (_partOfLine.WrittenCount == 0)
             {
@@ -210,7 +213,15 @@ internal sealed class ProgramPipe : IDisposable
             output = output[(end + 1)..];
         }
 
+        RequireRoom(output.Length);
         _partOfLine.Write(output);
+    }
+
+    private void RequireRoom(int bytes)
+    {
+        if (_partOfLine.WrittenCount + bytes <= _maxLineBytes) return;
+        throw new MapReduceException(JobFailure.TooLong, string.Create(CultureInfo.InvariantCulture,
+            $"line {_lines + 1} of the output of {_command} is longer than {_maxLineBytes} bytes; --max-record raises the limit"));
     }
 
     private void Feed()

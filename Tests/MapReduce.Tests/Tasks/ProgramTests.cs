@@ -100,6 +100,33 @@ public sealed class ProgramTests : IDisposable
         Assert.Contains("the limit is 50 MB", error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(ProgramApplication.MapperArgument)]
+    [InlineData(ProgramApplication.ReducerArgument)]
+    public void EndlessLine_FailsTheJob_AtTheLongestRecord(string role)
+    {
+        _folder.Add("a", "x\n");
+        JobRequest request = _folder.Request(new ProgramApplication(), (role, "echo one; cat /dev/zero")) with { MaxRecordBytes = 1 << 20 };
+        MapReduceException error = Assert.Throws<MapReduceException>(() => JobFolder.Run(request));
+        Assert.Matches("line 2 of the output of .* is longer than 1048576 bytes; --max-record", error.Message);
+    }
+
+    // A long line is not collected, so it cannot be a status.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(16_360)]
+    [InlineData(40_000)]
+    public void Messages_KeepTheBeginningOfALongLine_AndFindTheReportAtItsEnd(int length)
+    {
+        string text = $"a\r\nb\r{new string(' ', length)}{ProgramMessages.Unread}\nreporter:status:{new string(' ', length)}";
+        using StreamReader reader = new(new MemoryStream(System.Text.Encoding.UTF8.GetBytes(text)));
+        ProgramMessages messages = new(reader);
+        messages.Read();
+        Assert.True(messages.HasUnread);
+        Assert.StartsWith("; it last said: a | b", messages.Last, StringComparison.Ordinal);
+        if (length != 16_360) Assert.Equal(length == 0, messages.TakeStatus() is not null);
+    }
+
     [Fact]
     public void FolderThatIsMissing_IsNamed()
     {
