@@ -3,6 +3,8 @@ namespace Quorleans.Hosting;
 /// <summary>The folder with the data directories of an application's nodes.</summary>
 internal static class DataFolder
 {
+    private const int MostFolders = 200;
+
     /// <summary>Refuses the folder of a single node in the place of its parent. A new, empty store would begin inside it.</summary>
     /// <param name="path">The folder.</param>
     /// <exception cref="ClusterException">It is the folder of a node.</exception>
@@ -13,8 +15,20 @@ internal static class DataFolder
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         throw new ClusterException(ClusterError.DataDirectory, $"The data directory '{folder}' is the folder of a single node, so this "
             + $"process would begin without that data. Name its parent, '{Path.GetDirectoryName(folder)}'.");
+    }
 
-        static bool IsNodeFolder(string folder) => File.Exists(Path.Combine(folder, Raft.Storage.NodeIdentity.FileName));
+    /// <summary>Refuses a folder without a node that has a data directory inside. An empty store would begin beside that.</summary>
+    /// <param name="path">The folder.</param>
+    /// <param name="node">The name of the process's node.</param>
+    /// <exception cref="ClusterException">It is such a folder.</exception>
+    public static void RefuseFolderAbove(string path, string node)
+    {
+        if (Directory.Exists(Path.Combine(path, node)) || FoldersOf(path).Any(IsNodeFolder)) return;
+        string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        if (FoldersOf(folder).FirstOrDefault(static inner => FoldersOf(inner).Any(IsNodeFolder)) is not { } store) return;
+        throw new ClusterException(ClusterError.DataDirectory, $"The data directory '{folder}' has no node's data, but '{store}' has, so "
+            + $"this process would begin without that data. Name '{store}'. If that is another application's, or a copy, name an empty "
+            + $"folder, or create the folder '{Path.Combine(folder, node)}'.");
     }
 
     /// <summary>
@@ -33,6 +47,21 @@ internal static class DataFolder
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
         {
             // The node opens its directory next, and reports the error with the remedy.
+        }
+    }
+
+    private static bool IsNodeFolder(string folder) => File.Exists(Path.Combine(folder, Raft.Storage.NodeIdentity.FileName));
+
+    private static string[] FoldersOf(string path)
+    {
+        try
+        {
+            return Directory.Exists(path) ? [.. Directory.EnumerateDirectories(path).Take(MostFolders)] : [];
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            // Such as lost+found.
+            return [];
         }
     }
 }

@@ -33,6 +33,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             throw new ClusterException(ClusterError.InvalidOption, $"The number of nodes is {options.Nodes}; it must be 1 to {MaximumNodes}.");
         Options = options;
         DataFolder.RefuseNodeFolder(options.DataDirectory);
+        DataFolder.RefuseFolderAbove(options.DataDirectory, NodeFolders.FirstName);
         _description = ClusterFile.Read(options.DataDirectory);
         if (options.Replicas is { } replicas && (replicas < 1 || replicas > (options.Nodes ?? MaximumNodes)))
             throw new ClusterException(ClusterError.InvalidOption, $"The number of replicas is {replicas}; it must be 1 to the number of nodes, {options.Nodes ?? MaximumNodes}.");

@@ -86,6 +86,11 @@ internal sealed partial class NodeHost
         if (Mode != NodeMode.Alone) KeepThreadsReady();
         string folder = Self is null ? Plan.Configuration.DataFolder : Path.GetDirectoryName(Self.Data) ?? "";
         if (Self is null || !ClusterFile.Exists(Self.Data)) DataFolder.RefuseNodeFolder(folder);
+
+        // If a node has a path of its own, the folders here may belong to other programs, or to that node.
+        if ((Self is null || Path.GetFileName(Self.Data) == Self.Name)
+            && !Plan.Configuration.Nodes.Any(node => Path.GetDirectoryName(Path.GetDirectoryName(node.Data)) == folder))
+            DataFolder.RefuseFolderAbove(folder, Self?.Name ?? NodeFolders.FirstName);
         if (Plan is { HasApplication: true, Configuration.Source: "" }) DataFolder.Create(folder);
     }
 

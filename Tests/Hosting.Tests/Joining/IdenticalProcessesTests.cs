@@ -89,6 +89,26 @@ public sealed class IdenticalProcessesTests
     }
 
     [Fact]
+    public async Task FolderAboveAStore_IsRefusedAsDataDirectory_UntilItHasAFolderForTheNode()
+    {
+        await using JoiningSilos silos = new();
+        string disk = silos.DataOf("disk"), store = Path.Combine(disk, "quorleans"), remedy = $"Name '{store}'";
+        await (await silos.Begin(store).StartedAsync()).StopAsync();
+        Action<QuorleansOptions>[] modes =
+        [
+            static _ => { }, options => options.Nodes.Add(silos.First),
+            options => (options.Secret, options.Join) = (silos.Secret, silos.First),
+        ];
+        foreach (Action<QuorleansOptions> mode in modes)
+            Assert.Contains(remedy, await silos.Begin(disk, mode).RefusedAsync(), StringComparison.Ordinal);
+        ClusterException embedded = Assert.Throws<ClusterException>(() => new EmbeddedCluster(new() { DataDirectory = disk }));
+        Assert.Contains(remedy, embedded.Message, StringComparison.Ordinal);
+
+        Directory.CreateDirectory(Path.Combine(disk, "n1"));
+        await silos.Begin(disk).StartedAsync();
+    }
+
+    [Fact]
     public async Task Process_ThatMayNotCreateAStore_IsRefusedWithAnEmptyFolder_AndOpensAnExistingStore()
     {
         await using JoiningSilos silos = new();
