@@ -23,7 +23,7 @@ internal sealed class ImportCommand : ClusterCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
-        string path = parsed.GetRequiredValue(_file);
+        string path = parsed.GetRequiredValue(_file), name = path == "-" ? "standard input" : path;
         await using Stream file = CommandFiles.OpenRead(Context, path);
         StoreFiller store = new(cluster.Clerk, "Repeat the command to import all of them");
         long number = 0, keys = 0, bytes = 0;
@@ -32,11 +32,11 @@ internal sealed class ImportCommand : ClusterCommand
             await store.FillAsync(
                 async () =>
                 {
-                    await foreach (byte[] line in ScriptLines.ReadAsync(file, LongestLine, cancellationToken))
+                    await foreach (byte[] line in ScriptLines.ReadAsync(file, name, LongestLine, cancellationToken))
                     {
                         number++;
                         if (line.AsSpan().Trim(" \t"u8).IsEmpty) continue;
-                        if (Read(line, $"{(path == "-" ? "standard input" : path)}, line {number}") is not { } item) continue;
+                        if (Read(line, $"{name}, line {number}") is not { } item) continue;
                         await store.AddAsync(item.Key, item.Value, item.TimeToLiveMs, cancellationToken);
                         progress.Report(++keys, bytes += item.Key.Length + item.Value.Length, 0);
                     }

@@ -55,7 +55,7 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
         context.Input = null;
         int first = ExitCode.Ok;
         int number = 0;
-        await foreach (byte[] bytes in ScriptLines.ReadAsync(input, ScriptLineBytesMax))
+        await foreach (byte[] bytes in ScriptLines.ReadAsync(input, "the script", ScriptLineBytesMax))
         {
             Output.ErrorPrefix = $"line {++number}: ";
             int? status = Utf8.IsValid(bytes) ? await RunLineAsync(Encoding.UTF8.GetString(bytes)) : RefuseBytes(bytes);

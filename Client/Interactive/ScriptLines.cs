@@ -10,23 +10,27 @@ internal static class ScriptLines
 {
     /// <summary>The lines without their ends, in UTF-8 also where the stream has a mark of UTF-16, as PowerShell writes it.</summary>
     /// <exception cref="ClientException">A line is longer than the limit.</exception>
-    public static async IAsyncEnumerable<byte[]> ReadAsync(Stream input, int lineBytesMax, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public static async IAsyncEnumerable<byte[]> ReadAsync(
+        Stream input, string name, int lineBytesMax, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         PipeReader reader = await SkipMarkAsync(PipeReader.Create(input, new(bufferSize: 1 << 16)), cancellationToken);
-        long searched = 0;
+        long searched = 0, number = 1;
         while (true)
         {
             ReadResult read = await reader.ReadAsync(cancellationToken);
             ReadOnlySequence<byte> buffer = read.Buffer;
             // Without the offset, a long line would be searched from its beginning after each read.
-            for (; TryTakeLine(ref buffer, searched, read.IsCompleted, out byte[] line); searched = 0) yield return line;
+            for (; TryTakeLine(ref buffer, searched, read.IsCompleted, out byte[] line); searched = 0, number++)
+                yield return line.Length <= lineBytesMax ? line : throw TooLong();
             searched = buffer.Length;
             if (read.IsCompleted) break;
-            if (buffer.Length > lineBytesMax) throw ClientException.Usage($"a line of the script is longer than {lineBytesMax} bytes");
+            if (buffer.Length > lineBytesMax + 1) throw TooLong();
             reader.AdvanceTo(buffer.Start, buffer.End);
         }
 
         await reader.CompleteAsync();
+
+        ClientException TooLong() => ClientException.Usage($"{name}, line {number}: it is longer than {lineBytesMax} bytes");
     }
 
     private static async Task<PipeReader> SkipMarkAsync(PipeReader reader, CancellationToken cancellationToken)

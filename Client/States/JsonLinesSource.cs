@@ -43,7 +43,7 @@ internal sealed class JsonLinesSource(Func<Stream> open, string name, ScopeFilte
         await using Stream file = open();
         long number = 0;
         bool isEmpty = true;
-        await foreach (byte[] line in ScriptLines.ReadAsync(file, LongestLine, cancellationToken))
+        await foreach (byte[] line in ScriptLines.ReadAsync(file, name, LongestLine, cancellationToken))
         {
             number++;
             // Files that were joined may each have begun with a byte-order mark.

@@ -46,7 +46,7 @@ internal sealed class TxnStatements
     public async Task AddLinesAsync(Stream input, string name, CancellationToken cancellationToken)
     {
         int number = 0;
-        await foreach (byte[] bytes in ScriptLines.ReadAsync(input, LineBytesMax, cancellationToken))
+        await foreach (byte[] bytes in ScriptLines.ReadAsync(input, name, LineBytesMax, cancellationToken))
         {
             number++;
             try

@@ -178,6 +178,16 @@ public sealed class BackupCommandTests : IDisposable
         Assert.Contains("line 1: \"ttlMs\" must be a number of milliseconds", _client.Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("\n")]
+    public async Task Import_NamesTheFileAndTheLine_ThatIsTooLong(string end)
+    {
+        await File.WriteAllTextAsync(File1, $"\n\n{new string(' ', (32 << 20) + 1)}{end}");
+        Assert.Equal(ExitCode.Usage, await _client.RunAsync("import", File1));
+        Assert.Contains($"{File1}, line 3: it is longer than", _client.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task MembershipTables_AreNeitherSavedNorRestored()
     {
