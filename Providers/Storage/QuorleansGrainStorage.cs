@@ -117,7 +117,11 @@ internal sealed class QuorleansGrainStorage(
     {
         try
         {
-            return serializer.Serialize(state).ToMemory();
+            return serializer is StateJsonSerializer own ? own.Serialize(state, store.MaxStateBytes) : serializer.Serialize(state);
+        }
+        catch (StateTooLargeException)
+        {
+            throw store.TooLarge(key);
         }
         catch (StateRefusedException e)
         {

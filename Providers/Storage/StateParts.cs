@@ -97,15 +97,18 @@ internal sealed class StateParts
     public async Task<byte[]?> ReadAsync(StateKey key, StateRecord record, CancellationToken cancellationToken)
     {
         byte[] content = GC.AllocateUninitializedArray<byte>(checked((int)record.StateBytes));
-        GetResult[] parts = new GetResult[record.PartCount];
-        await ForEachAsync(
-            parts.Length, async i => parts[i] = await _clerk.GetAsync(key.Part(record.Write, i), cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         int length = 0;
-        foreach (GetResult part in parts)
+
+        // Only a few parts are in memory beside the state.
+        foreach (int[] numbers in Enumerable.Range(0, record.PartCount).Chunk(MaxParallel))
         {
-            if (!part.Found || part.Value.Length > content.Length - length) return null;
-            part.Value.CopyTo(content.AsMemory(length));
-            length += part.Value.Length;
+            IEnumerable<Task<GetResult>> reads = numbers.Select(i => _clerk.GetAsync(key.Part(record.Write, i), cancellationToken));
+            foreach (GetResult part in await Task.WhenAll(reads).ConfigureAwait(false))
+            {
+                if (!part.Found || part.Value.Length > content.Length - length) return null;
+                part.Value.CopyTo(content.AsMemory(length));
+                length += part.Value.Length;
+            }
         }
 
         return length == content.Length ? content : null;
@@ -115,6 +118,13 @@ internal sealed class StateParts
     /// <param name="key">The state's key.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
     public async Task<bool> ExistAsync(StateKey key, CancellationToken cancellationToken) => (await _clerk.GetAsync(key.PartList, cancellationToken).ConfigureAwait(false)).Found;
+
+    /// <summary>Adds the parts of a write to the state's list, unless it names them. The list may have been lost.</summary>
+    public async Task ListAsync(StateKey key, WriteId write, int parts, CancellationToken cancellationToken)
+    {
+        if (!Names((await _clerk.GetAsync(key.PartList, cancellationToken).ConfigureAwait(false)).Value, write))
+            await _clerk.AppendAsync(key.PartList, Entry(write, parts), cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Deletes the parts that no record names.</summary>
     /// <param name="key">The state's key.</param>

@@ -64,6 +64,15 @@ internal sealed class StateStore
     /// <summary>The parts of large states.</summary>
     public StateParts Parts => _parts;
 
+    /// <summary>Bytes of a serialized state, at most.</summary>
+    public long MaxStateBytes => _maxStateBytes;
+
+    /// <summary>Creates the error for a state above <see cref="MaxStateBytes"/>.</summary>
+    public QuorleansStorageException TooLarge(StateKey key) => new(ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen,
+        $"Cannot write {key}: the serialized state is too large; the limit is {_maxStateBytes} bytes. Split the state over several grains "
+        + "or state names"
+        + (_maxStateBytes < _parts.MaxStateBytes ? ", or raise MaxStateBytes." : "; MaxStateBytes cannot raise this limit of the store."));
+
     /// <summary>Reads a state.</summary>
     /// <param name="key">Its key.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
@@ -140,13 +149,7 @@ internal sealed class StateStore
         CancellationToken cancellationToken, Mail? mail = null)
     {
         int length = content?.Length ?? 0;
-        if (length > _maxStateBytes)
-        {
-            string otherRemedy = _maxStateBytes < _parts.MaxStateBytes ? ", or raise MaxStateBytes" : "; MaxStateBytes cannot raise this limit of the store";
-            throw new QuorleansStorageException(ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen,
-                $"Cannot write {key}: the serialized state has {length} bytes, and the limit is {_maxStateBytes}. Split the state over several grains or state names{otherRemedy}.");
-        }
-
+        if (length > _maxStateBytes) throw TooLarge(key);
         StateETag expected = Parse(key, etag);
         WriteId write = WriteId.Next(Writer);
         StateChange change = new(write, content is not null, values) { Mail = mail };

@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
 using Orleans.Serialization;
 using Orleans.Streams;
+using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Streams.Appending;
 using Quorleans.Providers.Streams.Delivery;
@@ -33,6 +34,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     private readonly Serializer _serializer;
     private readonly IServiceProvider _services;
     private readonly ILogger _logger;
+    private readonly int _maxValueBytes;
 
     private StreamAdapter(IServiceProvider services, string name)
     {
@@ -46,6 +48,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         KeyValueLimits limits = services.GetLimits(_options.ClerkKey);
         Forwarder? forwarder = ClerkKey is null && services.GetService<IAppenderDirectory>() is { } all ? new(all, name, _store) : null;
         _writers = [.. _store.Queues.Select(queue => new QueueWriter(_store, queue, limits, forwarder))];
+        _maxValueBytes = limits.MaxValueBytes;
         _serializer = services.GetRequiredService<Serializer>();
         _logger = services.GetRequiredService<ILogger<StreamAdapter>>();
     }
@@ -125,8 +128,17 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     public QueueOutbox QueueOf(StreamId stream) => _store.Outboxes[(int)_mapper.GetQueueForStream(stream).GetNumericId()];
 
     /// <summary>Serializes events with their request context.</summary>
-    public StreamRecord Encode(StreamId stream, List<object?> events, IEnumerable<KeyValuePair<string, object>>? context) =>
-        StreamRecord.Create(stream, _store.Time.GetUtcNow(), events.Count, Serialize(context), _serializer.SerializeToArray(events));
+    /// <exception cref="QuorleansStorageException">They are far above the limit. The callers check the exact size.</exception>
+    public StreamRecord Encode(StreamId stream, List<object?> events, IEnumerable<KeyValuePair<string, object>>? context)
+    {
+        // A codec may ask for more room than it fills.
+        BoundedBuffer bytes = new(4L * _maxValueBytes, () => new QuorleansStorageException(
+            ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen,
+            $"The events for the stream {stream} of {_store.Name} were not stored. They exceed the limit of a value, "
+            + $"{_maxValueBytes} bytes. Send smaller batches, or store large content elsewhere and send its key."));
+        _serializer.Serialize(events, bytes);
+        return StreamRecord.Create(stream, _store.Time.GetUtcNow(), events.Count, Serialize(context), bytes.WrittenSpan);
+    }
 
     /// <summary>
     /// Appends a record without events. An agent ignores a new subscriber of a stream that it has no record of, so a subscriber with a

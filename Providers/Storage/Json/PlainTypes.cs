@@ -80,7 +80,8 @@ internal sealed class PlainTypes(StateModel model, IContractResolver writing, St
         if (StateModel.HasParameters(contract)) return OnlyAssigns(type) ? plain : null;
 
         // A read fills the initial values. So they must be plain themselves, and belong to one member of one object.
-        PlainWriter writer = new(this);
+        using JsonOutput unused = new(long.MaxValue);
+        PlainWriter writer = new(this, unused);
         return contract.DefaultCreator is { } create && writer.TryWriteMembers(create(), plain) && writer.TryWriteMembers(create(), plain)
             ? plain
             : null;

@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Globalization;
-using System.Text;
 using Newtonsoft.Json;
 
 namespace Quorleans.Providers.Storage.Json;
@@ -10,18 +9,16 @@ namespace Quorleans.Providers.Storage.Json;
 /// The state must be a tree of <see cref="PlainTypes"/>: each value has exactly its declared type, no object occurs twice, collections have
 /// their default comparers, and each number, time or text has an exact form in JSON. The writer gives up at the first other value.
 /// </remarks>
-internal sealed class PlainWriter(PlainTypes types)
+internal sealed class PlainWriter(PlainTypes types, JsonOutput json)
 {
     // A list takes two levels of JSON.
     private const int MaxDepth = StateJsonSerializer.MaxDepth / 4;
 
     // Json.NET's reader may round the last of a decimal's 29 digits.
     private const int MaxDecimalLength = 27;
-    private const int LongestSpare = 16 << 10;
 
-    // A writer takes the thread's buffer, because a getter or a proof may begin another writer.
-    [ThreadStatic] private static StringBuilder? _spare;
-    private readonly StringBuilder _json = Atomic.Take(ref _spare) ?? new();
+    // Byte arrays are converted in pieces. Base64 needs a multiple of 3.
+    private const int PieceLength = 3 << 12;
     private readonly HashSet<object> _seen = new(16, ReferenceEqualityComparer.Instance);
     private readonly List<Type> _written = [];
     private int _ids, _depth;
@@ -40,12 +37,12 @@ internal sealed class PlainWriter(PlainTypes types)
             return null;
         }
 
-        string json = _json.ToString();
-        if (json.Length <= LongestSpare) _spare = _json.Clear();
-        if (!_hasAliases) return new BinaryData(json);
+        if (!json.TryFinish()) return new PlainWriter(types, json).TryWrite(state, declared);
+        if (!_hasAliases) return new BinaryData(json.Bytes);
         WrittenTypes list = types.NewList();
         foreach (Type type in _written) list.Note(type);
-        return new BinaryData(list.AddAliases(json));
+        list.AddAliases(json);
+        return new BinaryData(json.Bytes);
     }
 
     /// <summary>Writes the members of an object. Returns false if a value is not plain.</summary>
@@ -55,7 +52,7 @@ internal sealed class PlainWriter(PlainTypes types)
         {
             object? value = member.Value.GetValue(target);
             if (member.IsWritten?.Invoke(target, value) == false) continue;
-            _json.Append(member.Label);
+            json.Write(member.Label);
             if (!TryWriteValue(value, member.Type)) return false;
         }
 
@@ -87,10 +84,10 @@ internal sealed class PlainWriter(PlainTypes types)
         if (++_depth > MaxDepth || (value is not Array { Length: 0 } && !_seen.Add(value))) return false;
         if (_written.Count == 0 || _written[^1] != declared) _written.Add(declared);
         _hasAliases |= type.HasAliases;
-        if (value is Array) _json.Append("{\"$type\":");
-        else _json.Append("{\"$id\":\"").Append(_ids++).Append(type.Collection?.TagOf(value)).Append("\",\"$type\":");
-        _json.Append(type.Name);
-        bool isPlain = declared == typeof(byte[]) ? Write($",\"$value\":\"{Convert.ToBase64String((byte[])value)}\"")
+        if (value is Array) json.Write("{\"$type\":");
+        else json.Write(string.Create(CultureInfo.InvariantCulture, $"{{\"$id\":\"{_ids++}{type.Collection?.TagOf(value)}\",\"$type\":"));
+        json.Write(type.Name);
+        bool isPlain = declared == typeof(byte[]) ? WriteBytes((byte[])value)
             : type.Collection is { } shape ? shape.ComparerOf(value) is null && TryWriteItems((IEnumerable)value, shape)
             : TryWriteMembers(value, type);
         _depth--;
@@ -112,7 +109,7 @@ internal sealed class PlainWriter(PlainTypes types)
             return true;
         }
 
-        _json.Append(",\"$values\":[");
+        json.Write(",\"$values\":[");
         string separator = "";
         foreach (object? item in items)
         {
@@ -123,12 +120,20 @@ internal sealed class PlainWriter(PlainTypes types)
         return Write("]");
     }
 
+    private bool WriteBytes(byte[] bytes)
+    {
+        json.Write(",\"$value\":\"");
+        for (int at = 0; at < bytes.Length; at += PieceLength)
+            json.Write(Convert.ToBase64String(bytes, at, Math.Min(PieceLength, bytes.Length - at)));
+        return Write("\"");
+    }
+
     private bool TryWriteText(string text)
     {
         // UTF-8 cannot hold half of a surrogate pair.
-        if (text.AsSpan().ContainsAnyExceptInRange(' ', '~') || text.AsSpan().ContainsAny('"', '\\'))
-            return Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text && Write(JsonConvert.ToString(text));
-        _json.Append('"').Append(text).Append('"');
+        for (ReadOnlySpan<char> rest = text; rest.IndexOfAnyInRange('\ud800', '\udfff') is >= 0 and int at; rest = rest[(at + 2)..])
+            if (at + 1 == rest.Length || !char.IsSurrogatePair(rest[at], rest[at + 1])) return false;
+        json.WriteText(text);
         return true;
     }
 
@@ -136,13 +141,16 @@ internal sealed class PlainWriter(PlainTypes types)
     private bool WriteTime(string time)
     {
         int zone = "2000-01-01T00:00:00.0000000".Length;
-        _json.Append('"').Append(time.AsSpan(0, zone).TrimEnd('0').TrimEnd('.')).Append(time.AsSpan(zone)).Append('"');
+        json.Write('"');
+        json.Write(time.AsSpan(0, zone).TrimEnd('0').TrimEnd('.'));
+        json.Write(time.AsSpan(zone));
+        json.Write('"');
         return true;
     }
 
-    private bool Write(string json)
+    private bool Write(string text)
     {
-        _json.Append(json);
+        json.Write(text);
         return true;
     }
 }

@@ -12,6 +12,7 @@ internal sealed class ReadReferences : IReferenceResolver
     private static readonly byte[] Again = Encoding.ASCII.GetBytes(WrittenReferences.Again);
     private readonly Dictionary<string, object> _objects = new(StringComparer.Ordinal);
     private readonly ReadOnlyMemory<byte> _json;
+    private readonly LongTexts? _texts;
     private readonly bool _hasLocalExtremes;
     private Dictionary<string, int>? _unread;
 
@@ -20,6 +21,7 @@ internal sealed class ReadReferences : IReferenceResolver
     /// <param name="serializer">A serializer for this record alone.</param>
     public ReadReferences(ReadOnlyMemory<byte> json, JsonSerializer serializer)
     {
+        _texts = LongTexts.TakeFrom(ref json);
         _json = json.Span.IndexOf(Again) < 0 ? json : WithoutRepetitions(json.Span);
         _hasLocalExtremes = StateJsonReader.HasLocalExtremes(json.Span);
         Serializer = serializer;
@@ -36,8 +38,10 @@ internal sealed class ReadReferences : IReferenceResolver
     private static ReadOnlySpan<byte> Definition => "{\"$id\":\""u8;
 
     /// <summary>Opens the record, or the object at an offset.</summary>
-    public StateJsonReader Open(int offset = 0) =>
-        new(new StreamReader(BinaryData.FromBytes(_json[offset..]).ToStream(), Encoding.UTF8)) { ChecksDates = _hasLocalExtremes };
+    public StateJsonReader Open(int offset = 0) => new(new StreamReader(BinaryData.FromBytes(_json[offset..]).ToStream(), Encoding.UTF8))
+    {
+        ChecksDates = _hasLocalExtremes, Texts = _texts,
+    };
 
     /// <inheritdoc/>
     public void AddReference(object context, string reference, object value) => _objects.TryAdd(reference, value);

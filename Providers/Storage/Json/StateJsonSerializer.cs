@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.Serialization;
 using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
@@ -52,21 +51,30 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
 
     /// <inheritdoc/>
     /// <exception cref="StateRefusedException">The state cannot be written, or would be read back differently.</exception>
-    public BinaryData Serialize<T>(T? input) => TryWritePlain(input) ?? WriteAndCheck(input);
+    public BinaryData Serialize<T>(T? input) => Serialize(input, long.MaxValue);
+
+    /// <summary>Converts a state, and uses no memory for JSON beyond a limit.</summary>
+    /// <exception cref="StateTooLargeException">The JSON has more bytes.</exception>
+    public BinaryData Serialize<T>(T? input, long mostBytes) => TryWritePlain(input, mostBytes) ?? WriteAndCheck(input, mostBytes);
 
     /// <summary>Writes a state that needs no check; returns null for any other.</summary>
-    internal BinaryData? TryWritePlain<T>(T? input) => new PlainWriter(_plain).TryWrite(input, typeof(T));
+    internal BinaryData? TryWritePlain<T>(T? input, long mostBytes = long.MaxValue)
+    {
+        using JsonOutput json = new(mostBytes);
+        return new PlainWriter(_plain, json).TryWrite(input, typeof(T));
+    }
 
     /// <summary>Writes any state, reads it back, and compares the two.</summary>
     /// <exception cref="StateRefusedException">They differ.</exception>
-    internal BinaryData WriteAndCheck<T>(T? input)
+    internal BinaryData WriteAndCheck<T>(T? input, long mostBytes = long.MaxValue)
     {
-        BinaryData json = Write(input, typeof(T));
+        using JsonOutput output = new(mostBytes);
+        (BinaryData json, HashSet<string>? texts) = Write(input, typeof(T), output);
         StateComparison comparison = new(_model);
-        if (Check(input, json, _reading, comparison) is not { } problem) return json;
+        if (Check(input, json, texts, _reading, comparison) is not { } problem) return json;
 
         // [OnDeserialized] may change a value on purpose, as in a migration. The record is right if the value was equal before.
-        if (comparison.MetCallback && Check(input, json, _readingWithoutCallbacks, new(_model)) is null) return json;
+        if (comparison.MetCallback && Check(input, json, texts, _readingWithoutCallbacks, new(_model)) is null) return json;
         throw new StateRefusedException(problem);
     }
 
@@ -102,10 +110,12 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     }
 
     /// <returns>Null if the JSON is read as the state; otherwise the member and the reason.</returns>
-    private string? Check<T>(T? state, BinaryData json, JsonSerializerSettings settings, StateComparison comparison)
+    private string? Check<T>(
+        T? state, BinaryData json, HashSet<string>? texts, JsonSerializerSettings settings, StateComparison comparison)
     {
         ReadReferences references = Prepare(json, settings, new(_names, _aliases, _model, json.ToMemory(), typeof(T)));
         using StateJsonReader reader = references.Open();
+        reader.Known = texts;
         try
         {
             Difference? difference = comparison.Compare(state, references.Serializer.Deserialize<T>(reader));
@@ -129,7 +139,7 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     private static bool IsBinary(ReadOnlySpan<byte> content) =>
         content is [var header, .., var last] && (header & 7) == 0 && (header >> 5 != 1 || last == 0xE0);
 
-    private BinaryData Write(object? state, Type type)
+    private (BinaryData Json, HashSet<string>? Texts) Write(object? state, Type type, JsonOutput output)
     {
         JsonSerializer serializer = JsonSerializer.Create(_writing);
         WrittenTypes types = new(_names, _aliases, _model);
@@ -137,20 +147,21 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
 #pragma warning disable SYSLIB0050 // Json.NET passes nothing else to the callbacks of a contract.
         serializer.Context = new StreamingContext(default, serializer.ReferenceResolver);
 #pragma warning restore SYSLIB0050
-        using StringWriter text = new(CultureInfo.InvariantCulture);
-        using StateJsonWriter writer = new(text);
+        using StateJsonWriter writer = new(output) { AutoCompleteOnClose = false, CloseOutput = false };
         try
         {
             ValueWriter.Write(writer, state, type, serializer);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is not (OutOfMemoryException or StateTooLargeException))
         {
             // After a getter has failed, the path still ends with the member before it. Json.NET's message names the right one.
             string path = e is JsonSerializationException && writer.WriteState == WriteState.Object ? "" : MembersOf(writer.Path);
             throw new StateRefusedException($"{NameOf(type, path)} cannot be converted to JSON. {CauseOf(e)}");
         }
 
-        return new BinaryData(types.AddAliases(text.ToString()));
+        if (!output.TryFinish()) return Write(state, type, output);
+        types.AddAliases(output);
+        return (new BinaryData(output.Bytes), writer.Texts);
     }
 
     private static string NameOf(Type state) => state.Name.Split('`')[0];
@@ -173,6 +184,11 @@ internal sealed class StateRefusedException(string message) : JsonSerializationE
 /// <summary>Stops at a depth that <see cref="StateJsonReader"/> still accepts.</summary>
 internal sealed class StateJsonWriter(TextWriter text) : JsonTextWriter(text)
 {
+    private readonly JsonOutput? _output = text as JsonOutput;
+
+    /// <summary>The longer strings of a large state, for <see cref="StateJsonReader.Known"/>; otherwise null.</summary>
+    public HashSet<string>? Texts { get; } = text is JsonOutput { IsCounted: true } ? [] : null;
+
     /// <inheritdoc/>
     public override void WriteStartObject()
     {
@@ -185,6 +201,21 @@ internal sealed class StateJsonWriter(TextWriter text) : JsonTextWriter(text)
     {
         RequireDepth();
         base.WriteStartArray();
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>Json.NET copies a text that needs escapes.</remarks>
+    public override void WriteValue(string? value)
+    {
+        if (_output is null || value is not { Length: >= StateJsonReader.LeastKnownLength })
+        {
+            base.WriteValue(value);
+            return;
+        }
+
+        Texts?.Add(value);
+        WriteRawValue("");
+        _output.WriteText(value);
     }
 
     private void RequireDepth()

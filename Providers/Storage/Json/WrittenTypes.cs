@@ -1,3 +1,4 @@
+using System.Text;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 
@@ -32,22 +33,21 @@ internal sealed class WrittenTypes(StateTypeNames names, TypeAliases aliases, St
     public Type BindToType(string? assemblyName, string typeName) => names.BindToType(assemblyName, typeName);
 
     /// <summary>Lists the aliases in the record's first object that can take a further member. A collection cannot.</summary>
-    public string AddAliases(string json)
+    public void AddAliases(JsonOutput json)
     {
         Dictionary<string, string>? table = null;
         foreach (Type type in _types)
             foreach ((string name, string alias) in aliases.Within(type)) (table ??= [])[name] = alias;
-        if (table is null) return json;
+        if (table is null) return;
         foreach (Type type in _types.Where(SkipsUnknownMembers))
         {
             // Within a text, quotes are escaped.
-            string metadata = $"\"$type\":{JsonConvert.ToString(names.Format(type))}";
-            if (json.IndexOf(metadata, StringComparison.Ordinal) is not (>= 0 and int at)) continue;
+            byte[] metadata = Encoding.UTF8.GetBytes($"\"$type\":{JsonConvert.ToString(names.Format(type))}");
+            if (json.Bytes.Span.IndexOf(metadata) is not (>= 0 and int at)) continue;
             IEnumerable<string> entries = table.Select(static one => $"{JsonConvert.ToString(one.Key)}:{JsonConvert.ToString(one.Value)}");
-            return json.Insert(at + metadata.Length, $",\"{TypeAliases.Member}\":{{{string.Join(',', entries)}}}");
+            json.Insert(at + metadata.Length, Encoding.UTF8.GetBytes($",\"{TypeAliases.Member}\":{{{string.Join(',', entries)}}}"));
+            return;
         }
-
-        return json;
     }
 
     private bool SkipsUnknownMembers(Type type) => !model.HasConverter(type) && model.ResolveContract(type)

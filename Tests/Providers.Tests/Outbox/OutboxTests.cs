@@ -242,6 +242,10 @@ public sealed class OutboxTests(MailCluster cluster)
         await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
         Assert.Equal(ClerkError.ValueTooLarge, Assert.Throws<QuorleansStorageException>(
             () => grain.Second.AddToOutbox(grain.Stream<byte[]>("large"), new byte[512 << 10])).Error);
+        (byte[] huge, long before) = (new byte[100 << 20], GC.GetAllocatedBytesForCurrentThread());
+        Assert.Equal(ClerkError.ValueTooLarge, Assert.Throws<QuorleansStorageException>(
+            () => grain.Second.AddToOutbox(grain.Stream<byte[]>("large"), huge)).Error);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, huge.Length / 4);
         Assert.Empty(await cluster.StoredAsync(_name));
     });
 
