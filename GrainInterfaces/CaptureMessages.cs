@@ -30,4 +30,15 @@ public sealed record CaptureReply([property: Id(0)] long Ticket, [property: Id(1
 /// <param name="IsEnd">Whether the shard has no more.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.CapturePage")]
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CapturePage([property: Id(0)] byte[]? Items, [property: Id(1)] bool IsEnd);
+public sealed record CapturePage([property: Id(0)] byte[]? Items, [property: Id(1)] bool IsEnd)
+{
+    /// <summary>The reason why a node that knows the capture has no items; otherwise null.</summary>
+    [Id(2)] internal CaptureDamage? Damage { get; init; }
+}
+
+/// <summary>A damaged file that a read of a capture has met.</summary>
+/// <param name="Text">The description.</param>
+/// <param name="IsLost">Whether no replica has a good copy.</param>
+/// <param name="IsRepairing">Whether a new capture would meet it, too, because the replica still leads and is not repaired yet.</param>
+[GenerateSerializer, Immutable, Alias("Quorleans.CaptureDamage")]
+internal sealed record CaptureDamage(string Text, bool IsLost, bool IsRepairing);

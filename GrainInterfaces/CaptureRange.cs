@@ -44,4 +44,7 @@ public sealed record CaptureRangePage([property: Id(0)] byte[]? Items, [property
 {
     /// <summary>The first key that a count has left out; null if it is complete.</summary>
     [Id(3)] internal byte[]? Next { get; init; }
+
+    /// <inheritdoc cref="CapturePage.Damage"/>
+    [Id(4)] internal CaptureDamage? Damage { get; init; }
 }

@@ -93,15 +93,20 @@ internal sealed class BackupCommand : ClusterCommand
     private async Task SaveAsync(ParseResult parsed, ICluster cluster, string path, CancellationToken cancellationToken)
     {
         BackupSummary? summary = null;
-        await CommandFiles.WriteAsync(Context, path, parsed.GetValue(_overwrite), async target =>
+        await CommandFiles.WriteAsync(
+            Context, path, parsed.GetValue(_overwrite),
+            async target => summary = await StoreBackup.RepeatAsync(path == "-" ? null : target, () => WriteAsync(target)),
+            $", or write --folder {path}");
+        WriteSummary(Output, summary!, Json(parsed), path == "-", "saved");
+
+        async Task<BackupSummary> WriteAsync(Stream target)
         {
             await using IStoreReader store = await cluster.CaptureAsync(TimeSpan.FromSeconds(30), cancellationToken);
             using ProgressLine progress = new(Output, Context.Time, "saved");
             long all = store.Shards.Sum(static shard => shard.Bytes);
-            summary = await StoreBackup.WriteAsync(
+            return await StoreBackup.WriteAsync(
                 store.Shards, store.ReadAsync, target, saved => progress.Report(saved.Keys, saved.Bytes, all), cancellationToken);
-        }, $", or write --folder {path}");
-        WriteSummary(Output, summary!, Json(parsed), path == "-", "saved");
+        }
     }
 
     /// <summary>Prints the summary of a backup or restore.</summary>

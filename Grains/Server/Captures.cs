@@ -1,5 +1,6 @@
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
+using Quorleans.KeyValue.Runs;
 using Quorleans.KeyValue.Store;
 using Quorleans.Raft.Node;
 using Table = Quorleans.KeyValue.Store.CaptureTable<System.Threading.Tasks.TaskCompletionSource>;
@@ -82,7 +83,7 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
     /// <param name="ticket">The ticket of the capture.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="after">The last key that was read.</param>
-    public Task<CapturePage> ReadAsync(long ticket, int shard, byte[] after) => ReadAsync(ticket, new CapturePage(null, false), kept =>
+    public Task<CapturePage> ReadAsync(long ticket, int shard, byte[] after) => ReadAsync(ticket, NoPage, kept =>
     {
         byte[] items = kept.Read(shard, after, PageBytes, out bool isEnd);
         return new CapturePage(items, isEnd);
@@ -90,7 +91,7 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
 
     /// <summary>Reads a range of captured keys over several shards, or counts them.</summary>
     /// <param name="request">The range.</param>
-    public Task<CaptureRangePage> ReadAsync(CaptureRange request) => ReadAsync(request.Ticket, new CaptureRangePage(null, 0, false), kept =>
+    public Task<CaptureRangePage> ReadAsync(CaptureRange request) => ReadAsync(request.Ticket, NoRangePage, kept =>
     {
         KeyRange range = new(request.From, request.To);
         if (request.Content == CaptureContent.Count)
@@ -145,12 +146,28 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
         lock (_lock) return _table.WaitersOf(group)?.Task;
     }
 
+    private static CapturePage NoPage(CaptureDamage? damage) => new(null, false) { Damage = damage };
+
+    private static CaptureRangePage NoRangePage(CaptureDamage? damage) => new(null, 0, false) { Damage = damage };
+
     // A read that may wait for the disk gets a thread of its own, because the pool belongs to the application.
-    private Task<T> ReadAsync<T>(long ticket, T gone, Func<ItemCapture, T> read)
+    private async Task<T> ReadAsync<T>(long ticket, Func<CaptureDamage?, T> none, Func<ItemCapture, T> read)
     {
-        if (UseCapture(ticket) is not (_, var kept)) return Task.FromResult(gone);
+        if (UseCapture(ticket) is not var (group, kept)) return none(null);
         TaskCreationOptions options = kept.IsPartial ? TaskCreationOptions.LongRunning : TaskCreationOptions.None;
-        return Task.Factory.StartNew(() => read(kept), CancellationToken.None, options, TaskScheduler.Default);
+        try
+        {
+            return await Task.Factory.StartNew(() => read(kept), CancellationToken.None, options, TaskScheduler.Default)
+                .ConfigureAwait(false);
+        }
+        catch (RunDamagedException e)
+        {
+            if (e.Run?.Loss is { } loss) return none(new CaptureDamage(LossRefusal.Prefix + loss, IsLost: true, IsRepairing: false));
+
+            // The read has reported the damage to the replica.
+            ReplicaState? state = replicas.Raft is { } raft ? await raft.GetStateAsync(group).ConfigureAwait(false) : null;
+            return none(new CaptureDamage(e.Message, IsLost: false, IsRepairing: state is { IsLeader: true, Damage: not null }));
+        }
     }
 
     private (string Group, ItemCapture Items)? UseCapture(long ticket)

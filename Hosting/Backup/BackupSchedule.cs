@@ -40,11 +40,11 @@ internal sealed partial class BackupSchedule
         (_store, _options, Node, _time, _logger) = (store.ForSystemKeys(), options, node, time, logger);
         (_key, _folder) = (Encoding.ASCII.GetBytes($"$backup/{id}"), new BackupFolder(options.Folder!, $"-{id}"));
         _overdue = new RepeatedProblem(leastGap: TimeSpan.Zero, time);
-        Save = async (target, cancellationToken) =>
+        Save = (target, cancellationToken) => StoreBackup.RepeatAsync(target, async () =>
         {
             await using StoreCapture capture = await store.CaptureAsync(cancellationToken);
             return await StoreBackup.WriteAsync(capture.Shards, capture.ReadAsync, target, progress: null, cancellationToken);
-        };
+        });
     }
 
     /// <summary>This node.</summary>

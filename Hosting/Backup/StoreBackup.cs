@@ -1,3 +1,4 @@
+using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Hosting;
@@ -5,6 +6,27 @@ namespace Quorleans.Hosting;
 /// <summary>Writes a capture of the store as a backup, for the CLI and for <see cref="BackupSchedule"/>.</summary>
 internal static class StoreBackup
 {
+    private const int MostAttempts = 5;
+
+    /// <summary>Begins a backup again while it meets damage that another replica can make up for.</summary>
+    /// <param name="file">The new file that the backup goes to; null for any other target, which gets one attempt.</param>
+    /// <param name="save">Captures the store, and writes it to the target.</param>
+    public static async Task<BackupSummary> RepeatAsync(Stream? file, Func<Task<BackupSummary>> save)
+    {
+        for (int attempts = 1; ; attempts++)
+        {
+            try
+            {
+                return await save();
+            }
+            catch (Exception e) when (file is { CanSeek: true } && attempts < MostAttempts
+                && e.GetBaseException() is CaptureDamagedException { IsLost: false })
+            {
+                file.SetLength(0);
+            }
+        }
+    }
+
     /// <summary>Writes all shards. Only one block is in memory.</summary>
     /// <param name="shards">The capture's shards.</param>
     /// <param name="read">Reads one of them.</param>

@@ -32,15 +32,11 @@ public sealed class AcceptLossTests
         await cluster.SucceedAsync($"backup {backup}");
         await cluster.SucceedAsync("put other new");
 
-        // Other keys push it out of the caches, and a merge may have copied it before the damage. A scan does not cache it.
-        int fillers = 0;
-        await Eventually.Holds("the state is lost", async () =>
-        {
-            await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => clerk.PutAsync($"filler{fillers++}", new string('x', 20_000), Cancel)));
-            foreach (string run in Directory.GetFiles(cluster.Folder, "run-g1-*", SearchOption.AllDirectories)) Damage(run, value);
-            Exception? failure = await Record.ExceptionAsync(async () => await clerk.ScanAsync(new ScanRequest { Prefix = Key }, Cancel));
-            return failure is ClerkException { Error: ClerkError.DataLost };
-        }, Expected.Of<FileNotFoundException>);
+        await EvictAsync(cluster, clerk, value, "", static async clerk =>
+            await Record.ExceptionAsync(async () => await clerk.ScanAsync(new ScanRequest { Prefix = Key }, Cancel))
+                is ClerkException { Error: ClerkError.DataLost });
+        string refusal = (await cluster.RunAsync($"backup {backup} --overwrite")).Text;
+        Assert.Matches("Data is lost: The file .* is damaged .* accept-loss g1", refusal);
         Assert.Contains("(grain cart/ann)", (await cluster.RunAsync("doctor")).Text, StringComparison.Ordinal);
         if (replicas > 1) Assert.Contains("With --rebuild", (await cluster.RunAsync("accept-loss g1")).Text, StringComparison.Ordinal);
 
@@ -52,9 +48,53 @@ public sealed class AcceptLossTests
     }
 
     [Fact]
+    public async Task Backup_ThatMeetsDamageOfTheLeader_BeginsAgain_AndIsComplete()
+    {
+        await using GatewayCluster cluster = new() { Change = options => options with { Replicas = 2, MemoryBudgetBytes = 16 << 20 } };
+        await cluster.StartAsync(Hosts.Embedded, Cancel);
+        await cluster.SucceedAsync("put other old");
+        await using ICluster connection = await cluster.ConnectAsync(cluster.Connected!, Cancel);
+        IClerk clerk = connection.Clerk.ForSystemKeys();
+        byte[] value = new byte[10_000];
+        new Random(1).NextBytes(value);
+        await clerk.PutAsync(Key, value, Cancel);
+        string path = Path.Combine(cluster.Folder, "monday.qbackup");
+        await EvictAsync(cluster, clerk, value, "n1", async _ =>
+        {
+            await cluster.RunAsync("transfer-leader g1 n1");
+            int attempts = 0;
+            await using FileStream file = File.Create(path);
+            await StoreBackup.RepeatAsync(file, async () =>
+            {
+                attempts++;
+                await using IStoreReader store = await connection.CaptureAsync(Eventually.Timeout, Cancel);
+                return await StoreBackup.WriteAsync(store.Shards, store.ReadAsync, file, progress: null, Cancel);
+            });
+            return attempts > 1;
+        });
+        await using FileStream saved = File.OpenRead(path);
+        Assert.Equal(value, (await new Backup.BackupReader(saved, path).ReadAsync(Cancel)
+            .SingleAsync(static item => item.Key.Span.SequenceEqual(Key), Cancel)).Value.ToArray());
+    }
+
+    [Fact]
     public void Range_NamesItsGrains() => Assert.Equal(
         "shard 7, keys from '$grains/{shop/cart/an' to below 'b\\x00' (its grains from cart/an… to the last)",
         LostKeysText.Of(new LostKeys(7, "$grains/{shop/cart/an"u8.ToArray(), "b\0"u8.ToArray())));
+
+    // Other keys push the value out of the caches, and a merge may have copied it before the damage. A scan does not cache it.
+    private static Task<TimeSpan> EvictAsync(
+        GatewayCluster cluster, IClerk clerk, byte[] value, string node, Func<IClerk, Task<bool>> isMet)
+    {
+        int fillers = 0;
+        return Eventually.Holds("a read meets the damage", async () =>
+        {
+            await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => clerk.PutAsync($"filler{fillers++}", new string('x', 20_000), Cancel)));
+            foreach (string run in Directory.GetFiles(Path.Combine(cluster.Folder, "data", node), "run-g1-*", SearchOption.AllDirectories))
+                Damage(run, value);
+            return await isMet(clerk);
+        }, Expected.Of<FileNotFoundException>);
+    }
 
     private static void Damage(string path, byte[] value)
     {

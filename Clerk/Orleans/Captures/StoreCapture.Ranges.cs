@@ -125,7 +125,8 @@ public sealed partial class StoreCapture
     {
         CaptureRange request = new(part.Ticket, [.. part.Shards.Select(static shard => shard.Shard)], range.From.ToArray(), range.To.ToArray(), content, isReverse);
         request = request with { CountsInPages = true };
-        CaptureRangePage page = await AskAsync(part, replica => replica.ReadCaptureRange(request), cancellationToken).ConfigureAwait(false);
+        CaptureRangePage page = await ReadPageAsync(
+            part, replica => replica.ReadCaptureRange(request), static page => page.Damage, cancellationToken).ConfigureAwait(false);
         return page.Items is not null ? page : throw Dropped(part);
     }
 

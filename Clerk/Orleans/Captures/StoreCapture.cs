@@ -18,6 +18,7 @@ namespace Quorleans.Clerk;
 public sealed partial class StoreCapture : IAsyncDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10), AnswerTimeout = TimeSpan.FromSeconds(1), Pause = TimeSpan.FromMilliseconds(100), RenewEvery = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(500);
     private readonly HedgedCalls _calls;
     private readonly IReadOnlyList<Part> _parts;
     private readonly TimeProvider _time;
@@ -92,7 +93,9 @@ public sealed partial class StoreCapture : IAsyncDisposable
         Part part = _parts.First(part => part.Shards.Any(report => report.Shard == shard));
         while (true)
         {
-            CapturePage page = await AskAsync(part, replica => replica.ReadCapture(part.Ticket, shard, after), cancellationToken).ConfigureAwait(false);
+            CapturePage page = await ReadPageAsync(
+                part, replica => replica.ReadCapture(part.Ticket, shard, after), static page => page.Damage, cancellationToken)
+                .ConfigureAwait(false);
             if (page.Items is not { } items) throw Dropped(part);
             for (int at = 0; at < items.Length;)
             {
@@ -107,6 +110,19 @@ public sealed partial class StoreCapture : IAsyncDisposable
 
     /// <summary>Lets the nodes drop what they hold.</summary>
     public ValueTask DisposeAsync() => new(DropAsync(_calls, _parts));
+
+    // After damage, it waits until a new capture can succeed, or the keys are known to be lost.
+    private async Task<T> ReadPageAsync<T>(
+        Part part, Func<IRaftReplicaGrain, Task<T>> read, Func<T, CaptureDamage?> damageOf, CancellationToken cancellationToken)
+    {
+        for (long start = _time.GetTimestamp(); ;)
+        {
+            T page = await AskAsync(part, read, cancellationToken).ConfigureAwait(false);
+            if (damageOf(page) is not { } damage) return page;
+            if (!damage.IsRepairing || _time.GetElapsedTime(start) >= ReadTimeout) throw new CaptureDamagedException(part.Node, damage);
+            await Task.Delay(RepairPause, _time, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     // A broken connection does not end the capture, but a restart of the node does.
     private async Task<T> AskAsync<T>(Part part, Func<IRaftReplicaGrain, Task<T>> question, CancellationToken cancellationToken)
