@@ -2,10 +2,9 @@ using System.CommandLine;
 using System.Text.Json;
 using Quorleans.Clerk;
 using Quorleans.Client.Backup;
+using Quorleans.Client.Loss;
+using Quorleans.Client.States;
 using Quorleans.GrainInterfaces;
-using Quorleans.Hosting;
-using Quorleans.KeyValue;
-using Quorleans.Providers.Indexes;
 
 namespace Quorleans.Client.Commands;
 
@@ -13,6 +12,7 @@ namespace Quorleans.Client.Commands;
 internal sealed class AcceptLossCommand : ClusterCommand
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200), CallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PrepareTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Argument<string> _group = MembershipCommand.Group();
 
@@ -28,7 +28,8 @@ internal sealed class AcceptLossCommand : ClusterCommand
 
     public AcceptLossCommand(ClientContext context)
         : base(context, "accept-loss", "Drop the keys that are damaged on all replicas, or take them from a backup.",
-            "doctor lists their ranges. The group pauses while it writes their shards again.",
+            "doctor lists their ranges. The group pauses while it writes their shards again. The command then repairs grain states, "
+            + "indexes and queues, and lists their losses. It remembers the ranges until it has run with --from.",
             "accept-loss g1", "accept-loss g1 --from monday.qbackup")
     {
         Add(_group);
@@ -53,36 +54,39 @@ internal sealed class AcceptLossCommand : ClusterCommand
                 backup.Position = 0;
             }
 
-            (string keeper, MemberStatus[] others) = await ChooseKeeperAsync(parsed, cluster, group, cancellationToken);
+            (string keeper, MemberStatus[] others, LostKeys[] known) = await ChooseKeeperAsync(parsed, cluster, group, cancellationToken);
             MembershipOptions options = new() { Progress = new MembershipCommand.Reporter(Output, Json(parsed), Context.Time).Report };
             foreach (MemberStatus other in others) await cluster.Members.RemoveReplicaAsync(group, other.Node, options, cancellationToken);
-            LostKeys[] lost = await DropAsync(cluster, group, keeper, cancellationToken);
-            if (lost.Length == 0) Say(parsed, $"{group} has no lost keys");
-            foreach (LostKeys range in lost) Say(parsed, $"accepted the loss in {LostKeysText.Of(range)}");
-            foreach (MemberStatus other in others) await cluster.Members.AddReplicaAsync(group, other.Node, options, cancellationToken);
+            LossRepair repair = new(new GrainStore(cluster), group, text => Say(parsed, text));
+            using (CancellationTokenSource timeout = new(PrepareTimeout, Context.Time))
+            {
+                if (known.Length > 0) await repair.TryPrepareAsync(known, timeout.Token);
+            }
 
-            // The indexes may have lost entries, or name lost states.
-            IClerk clerk = cluster.Clerk.ForSystemKeys();
-            KeyRange reserved = KeyRange.OfPrefix("$"u8);
-            bool affectsIndexes = lost.Any(range => !reserved.Intersect(new KeyRange(range.From, range.To)).IsEmpty);
-            if (affectsIndexes) await CatalogStore.BeginRestoreAsync(clerk, cancellationToken);
-            if (backup is not null) await RestoreAsync(parsed, cluster, new BackupReader(backup, path!), lost, cancellationToken);
-            if (affectsIndexes) await CatalogStore.EndRestoreAsync(clerk, cancellationToken);
+            // Grains and queues wait for the repair, so it precedes the copies. A group must get those even if the repair fails.
+            LostKeys[] lost = await DropAsync(cluster, group, keeper, cancellationToken);
+            Task<bool> hasLoss = repair.RunAsync(lost, backup is null ? null : new BackupReader(backup, path!), cancellationToken);
+            await ((Task)hasLoss).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (MemberStatus other in others) await cluster.Members.AddReplicaAsync(group, other.Node, options, cancellationToken);
+            if (await hasLoss) return ExitCode.Ok;
+            if (backup is not null)
+                throw new ClientException($"{group} has no lost keys, so nothing was restored") { ExitCode = ExitCode.NotMet };
+            Say(parsed, $"{group} has no lost keys");
             return ExitCode.Ok;
         });
 
-    /// <returns>The node whose replica stays, and the members to remove.</returns>
-    private async Task<(string, MemberStatus[])> ChooseKeeperAsync(
+    /// <returns>The node whose replica stays, the members to remove, and the lost ranges.</returns>
+    private async Task<(string, MemberStatus[], LostKeys[])> ChooseKeeperAsync(
         ParseResult parsed, ICluster cluster, string group, CancellationToken cancellationToken)
     {
         ReplicaStatus leader = await cluster.Members.GetMembersAsync(group, cancellationToken);
         ReplicaStatus? keeper = (await cluster.GetReplicasAsync(cancellationToken)).Select(static replica => replica.Status)
             .Where(status => status is { Lost.Length: > 0 } && status.Group == group && leader.Voters.Contains(status.Node))
             .MaxBy(static status => (status!.AppliedIndex, status.IsLeader));
-        if (keeper is null) return (leader.Node, []);
+        if (keeper is null) return (leader.Node, [], []);
         MemberStatus[] others = [.. leader.Members.Where(member => member.Node != keeper.Node)];
         return others.Length == 0 || parsed.GetValue(_rebuild)
-            ? (keeper.Node, others)
+            ? (keeper.Node, others, keeper.Lost!)
             : throw new ClientException($"{group} has several replicas. With --rebuild, the command keeps only that on {keeper.Node}, "
                 + "and builds the others again from it. Copy their data directories first");
     }
@@ -96,29 +100,6 @@ internal sealed class AcceptLossCommand : ClusterCommand
             if (JsonSerializer.Deserialize<LostKeys[]>(reply.Json, JsonSerializerOptions.Web) is { } lost) return lost;
             await Task.Delay(Pause, Context.Time, cancellationToken);
         }
-    }
-
-    private async Task RestoreAsync(
-        ParseResult parsed, ICluster cluster, BackupReader backup, LostKeys[] lost, CancellationToken cancellationToken)
-    {
-        ShardFunction shards = cluster.Clerk.Shards;
-        ILookup<int, KeyRange> ranges = lost.ToLookup(static range => range.Shard, static range => new KeyRange(range.From, range.To));
-        IClerk clerk = cluster.Clerk.ForSystemKeys();
-        StoreFiller store = new(clerk, "Repeat the command to continue") { Replaces = false };
-        TimesToLive times = new();
-        await store.FillAsync(async () =>
-        {
-            await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in backup.ReadAsync(cancellationToken))
-            {
-                if (times.TryTake(key.Span, value.Span)) continue;
-                long? lifeMs = times.Take(key.Span);
-                if (!BackupContent.Includes(key.Span) || !ranges[shards.Of(key.Span).Value].Any(range => range.Contains(key.Span)))
-                    continue;
-                if ((await clerk.GetAsync(key, cancellationToken)).Version != 0) continue;
-                Say(parsed, $"restoring {TextEscaper.Quote(key.Span)}");
-                await store.AddAsync(key, value, lifeMs, cancellationToken);
-            }
-        });
     }
 
     private void Say(ParseResult parsed, string text)

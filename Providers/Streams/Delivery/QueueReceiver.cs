@@ -327,6 +327,6 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private static partial void LogSetAside(ILogger logger, int count, StreamId stream, string provider, string subscriber, string error);
 
     [LoggerMessage(354, LogLevel.Warning, "Queue {Queue} of the stream provider '{Provider}' waits for the end of a restore. If that was "
-        + "interrupted, repeat 'quorleans restore' with --overwrite.")]
+        + "interrupted, repeat 'quorleans restore' with --overwrite, or 'quorleans accept-loss'.")]
     private static partial void LogRestoring(ILogger logger, int queue, string provider);
 }
