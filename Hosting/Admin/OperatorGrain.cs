@@ -90,7 +90,7 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
         using (ExecutionContext.SuppressFlow()) work = Task.Run(action);
         try
         {
-            return new OperatorReply(JsonSerializer.Serialize(await work, JsonSerializerOptions.Web), null);
+            return new OperatorReply(JsonSerializer.Serialize(await work, OwnJson.Web), null);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -17,7 +17,7 @@ public static class StatusPage
     /// <summary>The path of the overview.</summary>
     public const string OverviewPath = "/status.json";
 
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
+    private static readonly JsonSerializerOptions Json = new(OwnJson.Web) { Converters = { new JsonStringEnumConverter() } };
     private static readonly Lazy<(byte[] Bytes, string Policy)> Page = new(Load);
 
     /// <summary>Adds the page to a web application.</summary>

@@ -31,7 +31,7 @@ internal static class BackupFormat
 
     public static ReadOnlySpan<byte> Magic => "QBACKUP1"u8;
 
-    public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web);
+    public static readonly JsonSerializerOptions Json = OwnJson.Web;
 }
 
 /// <summary>Writes a backup.</summary>

@@ -11,7 +11,7 @@ namespace Quorleans.Hosting;
 internal static class ClusterFile
 {
     private const string FileName = "cluster.json";
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { WriteIndented = true };
+    private static readonly JsonSerializerOptions Json = new(OwnJson.Web) { WriteIndented = true };
 
     // Files that a node's directory may contain before its log is first opened. An interrupted start leaves the temporary files.
     private static readonly string[] Newborn = [NodeIdentity.FileName, NodeIdentity.FileName + ".tmp", "node.lock", "node.pid", FileName + ".tmp"];

@@ -33,7 +33,7 @@ public static class ClusterConfigurationFile
     private const int DefaultCount = 3;
     private const int MostReplicas = 9;
     private const int MostValueBytes = 16 << 20;
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
+    private static readonly JsonSerializerOptions Json = new(OwnJson.Web)
     {
         ReadCommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
         NumberHandling = JsonNumberHandling.Strict, AllowDuplicateProperties = false,

@@ -14,7 +14,7 @@ internal static class NodesFile
     public const string FileName = "nodes.json";
 
     private const int Format = 1;
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { WriteIndented = true };
+    private static readonly JsonSerializerOptions Json = new(OwnJson.Web) { WriteIndented = true };
 
     /// <summary>Reads the file.</summary>
     /// <param name="directory">The node's data directory.</param>

@@ -41,7 +41,7 @@ internal static class PeerProtocol
     /// <summary>The maximum size of a request or an answer in bytes. An AppendEntries or a snapshot's chunk has slightly more than 1 MiB.</summary>
     public const int MaximumBytes = 4 << 20;
 
-    public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web);
+    public static readonly JsonSerializerOptions Json = OwnJson.Web;
 }
 
 /// <summary>The reason why a peer refused a request.</summary>

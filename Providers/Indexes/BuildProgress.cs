@@ -13,8 +13,8 @@ internal sealed record BuildProgress(string After, long States, string? Problem 
 
     public static async Task<BuildProgress> ReadAsync(IClerk clerk, string id, CancellationToken cancellationToken) =>
         await clerk.GetStringAsync(IndexKeys.Progress(id), cancellationToken).ConfigureAwait(false) is { } text
-            ? JsonSerializer.Deserialize<BuildProgress>(text)!
+            ? JsonSerializer.Deserialize<BuildProgress>(text, OwnJson.Plain)!
             : Start;
 
-    public string Encode() => JsonSerializer.Serialize(this);
+    public string Encode() => JsonSerializer.Serialize(this, OwnJson.Plain);
 }

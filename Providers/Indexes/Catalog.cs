@@ -65,7 +65,7 @@ internal sealed class Catalog
         if (!found.Found) return Empty;
         try
         {
-            if (JsonSerializer.Deserialize<Stored>(found.Value.Span) is { Format: Format, Indexes: not null } stored)
+            if (JsonSerializer.Deserialize<Stored>(found.Value.Span, OwnJson.Plain) is { Format: Format, Indexes: not null } stored)
                 return new Catalog(found.Version, stored.Indexes, stored.IsRestoring);
         }
         catch (JsonException)
@@ -77,7 +77,7 @@ internal sealed class Catalog
             $"Cannot read the value of key {IndexKeys.Catalog}: it is damaged, or a newer version of Quorleans wrote it.");
     }
 
-    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(new Stored(Format, IsRestoring, Indexes));
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(new Stored(Format, IsRestoring, Indexes), OwnJson.Plain);
 
     public CatalogIndex? Find(IndexDefinition definition) => Indexes.FirstOrDefault(index => index.Definition == definition);
 

@@ -17,8 +17,8 @@ internal sealed record SetAsideRecord(
 {
     /// <summary>Reads a stored description.</summary>
     public static SetAsideRecord Decode(ReadOnlySpan<byte> value) =>
-        JsonSerializer.Deserialize<SetAsideRecord>(value, JsonSerializerOptions.Web)!;
+        JsonSerializer.Deserialize<SetAsideRecord>(value, OwnJson.Web)!;
 
     /// <summary>The description as it is stored.</summary>
-    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, JsonSerializerOptions.Web);
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, OwnJson.Web);
 }

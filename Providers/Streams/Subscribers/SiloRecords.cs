@@ -62,9 +62,9 @@ internal sealed class SiloRecords(IClerk clerk, string provider)
         return isFound;
     }
 
-    private static byte[] Encode(SiloRecord record) => JsonSerializer.SerializeToUtf8Bytes(record, JsonSerializerOptions.Web);
+    private static byte[] Encode(SiloRecord record) => JsonSerializer.SerializeToUtf8Bytes(record, OwnJson.Web);
 
-    private static SiloRecord Decode(ReadOnlySpan<byte> value) => JsonSerializer.Deserialize<SiloRecord>(value, JsonSerializerOptions.Web)!;
+    private static SiloRecord Decode(ReadOnlySpan<byte> value) => JsonSerializer.Deserialize<SiloRecord>(value, OwnJson.Web)!;
 
     private byte[] KeyOf(string host) => [.. _prefix, .. KeyText.Escape(host)];
 
