@@ -27,8 +27,11 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
     private string? _webFolder;
     private int[]? _free;
 
-    // For the silo, the gateway and the peer port.
-    private int[] FreePorts => _free ??= LoopbackPorts.ClaimFree(_ports, 3);
+    /// <summary>For the silo, the gateway and the peer port.</summary>
+    public int[] FreePorts => _free ??= LoopbackPorts.ClaimFree(_ports, 3);
+
+    /// <summary>A data directory that is deleted with the host.</summary>
+    public string Folder => _webFolder ??= Path.Combine(Root.Value, Guid.NewGuid().ToString("n"));
 
     // With UseKestrel, a factory registers no server of its own.
     private bool IsWebTest => isInFactory || registered.Any(IsTestServer);
@@ -55,7 +58,7 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
         }
         else if (IsWebTest)
         {
-            options.DataDirectory = _webFolder ??= Path.Combine(Root.Value, Guid.NewGuid().ToString("n"));
+            options.DataDirectory = Folder;
             if (!options.Sets.Port) options.Port = FreePorts[2];
         }
     }

@@ -64,8 +64,9 @@ public static class QuorleansHostingExtensions
         services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider, OwnGrainTypes>());
         services.AddSingleton(static provider => ApplicationPlan.MakeFolders(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetService<IHostEnvironment>()));
-        services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
         TestClusterFolder.AddTo(services);
+        BuildTimeStore.AddTo(services);
+        services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
         services.AddSingleton<NodeHost>();
         services.AddSingleton<ApplicationSilo>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ApplicationSilo>());
