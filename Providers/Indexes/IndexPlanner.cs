@@ -183,4 +183,7 @@ internal readonly record struct StateChange(WriteId? Write, bool Exists, IReadOn
 {
     /// <summary>The events that are committed with it; null for none.</summary>
     public Mail? Mail { get; init; }
+
+    /// <summary>The length of the serialized state.</summary>
+    public int Bytes { get; init; }
 }

@@ -100,7 +100,6 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             WritePlan plan = await Planner.PlanAsync(state.Key, state.Basis, After, isStrict: false, attempts > 0, cancellationToken)
                 .ConfigureAwait(false);
             if (!isListed) return false;
-            if (isLast) plan = plan with { Steps = [.. plan.Steps, Do.Delete(state.Key.Inbox)] };
             StateFlags flags = plan.Flags | (isLast ? state.Record.Flags & StateFlags.Deleted : StateFlags.MayHaveParts);
             byte[]? record = isLast && !keepsRecord ? null : StateRecord.Encode(state.Key, flags, state.Record.Write, default);
             if (await TryAsync(plan, state.Key, record, cancellationToken).ConfigureAwait(false) is not null && isLast) return true;

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
-using Quorleans.Providers.Outbox;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
@@ -60,7 +59,6 @@ internal sealed partial class MigratingGrainStorage(
             ? (await MirrorAsync<T>(stateName, grainId, isChanged: false, cancellationToken)).State
             : await ReadOwnAsync<T>(stateName, grainId, cancellationToken);
         (grainState.State, grainState.RecordExists, grainState.ETag) = (found.State, found.RecordExists, found.ETag);
-        Mailbox.Find(grainState)?.Reset();
     }
 
     /// <inheritdoc/>

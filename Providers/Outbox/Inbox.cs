@@ -1,98 +1,61 @@
-using Orleans.Core;
-using Orleans.Streams;
 using Quorleans.Clerk;
-using Quorleans.KeyValue;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>Runs the handlers of one state in an activation, and skips the events that the state has handled.</summary>
-/// <remarks>Its methods stay on the grain's scheduler, which the handler and the state need.</remarks>
-internal sealed class Inbox(IClerk clerk, StateKey key, IStorage state, Mailbox mailbox)
+/// <summary>Decides whether a state has handled an event. It has a key for each stream, so their number has no limit.</summary>
+/// <remarks>It keeps the values that it has read or written. The transaction that stores an event's mark compares them.</remarks>
+internal sealed class Inbox(IClerk clerk, StateKey key)
 {
-    // In a reentrant grain, the read after one handler's failure would drop the changes of another handler.
-    private Task _previous = Task.CompletedTask;
-    private volatile InboxMarks? _marks;
-    private volatile InboxChange? _change;
+    private const int MostKeptStreams = 16_384;
+    private readonly Dictionary<(QueueOutbox, StreamId), byte[]> _ranges = [];
 
-    /// <summary>The mark of the running handler, until a write has stored it.</summary>
-    public InboxChange? Change => _change;
+    public IClerk Clerk => clerk;
 
-    /// <summary>Handles an event, unless the state has its effect.</summary>
-    public Task HandleAsync(Subscription subscription, StreamSequenceToken token, Func<Task> handler) =>
-        _previous = HandleAsync(_previous, subscription, new EventPosition(token.SequenceNumber, token.EventIndex), handler);
+    public StateKey Key => key;
 
-    /// <summary>Notes that a write has stored a change.</summary>
-    public void Complete(InboxChange change)
+    /// <summary>The value of <see cref="StateKey.Inbox"/>; empty if there is none.</summary>
+    public byte[] Marks { get; set; } = [];
+
+    /// <summary>The value of <see cref="KeyOf"/>; empty if there is none, or if it was not read.</summary>
+    public byte[] this[Subscription subscription]
     {
-        _marks = change.After;
-        Interlocked.CompareExchange(ref _change, null, change);
+        get => _ranges.GetValueOrDefault((subscription.Queue, subscription.Stream), []);
+        set => _ranges[(subscription.Queue, subscription.Stream)] = value;
     }
 
-    private async Task HandleAsync(Task previous, Subscription subscription, EventPosition position, Func<Task> handler)
+    /// <summary>Plans the change that records an event as handled.</summary>
+    /// <returns>Null if the event is handled.</returns>
+    /// <exception cref="QuorleansStorageException">The store failed.</exception>
+    public async Task<InboxChange?> PlanAsync(Subscription subscription, EventPosition position)
     {
-        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await RecoverAsync();
-        if (await PlanAsync(subscription, position) is not { } change) return;
-        _change = change;
-        try
-        {
-            await handler();
-            if (_change is not null) await state.WriteStateAsync();
-        }
-        catch
-        {
-            // The state in memory may have the event's effect, and no write may store that without the mark.
-            (_change, _marks) = (null, null);
-            mailbox.Invalidate();
-            await RecoverAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            throw;
-        }
-    }
-
-    // Orleans skips a read that has waited for a successful write.
-    private async Task RecoverAsync()
-    {
-        while (mailbox.IsInvalid || state.Etag == StateETag.Invalidated) await state.ReadStateAsync();
-    }
-
-    // Null if the event is handled.
-    private async Task<InboxChange?> PlanAsync(Subscription subscription, EventPosition position)
-    {
+        if (_ranges.Count > MostKeptStreams) _ranges.Clear();
         try
         {
             // Only the store may say that an event is handled, because a restore takes marks back.
-            if (_marks is not { } marks || marks.Has(subscription.Id, position))
-                _marks = marks = InboxMarks.Decode(key, (await clerk.GetAsync(key.Inbox)).Value.Span);
-            if (marks.Has(subscription.Id, position)) return null;
-            InboxMarks kept = marks.IsCrowdedBy(subscription.Id)
-                ? marks.Fold(subscription.Id.Queue, (await subscription.Queue.Log.ReadPositionsAsync(default)).Delivered.Sequence)
-                : marks;
-            return new InboxChange(key.Inbox, marks, kept.With(subscription.Id, position));
+            InboxChange change = new(this, subscription, position);
+            if (this[subscription] is [_, ..] && await change.PlanAsync(isInGrain: true, CancellationToken.None)) return change;
+            await ReadAsync(subscription, CancellationToken.None);
+            return await change.PlanAsync(isInGrain: true, CancellationToken.None) ? change : null;
         }
         catch (ClerkException e)
         {
             throw new QuorleansStorageException(e.Error, OperationOutcome.DidNotHappen, $"Cannot use the inbox of {key}: {e.Message}");
         }
     }
-}
 
-/// <summary>A subscription. Orleans delivers its events in order, so one position covers all that it has handled.</summary>
-internal sealed class Subscription(QueueOutbox queue, StreamId stream, Guid handle)
-{
-    public QueueOutbox Queue => queue;
+    /// <summary>The key of the ranges of a stream.</summary>
+    public byte[] KeyOf(Subscription subscription) => [.. key.Inbox, (byte)'/', .. subscription.StreamHash];
 
-    public MarkId Id { get; } = MarkId.Of(queue.Prefix.Span, [.. handle.ToByteArray(), .. stream.FullKey.Span]);
-}
-
-/// <summary>The replacement of a state's marks.</summary>
-internal sealed record InboxChange(byte[] Key, InboxMarks Before, InboxMarks After)
-{
-    /// <summary>The state's version does not cover the marks: a deleted state has version 0 again.</summary>
-    public TransactionCompare IsCurrent => Before.IsEmpty
-        ? When.Version(Key, CompareOperator.Equal, 0)
-        : When.Value(Key, CompareOperator.Equal, Before.Encode());
-
-    public TransactionStep Put => Do.Put(Key, After.Encode());
+    /// <summary>Reads both keys of a subscription.</summary>
+    /// <returns>Whether a value has changed.</returns>
+    public async Task<bool> ReadAsync(Subscription subscription, CancellationToken cancellationToken)
+    {
+        GetResult[] read = await Task.WhenAll(
+            clerk.GetAsync(key.Inbox, cancellationToken), clerk.GetAsync(KeyOf(subscription), cancellationToken)).ConfigureAwait(false);
+        bool isSame = read[0].Value.Span.SequenceEqual(Marks) && read[1].Value.Span.SequenceEqual(this[subscription]);
+        (Marks, this[subscription]) = (read[0].Value.ToArray(), read[1].Value.ToArray());
+        return !isSame;
+    }
 }

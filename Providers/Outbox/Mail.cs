@@ -1,3 +1,4 @@
+using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
@@ -5,32 +6,67 @@ using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>The events and the change of the inbox that go into the transaction of one write. All keys are in the state's shard.</summary>
-internal sealed class Mail(Mailbox mailbox, OutboxOrder order, OutboxEvent[] events, InboxChange? inbox)
+/// <summary>The events and the change of the inbox that are committed with one write. All keys are in the state's shard.</summary>
+internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder order, OutboxEvent[] events, InboxChange? inbox)
 {
-    private TransactionStep[] _steps = [];
+    // An upper bound of an operation's bytes in a transaction, apart from its key and value.
+    private const int OperationBytes = 32;
+    private TransactionStep[]? _entries;
+    private OutboxHold? _hold;
+
+    /// <summary>Whether the outcome is unknown. Another write could then repeat the events, or lack them.</summary>
+    public bool IsInDoubt { get; set; }
 
     /// <summary>Gives the events their keys.</summary>
     /// <exception cref="ClerkException">The store failed, or too many events of the grain wait.</exception>
     public async Task PrepareAsync(CancellationToken cancellationToken)
     {
-        TransactionStep[][] puts = await Task.WhenAll(events.GroupBy(static one => one.Queue, static one => one.Record).Select(
-            queue => order.PutAsync(queue.Key, [.. QueueOutbox.Encode(queue)], cancellationToken))).ConfigureAwait(false);
-        _steps = [.. puts.SelectMany(static steps => steps)];
+        if (_entries is not null) return;
+        TransactionStep[][] puts = await Task.WhenAll(events
+            .GroupBy(static one => one.Provider.QueueOf(one.Record.Stream), static one => one.Record)
+            .Select(queue => order.PutAsync(queue.Key, [.. QueueOutbox.Encode(queue, limits)], cancellationToken))).ConfigureAwait(false);
+        _entries = [.. puts.SelectMany(static steps => steps)];
     }
 
-    /// <summary>Adds the mail to a write's transaction.</summary>
-    public WritePlan AddTo(WritePlan plan) => inbox is null
-        ? plan with { Steps = [.. plan.Steps, .. _steps] }
-        : plan with { Compares = [.. plan.Compares, inbox.IsCurrent], Steps = [.. plan.Steps, .. _steps, inbox.Put] };
-
-    /// <summary>Notes that the write is durable.</summary>
-    public void Complete()
+    /// <summary>
+    /// Adds the mail to a write's transaction. Events that do not fit are stored ahead, under an <see cref="OutboxHold"/>.
+    /// </summary>
+    /// <param name="plan">The transaction without the record.</param>
+    /// <param name="recordOperations">The comparisons and operations that the record adds.</param>
+    /// <param name="recordBytes">Their bytes.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <exception cref="ClerkException">The events could not be stored ahead.</exception>
+    public async ValueTask<WritePlan> AddToAsync(
+        WritePlan plan, int recordOperations, long recordBytes, CancellationToken cancellationToken)
     {
-        mailbox.Remove(events);
-        if (inbox is not null) mailbox.Inbox.Complete(inbox);
+        if (inbox is not null)
+            plan = plan with { Compares = [.. plan.Compares, .. inbox.Compares], Steps = [.. plan.Steps, .. inbox.Steps] };
+        if (_entries is not [_, ..] entries) return plan;
+        if (_hold is null)
+        {
+            WritePlan whole = plan with { Steps = [.. plan.Steps, .. entries] };
+            long bytes = whole.Compares.Sum(static one => (long)one.Key.Length + one.Value.Length + OperationBytes)
+                + whole.Steps.Sum(static one => (long)one.Key.Length + one.Value.Length + OperationBytes);
+            bool fits = recordOperations + whole.Compares.Length + whole.Steps.Length <= limits.MaxTransactionOperations
+                && recordBytes + bytes <= Math.Min(limits.MaxTransactionBytes, limits.MaxBatchBytes / 2);
+            if (fits) return whole;
+            _hold = OutboxHold.For(clerk, entries);
+            await _hold.StageAsync(entries, limits, cancellationToken).ConfigureAwait(false);
+        }
+
+        return plan with { Compares = [.. plan.Compares, _hold.IsOpen], Steps = [.. plan.Steps, _hold.Commit] };
     }
 
-    /// <summary>Notes that the outcome is unknown. Another write could then repeat the events, or lack them.</summary>
-    public void Abandon() => mailbox.Invalidate();
+    /// <summary>Looks for the cause of a false condition among the mail's own.</summary>
+    /// <returns>Whether it has found one, and the next attempt can succeed.</returns>
+    /// <exception cref="InconsistentStateException">Another activation has handled the event.</exception>
+    /// <exception cref="ClerkException">The store failed, or a queue's reader has given up waiting for this write.</exception>
+    public async Task<bool> RefreshAsync(CancellationToken cancellationToken)
+    {
+        if (_hold is not null) await _hold.CheckAsync(cancellationToken).ConfigureAwait(false);
+        return inbox is not null && await inbox.RefreshAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Removes the events that a failed write has stored ahead. If that fails, too, the queues' readers do it later.</summary>
+    public void Abort() => _hold?.AbortAsync(CancellationToken.None).Ignore();
 }

@@ -1,9 +1,7 @@
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Core;
 using Orleans.Streams;
 using Quorleans.Clerk;
-using Quorleans.Providers.Migration;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams;
 using Quorleans.Providers.Streams.Queues;
@@ -11,130 +9,127 @@ using Quorleans.Providers.Streams.Queues;
 namespace Quorleans.Providers.Outbox;
 
 /// <summary>The unsaved events of a state in an activation. A write stores them, and a read drops them.</summary>
-internal sealed class Mailbox
+internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage, StateKey key)
 {
-    // Together with a state of 1 MiB and the inbox, they fit into one transaction.
-    private const int MostEvents = 500, MostBytes = 512 << 10;
+    /// <summary>The bytes of one event, and of all unsaved ones, at most.</summary>
+    public const int MostEventBytes = 512 << 10, MostBytes = 256 << 20;
 
-    // A grain finds its mailbox by its IPersistentState, and the provider by its IGrainState.
-    private static readonly ConditionalWeakTable<object, Mailbox> All = [];
-    private static volatile bool s_isUsed;
-    private readonly Lock _lock = new();
+    private readonly OutboxOrder _order = OutboxOrder.Of(grain, key);
     private readonly List<OutboxEvent> _events = [];
-    private readonly IServiceProvider _services;
-    private readonly QuorleansGrainStorage _storage;
-    private readonly OutboxOrder _order;
-    private readonly Action _invalidate;
-    private volatile bool _isInvalid;
+    private KeyValueLimits? _limits;
+    private long _bytes;
 
-    private Mailbox(IGrainContext grain, QuorleansGrainStorage storage, string name, IStorage state, Action invalidate)
-    {
-        (_services, _storage, _invalidate) = (grain.ActivationServices, storage, invalidate);
-        Key = storage.KeyOf(grain.GrainId, name);
-        _order = OutboxOrder.Of(grain, Key);
-        Inbox = new Inbox(storage.Clerk, Key, state, this);
-    }
+    /// <summary>The number of unsaved events.</summary>
+    public int Count => _events.Count;
 
-    /// <summary>The state's key.</summary>
-    public StateKey Key { get; }
-
-    /// <summary>The events that the state has handled.</summary>
-    public Inbox Inbox { get; }
-
-    /// <summary>Whether the state refuses writes until it is read again.</summary>
-    public bool IsInvalid => _isInvalid;
-
-    /// <summary>Finds or creates the mailbox of a state.</summary>
-    /// <exception cref="NotSupportedException">Another provider stores the state.</exception>
-    public static Mailbox For<T>(IPersistentState<T> state)
-    {
-        if (All.TryGetValue(state, out Mailbox? known)) return known;
-        (IGrainContext grain, var provider, string name, IGrainState<T> holder) = StateBridge<T>.Of(state);
-        QuorleansGrainStorage storage = provider as QuorleansGrainStorage ?? (provider as MigratingGrainStorage)?.Own
-            ?? throw new NotSupportedException($"The state '{name}' of {grain.GrainId} is stored by {provider.GetType().Name}, which "
-                + "cannot commit events with it. Outbox and inbox need a provider from UseQuorleans or AddQuorleansGrainStorage.");
-        Mailbox mailbox = new(grain, storage, name, state, () => holder.ETag = StateETag.Invalidated);
-        s_isUsed = true;
-        All.Add(state, mailbox);
-        All.Add(holder, mailbox);
-        return mailbox;
-    }
-
-    /// <summary>The mailbox of the object that a provider gets; null if its grain uses neither outbox nor inbox.</summary>
-    public static Mailbox? Find(object holder) => s_isUsed && All.TryGetValue(holder, out Mailbox? found) ? found : null;
+    /// <summary>The number of all events that were added.</summary>
+    public long Added { get; private set; }
 
     /// <summary>Finds a stream provider whose queues are in the state's store.</summary>
     /// <exception cref="NotSupportedException">It is of another kind, or uses another store.</exception>
     public StreamAdapter FindProvider(string name)
     {
-        if (_services.GetKeyedService<IQueueAdapterFactory>(name) is not StreamAdapter provider)
+        if (grain.ActivationServices.GetKeyedService<IQueueAdapterFactory>(name) is not StreamAdapter provider)
         {
             throw new NotSupportedException($"The stream provider '{name}' keeps its events outside the store, so they cannot be "
-                + $"committed with {Key}. Outbox and inbox need a provider from AddQuorleansStreams.");
+                + $"committed with {key}. Outbox and inbox need a provider from AddQuorleansStreams.");
         }
 
-        return Equals(provider.ClerkKey, _storage.ClerkKey) ? provider : throw new NotSupportedException(
-            $"The stream provider '{name}' and the provider of {Key} use different stores. Outbox and inbox need the same ClerkKey.");
+        return Equals(provider.ClerkKey, storage.ClerkKey) ? provider : throw new NotSupportedException(
+            $"The stream provider '{name}' and the provider of {key} use different stores. Outbox and inbox need the same ClerkKey.");
     }
 
     /// <summary>Adds an event to the next write.</summary>
-    public void Add<T>(string providerName, StreamId stream, T item)
+    public void Add<T>(string providerName, StreamId stream, T item, StateUse caller)
     {
-        try
+        StreamAdapter provider = FindProvider(providerName);
+        StreamRecord record;
+        using (StreamTracing.StartCreate(providerName, stream)) record = provider.Encode(stream, [item], RequestContext.Entries);
+        if (record.Value.Length > MostEventBytes)
         {
-            StreamAdapter provider = FindProvider(providerName);
-            OutboxEvent added = new(provider.QueueOf(stream), provider.Encode(stream, [item], RequestContext.Entries));
-            lock (_lock)
-            {
-                int bytes = _events.Sum(static one => one.Record.Value.Length) + added.Record.Value.Length;
-                if (_events.Count == MostEvents || bytes > MostBytes)
-                {
-                    throw new QuorleansStorageException(
-                        bytes > MostBytes ? ClerkError.ValueTooLarge : ClerkError.TransactionTooLarge, OperationOutcome.DidNotHappen,
-                        $"Cannot add an event to the outbox of {Key}: the write would have {_events.Count + 1} events with {bytes} bytes, "
-                        + $"and the limits are {MostEvents} and {MostBytes}. Spread the events over several writes, or send keys only.");
-                }
-
-                _events.Add(added);
-            }
+            throw new QuorleansStorageException(ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen, "Cannot add an event to the "
+                + $"outbox of {key}: it has {record.Value.Length} bytes, and the limit is {MostEventBytes}. Send a key instead.");
         }
-        catch
+
+        if (_bytes + record.Value.Length > MostBytes)
         {
-            // The state in memory may already have the change that this event was to announce.
-            Invalidate();
-            throw;
+            throw new QuorleansStorageException(ClerkError.TransactionTooLarge, OperationOutcome.DidNotHappen, "Cannot add an event to the "
+                + $"outbox of {key}: its {Count} unsaved events have {_bytes} bytes, and the limit is {MostBytes}. Write earlier.");
         }
+
+        Add(new OutboxEvent(provider, record) { Caller = caller });
     }
 
-    /// <summary>Returns the mail for a write whose state is serialized in the same turn; null if there is none.</summary>
-    public Mail? Collect()
+    /// <summary>Counts the events up to a value of <see cref="Added"/>, and those of one call that follow them directly.</summary>
+    public int CountThrough(long last, StateUse caller) => _events.TakeWhile(one => one.Number <= last || one.Caller == caller).Count();
+
+    /// <summary>Returns the mail with the oldest events, for a state that is serialized in the same turn; null if there is none.</summary>
+    public Mail? Collect(int count, InboxChange? mark) => count == 0 && mark is null ? null : new Mail(
+        storage.Clerk, _limits ??= grain.ActivationServices.GetLimits(storage.ClerkKey), _order, [.. _events[..count]], mark);
+
+    /// <summary>Forgets the oldest events, which a write has stored.</summary>
+    public void Remove(int count)
     {
-        // A write that was in flight has replaced the invalid ETag with its own.
-        if (_isInvalid) _invalidate();
-        lock (_lock) return _events.Count == 0 && Inbox.Change is null ? null : new Mail(this, _order, [.. _events], Inbox.Change);
+        for (int i = 0; i < count; i++) _bytes -= _events[i].Record.Value.Length;
+        _events.RemoveRange(0, count);
     }
 
-    /// <summary>Forgets the events that a write has stored.</summary>
-    public void Remove(IReadOnlyCollection<OutboxEvent> written)
-    {
-        lock (_lock) _events.RemoveRange(0, Math.Min(written.Count, _events.Count));
-    }
-
-    /// <summary>Drops the unsaved events, because a read has replaced the state.</summary>
+    /// <summary>Drops all events, because a read has replaced the state.</summary>
     public void Reset()
     {
-        lock (_lock) _events.Clear();
+        _events.ForEach(static one => one.Caller?.HasLostEvents = true);
+        Remove(Count);
         _order.Reset();
-        _isInvalid = false;
     }
 
-    /// <summary>Makes the state refuse writes until it is read again.</summary>
-    public void Invalidate()
+    /// <summary>Whether a call has added an unsaved event.</summary>
+    public bool HasEventsOf(StateUse caller) => _events.Exists(one => one.Caller == caller);
+
+    /// <summary>Drops the events of a handler that has failed. No write in flight has them.</summary>
+    public void RemoveEventsOf(StateUse caller)
     {
-        _isInvalid = true;
-        _invalidate();
+        _bytes -= _events.Where(one => one.Caller == caller).Sum(static one => (long)one.Record.Value.Length);
+        _events.RemoveAll(one => one.Caller == caller);
+    }
+
+    /// <summary>Whether the change that belongs to an event may be missing in the state.</summary>
+    /// <param name="clearing">The calls that clear the state, whose changes do not matter.</param>
+    public bool HasLostChanges(IEnumerable<StateUse> clearing) =>
+        Count > 0 && _events.Select(static one => one.Caller).Except(clearing).Any(static caller => caller?.HasLostChanges() == true);
+
+    /// <summary>Records that the state's new object has the changes of all events.</summary>
+    public void ForgetCallers() => _events.ForEach(static one => one.Caller = null);
+
+    /// <summary>The events, for a migration of the activation.</summary>
+    public (string Provider, byte[] Record)[] Export() => [.. _events.Select(static one => (one.Provider.Name, one.Record.Value))];
+
+    /// <summary>Adds the result of <see cref="Export"/>.</summary>
+    /// <returns>False if this silo lacks a stream provider.</returns>
+    public bool TryImport((string Provider, byte[] Record)[] events)
+    {
+        foreach ((string name, byte[] record) in events)
+        {
+            if (grain.ActivationServices.GetKeyedService<IQueueAdapterFactory>(name) is not StreamAdapter provider) return false;
+            Add(new OutboxEvent(provider, StreamRecord.Decode(0, record)));
+        }
+
+        return true;
+    }
+
+    private void Add(OutboxEvent added)
+    {
+        added.Number = ++Added;
+        _events.Add(added);
+        _bytes += added.Record.Value.Length;
     }
 }
 
-/// <summary>An event, and the outbox of its stream's queue.</summary>
-internal sealed record OutboxEvent(QueueOutbox Queue, StreamRecord Record);
+/// <summary>An unsaved event.</summary>
+internal sealed record OutboxEvent(StreamAdapter Provider, StreamRecord Record)
+{
+    /// <summary>Its place among all events of the activation's state.</summary>
+    public long Number { get; set; }
+
+    /// <summary>The call that has added it; null if its change is surely in the state's current object.</summary>
+    public StateUse? Caller { get; set; }
+}

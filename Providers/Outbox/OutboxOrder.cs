@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Storage;
@@ -13,14 +12,15 @@ internal sealed class OutboxOrder(byte[] grain)
     /// <summary>The entries, and their bytes, that may wait for one grain and queue.</summary>
     public const int MostEntries = 10_000, MostBytes = 64 << 20;
 
-    // The states of a grain share one order.
-    private static readonly ConditionalWeakTable<IGrainContext, OutboxOrder> All = [];
-
     // The figures only rise between two reads, so they are upper bounds.
     private readonly Dictionary<QueueOutbox, OutboxBacklog> _waiting = [];
 
-    /// <summary>The order of an activation.</summary>
-    public static OutboxOrder Of(IGrainContext activation, StateKey key) => All.GetValue(activation, _ => new OutboxOrder(key.Tag));
+    /// <summary>The order of an activation, which all its states share.</summary>
+    public static OutboxOrder Of(IGrainContext activation, StateKey key)
+    {
+        if (activation.GetComponent<OutboxOrder>() is not { } order) activation.SetComponent(order = new OutboxOrder(key.Tag));
+        return order;
+    }
 
     /// <summary>Returns the operations that add entries to a queue's outbox.</summary>
     /// <exception cref="ClerkException">The store failed, or too many entries wait.</exception>
@@ -53,7 +53,9 @@ internal sealed class OutboxOrder(byte[] grain)
             waiting = new(
                 waiting.LastNumber + entries.Length, waiting.Entries + entries.Length, waiting.Events,
                 waiting.Bytes + entries.Sum(static entry => entry.Length));
-            if (waiting.Entries > MostEntries || waiting.Bytes > MostBytes) return null;
+
+            // A write that has merged many calls may exceed the limits alone.
+            if ((waiting.Entries > MostEntries || waiting.Bytes > MostBytes) && read is not { Entries: 0 }) return null;
             _waiting[queue] = waiting;
             long first = waiting.LastNumber - entries.Length + 1;
             return [.. entries.Select((entry, i) => Do.Put(queue.NewKey(grain, first + i), entry))];

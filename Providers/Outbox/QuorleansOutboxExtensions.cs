@@ -1,6 +1,5 @@
 using Quorleans.Providers;
 using Quorleans.Providers.Outbox;
-using Quorleans.Providers.Streams.Queues;
 
 namespace Orleans.Streams;
 
@@ -15,18 +14,18 @@ public static class QuorleansOutboxExtensions
     /// then enters its stream exactly once. <c>ReadStateAsync</c> discards it, as it discards other unsaved changes.
     /// </summary>
     /// <exception cref="QuorleansStorageException">
-    /// The write would have more than 500 events or 512 KiB of them. The state then refuses writes until it is read again.
+    /// The event has more than 512 KiB, or the unsaved ones 256 MiB. The state then refuses writes until it is read again.
     /// </exception>
     public static void AddToOutbox<TState, T>(this IPersistentState<TState> state, IAsyncStream<T> stream, T item)
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(stream);
-        Mailbox.For(state).Add(stream.ProviderName, stream.StreamId, item);
+        OutboxStateFactory.Require(state).Add(stream, item);
     }
 
     /// <summary>Resumes a subscription with a handler that takes effect once for each event.</summary>
-    /// <param name="state">Its next write or clear records the event as handled. If the handler makes none, one follows it.</param>
-    /// <param name="handler">Changes the state. If it throws, the state is read again, and the event is repeated.</param>
+    /// <param name="state">The handler's write or clear records the event as handled. If it makes none, one follows it.</param>
+    /// <param name="handler">Changes the state. If it throws, its unsaved changes are taken back, and the event is repeated.</param>
     /// <param name="token">The position from which to deliver. Events that are recorded as handled are skipped.</param>
     public static Task<StreamSubscriptionHandle<T>> ResumeWithInboxAsync<TState, T>(
         this StreamSubscriptionHandle<T> handle, IPersistentState<TState> state, Func<T, Task> handler, StreamSequenceToken? token = null)
@@ -34,10 +33,10 @@ public static class QuorleansOutboxExtensions
         ArgumentNullException.ThrowIfNull(handle);
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(handler);
-        Mailbox mailbox = Mailbox.For(state);
-        QueueOutbox queue = mailbox.FindProvider(handle.ProviderName).QueueOf(handle.StreamId);
-        Subscription subscription = new(queue, handle.StreamId, handle.HandleId);
-        return handle.ResumeAsync((item, at) => mailbox.Inbox.HandleAsync(subscription, at!, () => handler(item)), token);
+        OutboxState<TState> inbox = OutboxStateFactory.Require(state);
+        Subscription subscription = inbox.Follow<T>(handle.ProviderName, handle.StreamId, rewinds: token is not null);
+        subscription.Id = handle.HandleId;
+        return handle.ResumeAsync((item, at) => inbox.HandleAsync(subscription, at!, handler, item), token);
     }
 
     /// <summary>Subscribes with a handler that takes effect once for each event. Later activations resume the subscription.</summary>
@@ -48,16 +47,17 @@ public static class QuorleansOutboxExtensions
         ArgumentNullException.ThrowIfNull(stream);
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(handler);
-        Mailbox mailbox = Mailbox.For(state);
-        QueueOutbox queue = mailbox.FindProvider(stream.ProviderName).QueueOf(stream.StreamId);
+        OutboxState<TState> inbox = OutboxStateFactory.Require(state);
+        Subscription subscription = inbox.Follow<T>(stream.ProviderName, stream.StreamId, rewinds: token is not null);
 
         // A reentrant grain may get the first event before it has the handle.
         TaskCompletionSource<Subscription> subscribed = new();
         try
         {
             StreamSubscriptionHandle<T> handle = await stream.SubscribeAsync(
-                async (item, at) => await mailbox.Inbox.HandleAsync(await subscribed.Task, at!, () => handler(item)), token!);
-            subscribed.SetResult(new Subscription(queue, stream.StreamId, handle.HandleId));
+                async (item, at) => await inbox.HandleAsync(await subscribed.Task, at!, handler, item), token!);
+            subscription.Id = handle.HandleId;
+            subscribed.SetResult(subscription);
             return handle;
         }
         finally

@@ -4,27 +4,20 @@ using Orleans.Storage;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>The provider and the names behind an <see cref="IPersistentState{TState}"/>.</summary>
-/// <remarks>Orleans keeps them private, and would reveal them only in a write. Another provider must be refused before that.</remarks>
-/// <param name="Holder">The object that the provider gets in each call.</param>
-internal readonly record struct StateBridge<T>(IGrainContext Grain, IGrainStorage Storage, string Name, IGrainState<T> Holder)
+/// <summary>
+/// The provider and the name behind one of Orleans' states. Orleans keeps them private, and reveals them only in a write.
+/// </summary>
+internal static class StateBridge<T>
 {
     private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+    private static readonly FieldInfo? Shared = typeof(StateStorageBridge<T>).GetField("_shared", Members);
+    private static readonly FieldInfo? Store = Shared?.FieldType.GetField("Store", Members);
+    private static readonly FieldInfo? Name = Shared?.FieldType.GetField("Name", Members);
 
-    /// <exception cref="NotSupportedException">The state is not Orleans' own, or that class has changed.</exception>
-    public static StateBridge<T> Of(IPersistentState<T> state)
-    {
-        if (state is not StateStorageBridge<T>)
-            throw new NotSupportedException($"Outbox and inbox need a state from [PersistentState], not a {state.GetType().Name}.");
-        Type bridge = typeof(StateStorageBridge<T>);
-        object shared = Read<object>(bridge, state, "_shared");
-        return new(
-            Read<IGrainContext>(bridge, state, "_grainContext"), Read<IGrainStorage>(shared.GetType(), shared, "Store"),
-            Read<string>(shared.GetType(), shared, "Name"), Read<IGrainState<T>>(bridge, state, "GrainState"));
-    }
-
-    private static TMember Read<TMember>(Type type, object owner, string name) where TMember : class =>
-        (type.GetField(name, Members)?.GetValue(owner) ?? type.GetProperty(name, Members)?.GetValue(owner)) as TMember
-        ?? throw new NotSupportedException($"Outbox and inbox do not work with {type.Assembly.GetName()}, whose {type.Name} has no "
-            + $"{name}. Update Quorleans, or go back to the earlier version of Orleans.");
+    /// <returns>Null if the state is not Orleans' own, or if that class has changed.</returns>
+    public static (IGrainStorage Storage, string Name)? Of(IPersistentState<T> state) =>
+        state is StateStorageBridge<T> && Shared?.GetValue(state) is { } shared
+        && Store?.GetValue(shared) is IGrainStorage storage && Name?.GetValue(shared) is string name
+            ? (storage, name)
+            : null;
 }

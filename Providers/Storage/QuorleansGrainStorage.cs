@@ -1,9 +1,9 @@
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
-using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Storage;
@@ -42,39 +42,35 @@ internal sealed class QuorleansGrainStorage(
     {
         ArgumentNullException.ThrowIfNull(grainState);
         (StateETag etag, ReadOnlyMemory<byte>? content) = await store.ReadAsync(keys.Of(grainId, stateName), cancellationToken).ConfigureAwait(false);
-        T? state = content is { } bytes ? serializer.Deserialize<T>(BinaryData.FromBytes(bytes)) : default;
-
-        // Grains rely on a state that is never null.
-        grainState.State = content is null || state is null ? EmptyState.Create<T>(activators) : state;
+        grainState.State = content is { } bytes ? Deserialize<T>(bytes) : EmptyState.Create<T>(activators);
         grainState.RecordExists = content is not null;
         grainState.ETag = etag.Text;
-        Mailbox.Find(grainState)?.Reset();
     }
 
     /// <inheritdoc/>
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
+        StateKey key = keys.Of(grainId, stateName);
+        PreparedWrite write = PreparedWrite.Take() ?? Prepare(key, grainState.State);
         try
         {
-            StateKey key = keys.Of(grainId, stateName);
-            ReadOnlyMemory<byte> content = Serialize(key, grainState.State);
-            Dictionary<IndexDefinition, string[]>? values = indexes.Functions.Evaluate(key, grainState.State);
-            Mail? mail = Mailbox.Find(grainState)?.Collect();
+            write.Error?.Throw();
             StateETag etag;
             try
             {
-                etag = await store.WriteAsync(key, grainState, grainState.ETag, content, values, cancellationToken, mail)
+                etag = await store.WriteAsync(key, grainState, grainState.ETag, write.Content, write.Values, cancellationToken, write.Mail)
                     .ConfigureAwait(false);
             }
             catch (UniqueIndexException e)
             {
                 // Without current entries, this state may have had the value before, or the owner may have lost it.
                 if (!await indexes.CatchUpAsync([key, keys.Of(e.Owner, stateName)], cancellationToken).ConfigureAwait(false)) throw;
-                etag = await store.WriteAsync(key, grainState, grainState.ETag, content, values, cancellationToken, mail)
+                etag = await store.WriteAsync(key, grainState, grainState.ETag, write.Content, write.Values, cancellationToken, write.Mail)
                     .ConfigureAwait(false);
             }
 
+            write.IsStored = true;
             grainState.RecordExists = true;
             grainState.ETag = etag.Text;
         }
@@ -94,26 +90,47 @@ internal sealed class QuorleansGrainStorage(
         // A constructor that throws must not leave the caller with the ETag of a record that is already cleared.
         T empty = EmptyState.Create<T>(activators);
         StateETag etag = default;
-        Mail? mail = Mailbox.Find(grainState)?.Collect();
-        if (deleteOnClear && mail is null)
+        PreparedWrite? write = PreparedWrite.Take();
+        if (deleteOnClear && write?.Mail is null)
         {
             await store.DeleteAsync(key, grainState, grainState.ETag, cancellationToken).ConfigureAwait(false);
         }
         else
         {
             // Only a record shows whether a write without a response has sent its events. If its deletion fails, it remains as cleared.
-            etag = await store.WriteAsync(key, grainState, grainState.ETag, null, null, cancellationToken, mail).ConfigureAwait(false);
+            etag = await store.WriteAsync(key, grainState, grainState.ETag, null, null, cancellationToken, write?.Mail)
+                .ConfigureAwait(false);
             Task deletion = deleteOnClear ? store.DeleteAsync(key, grainState, etag.Text, cancellationToken) : Task.CompletedTask;
             await deletion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (deleteOnClear && deletion.IsCompletedSuccessfully) etag = default;
         }
 
+        write?.IsStored = true;
         grainState.State = empty;
         grainState.RecordExists = false;
         grainState.ETag = etag.Text;
     }
 
-    private ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state)
+    /// <summary>Serializes a state, and computes its values in indexes.</summary>
+    public PreparedWrite Prepare<T>(StateKey key, T? state)
+    {
+        try
+        {
+            return new PreparedWrite { Content = Serialize(key, state), Values = indexes.Functions.Evaluate(key, state) };
+        }
+        catch (Exception e)
+        {
+            return new PreparedWrite { Error = ExceptionDispatchInfo.Capture(e) };
+        }
+    }
+
+    /// <summary>Reads a serialized state. Grains rely on a state that is never null.</summary>
+    public T Deserialize<T>(ReadOnlyMemory<byte> content) =>
+        serializer.Deserialize<T>(BinaryData.FromBytes(content)) ?? EmptyState.Create<T>(activators);
+
+    /// <summary>Serializes a state.</summary>
+    /// <exception cref="QuorleansStorageException">It would not be read back.</exception>
+    public ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state)
     {
         try
         {

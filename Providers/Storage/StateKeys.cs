@@ -63,7 +63,7 @@ internal sealed record StateKey(byte[] Record, byte[]? Identity)
     /// <summary>The key of the list of writes that may have left parts.</summary>
     public byte[] PartList => [.. Record, .. "/parts"u8];
 
-    /// <summary>The key of the marks of the events that the state has handled.</summary>
+    /// <summary>The key of the marks of handled events, and the beginning of the keys of each stream's ranges.</summary>
     public byte[] Inbox => [.. "$inbox/"u8, .. Record.AsSpan("$grains/".Length)];
 
     /// <summary>The grain's hash tag with its braces. A key with it is in the state's shard.</summary>

@@ -152,7 +152,7 @@ internal sealed class StateStore
         if (length > _maxStateBytes) throw TooLarge(key);
         StateETag expected = Parse(key, etag);
         WriteId write = WriteId.Next(Writer);
-        StateChange change = new(write, content is not null, values) { Mail = mail };
+        StateChange change = new(write, content is not null, values) { Mail = mail, Bytes = length };
         if (length > _maxValueBytes - StateRecord.Overhead(key))
             return await WriteInPartsAsync(key, holder, expected, change, content.GetValueOrDefault(), cancellationToken)
                 .ConfigureAwait(false);
@@ -257,9 +257,10 @@ internal sealed class StateStore
                 try
                 {
                     WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
-                    if (await send(change.Mail?.AddTo(plan) ?? plan).ConfigureAwait(false) is { } version)
+                    if (change.Mail is not null) plan = await AddMailAsync(key, change, plan, cancellationToken).ConfigureAwait(false);
+                    if (await send(plan).ConfigureAwait(false) is { } version)
                     {
-                        StateETag written = Settled(holder, change, version, plan.Sections is null ? null : write);
+                        StateETag written = Settled(holder, version, plan.Sections is null ? null : write);
                         if (plan.Sections is { } entries) Planner.Remember(holder, written, entries);
                         return written;
                     }
@@ -282,7 +283,7 @@ internal sealed class StateStore
                 if (record.Write == (write ?? Deletion)
                     && (now.Found || !await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
                 {
-                    return Settled(holder, change, now.Version, record.IsIndexed ? write : null);
+                    return Settled(holder, now.Version, record.IsIndexed ? write : null);
                 }
 
                 if (now.Version != basis.Version)
@@ -295,6 +296,7 @@ internal sealed class StateStore
                     throw isOpen ? Failed(key, holder, change, isOpen, ClerkError.DeadlineExceeded, Unanswered(violation)) : violation;
                 }
                 else if (problem is null
+                    && (change.Mail is null || !await change.Mail.RefreshAsync(cancellationToken).ConfigureAwait(false))
                     && (await Planner.Catalogs.RefreshAsync(key, cancellationToken).ConfigureAwait(false)).Token is null
                     && ++attempts >= MaxAttempts)
                 {
@@ -328,6 +330,15 @@ internal sealed class StateStore
         }
     }
 
+    // The record takes a comparison and a put. A state in parts compares every other part instead of carrying its content.
+    private ValueTask<WritePlan> AddMailAsync(StateKey key, StateChange change, WritePlan plan, CancellationToken cancellationToken)
+    {
+        bool isInParts = change.Bytes > _maxValueBytes - StateRecord.Overhead(key);
+        int operations = 2 + (isInParts ? (change.Bytes / _maxValueBytes / 2) + 2 : 0);
+        long bytes = (operations * (key.Record.Length + 128L)) + StateRecord.Overhead(key) + (isInParts ? 0 : change.Bytes);
+        return change.Mail!.AddToAsync(plan, operations, bytes, cancellationToken);
+    }
+
     /// <summary>Returns the basis for the next attempt if a record is still the state that an ETag stands for.</summary>
     /// <exception cref="InconsistentStateException">Another writer has changed the state.</exception>
     private async Task<RecordBasis> ContinueAsync(
@@ -345,9 +356,8 @@ internal sealed class StateStore
         throw Conflict(key, record.ETag(version), etag, record.Write);
     }
 
-    private StateETag Settled(object holder, StateChange change, long version, WriteId? indexed)
+    private StateETag Settled(object holder, long version, WriteId? indexed)
     {
-        change.Mail?.Complete();
         if (_hasFailures) _failures.Remove(holder);
         _removals.Retry();
         return new StateETag(version, false) { Write = indexed };
@@ -356,7 +366,7 @@ internal sealed class StateStore
     // A write with events may arrive late, too. The next one must then conflict with it, and not replace the state behind those events.
     private void Remember(object holder, StateChange change)
     {
-        if (change.Mail is { } mail) mail.Abandon();
+        if (change.Mail is { } mail) mail.IsInDoubt = true;
         else FailuresOf(holder).Unsettled.Add(change.Write ?? Deletion);
     }
 

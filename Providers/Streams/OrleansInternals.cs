@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Reflection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
 
@@ -16,8 +17,9 @@ internal sealed class OrleansInternals
     private const string Agent = "PersistentStreamPullingAgent", Consumer = "IStreamConsumerExtension";
     private static readonly Assembly Streaming = typeof(IBatchContainer).Assembly;
     private static readonly Lazy<OrleansInternals> Loaded = new(static () => new(static name => Streaming.GetType(name)));
-    private readonly FieldInfo _pubSub, _streams;
-    private readonly MethodInfo _addSubscriber, _getPubSub;
+    private readonly FieldInfo _pubSub, _streams, _producerStream, _producerAgent;
+    private readonly PropertyInfo _producers, _consumers;
+    private readonly MethodInfo _addSubscriber, _getPubSub, _disposeCursors;
 
     /// <summary>Finds the members.</summary>
     /// <param name="findType">Finds a type of Orleans by its full name.</param>
@@ -37,6 +39,11 @@ internal sealed class OrleansInternals
         _pubSub = Find<FieldInfo>(Agent, "pubSub", static field => field.FieldType == typeof(IStreamPubSub));
         _streams = Find<FieldInfo>(Agent, "pubSubCache", field =>
             field.FieldType.IsAssignableTo(typeof(IDictionary)) && field.FieldType.GenericTypeArguments.FirstOrDefault() == stream);
+        _disposeCursors = Called("StreamConsumerCollection", "DisposeAll", typeof(void), typeof(ILogger));
+        _producers = Find<PropertyInfo>("PubSubGrainState", "Producers", IsList);
+        _consumers = Find<PropertyInfo>("PubSubGrainState", "Consumers", IsList);
+        _producerStream = Find<FieldInfo>("PubSubPublisherState", "Stream", field => field.FieldType == stream);
+        _producerAgent = Find<FieldInfo>("PubSubPublisherState", "Producer", static field => field.FieldType == typeof(GrainId));
         if (changed.Count == 0) return;
         string? version = Streaming.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version;
         throw new OrleansConfigurationException(
@@ -58,12 +65,17 @@ internal sealed class OrleansInternals
             return null!;
         }
 
+        static bool IsList(PropertyInfo property) => property.PropertyType.IsAssignableTo(typeof(IEnumerable<object>));
+
         static IEnumerable<Type> ParametersOf(MethodInfo method) => method.GetParameters().Select(static one => one.ParameterType);
     }
 
     /// <summary>The members of the Orleans in this process.</summary>
     /// <exception cref="OrleansConfigurationException">A member is missing, or has changed.</exception>
     public static OrleansInternals Instance => Loaded.Value;
+
+    /// <summary>The class of the states in <c>PubSubStore</c>.</summary>
+    public Type PubSubState => _producers.DeclaringType!;
 
     /// <summary>Whether a call is one of Orleans' stream runtime.</summary>
     public static bool Declares(IGrainCallContext call) => call.InterfaceMethod.DeclaringType?.Assembly == Streaming;
@@ -77,6 +89,20 @@ internal sealed class OrleansInternals
 
     /// <summary>The streams that a pulling agent has registered. The keys are of the type <see cref="QualifiedStreamId"/>.</summary>
     public IDictionary StreamsOf(IGrainContext agent) => (IDictionary)_streams.GetValue(agent)!;
+
+    /// <summary>Makes a pulling agent forget a stream, as it does with an inactive one. Only on the agent's scheduler.</summary>
+    public void DropStream(IGrainContext agent, QualifiedStreamId stream, ILogger logger)
+    {
+        IDictionary streams = StreamsOf(agent);
+        object? subscribers = streams[stream];
+        streams.Remove(stream);
+        _disposeCursors.Invoke(subscribers, [logger]);
+    }
+
+    /// <summary>The producers in a <see cref="PubSubState"/> that has no subscriber.</summary>
+    public IEnumerable<(QualifiedStreamId Stream, GrainId Agent)> UnneededProducersOf(object state) =>
+        ((IEnumerable<object>)_consumers.GetValue(state)!).Any() ? [] : ((IEnumerable<object>)_producers.GetValue(state)!)
+            .Select(one => ((QualifiedStreamId)_producerStream.GetValue(one)!, (GrainId)_producerAgent.GetValue(one)!));
 
     /// <summary>Adds a subscriber to a registered stream, and waits until it has a cursor. Only on the agent's scheduler.</summary>
     /// <param name="agent">The pulling agent.</param>

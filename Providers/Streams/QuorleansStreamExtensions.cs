@@ -4,6 +4,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Streams;
 using Quorleans.Providers.Streams.Subscribers;
 
@@ -31,7 +32,9 @@ public static class QuorleansStreamExtensions
         if (AddOptions(services, name, configure))
         {
             builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });
-            services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, StreamCallFilter>());
+            OutboxStateFactory.AddTo(services);
+            DefaultStartPosition start = new();
+            services.AddKeyedSingleton(name, start).PostConfigure<StreamPullingAgentOptions>(name, start.TakeFrom);
             services.AddKeyedSingleton(name, (provider, _) => new ClassDirectory(provider, name));
             services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
                 provider => provider.GetRequiredKeyedService<ClassDirectory>(name));
@@ -66,6 +69,7 @@ public static class QuorleansStreamExtensions
         services.AddKeyedTransient(name, (provider, _) => new StreamValidator(provider, name));
         services.AddTransient<IConfigurationValidator>(provider => provider.GetRequiredKeyedService<StreamValidator>(name));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, StreamCallFilter>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, StreamCallFilter>());
         services.TryAddSingleton<EventReader>();
         services.ConfigureNamedOptionForLogging<QuorleansStreamOptions>(name);
         UnreadSettings.Add(services);

@@ -8,6 +8,7 @@ using Orleans.Serialization;
 using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Streams.Appending;
 using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Queues;
@@ -31,6 +32,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     private readonly HashRingBasedStreamQueueMapper _mapper;
     private readonly StreamStore _store;
     private readonly QueueWriter[] _writers;
+    private readonly InboxSweeper _inboxes;
     private readonly Serializer _serializer;
     private readonly IServiceProvider _services;
     private readonly ILogger _logger;
@@ -49,6 +51,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         Forwarder? forwarder = ClerkKey is null && services.GetService<IAppenderDirectory>() is { } all ? new(all, name, _store) : null;
         _writers = [.. _store.Queues.Select(queue => new QueueWriter(_store, queue, limits, forwarder))];
         _maxValueBytes = limits.MaxValueBytes;
+        _inboxes = new InboxSweeper(services.GetClerk(_options.ClerkKey), _store.Time);
         _serializer = services.GetRequiredService<Serializer>();
         _logger = services.GetRequiredService<ILogger<StreamAdapter>>();
     }
@@ -94,11 +97,11 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
             DeliversSingly = _agent.BatchContainerBatchSize <= 1,
         };
         int number = (int)queueId.GetNumericId();
-        _receivers[queueId] = new QueueReceiver(_store, number, _options, work, _logger)
+        _receivers[queueId] = new QueueReceiver(_store, number, _options, work, _inboxes, _logger)
         {
             Provider = Name, Agent = agent, Cache = cache, InactivityPeriod = _agent.StreamInactivityPeriod,
             Registrar = new StreamRegistrar(_services, Name, agent, cache, _store.Time, _logger),
-            Loops = _services.GetService<BackgroundLoops>(),
+            Loops = _services.GetService<BackgroundLoops>(), Producers = number == 0 ? new ProducerSweeper(_services, Name) : null,
             Relay = new OutboxRelay(_store.Outboxes[number], _services.GetLimits(ClerkKey), _store.Time, _logger),
         };
         return cache;
@@ -115,7 +118,11 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         if (token is not null)
             throw new ArgumentException($"The stream provider '{Name}' assigns sequence tokens itself. Pass none.", nameof(token));
         List<object?> all = [.. events.Select(static item => (object?)item)];
-        return all.Count == 0 ? Task.CompletedTask : AppendAsync(Encode(streamId, all, requestContext));
+        return all.Count == 0 ? Task.CompletedTask
+            : StreamTracing.IsObserved ? StreamTracing.SendAsync(Name, streamId, all.Count, SendAsync)
+            : SendAsync();
+
+        Task SendAsync() => AppendAsync(Encode(streamId, all, requestContext));
     }
 
     /// <summary>Whether this provider has the same queues as one of another silo, in the silos' own store.</summary>
@@ -144,11 +151,12 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     /// Appends a record without events. An agent ignores a new subscriber of a stream that it has no record of, so a subscriber with a
     /// token would wait for the stream's next event.
     /// </summary>
-    public async Task AnnounceSubscriberAsync(StreamId stream)
+    public async Task AnnounceSubscriberAsync(StreamId stream, Guid subscription)
     {
         try
         {
-            await AppendAsync(StreamRecord.Create(stream, _store.Time.GetUtcNow(), 0, [], [])).ConfigureAwait(false);
+            DateTimeOffset now = _store.Time.GetUtcNow();
+            await AppendAsync(StreamRecord.Create(stream, now, 0, [], []).Resend(subscription, now)).ConfigureAwait(false);
         }
         catch (QuorleansStorageException e)
         {
@@ -179,8 +187,8 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     // The product's own entries hold a password or the nodes' secret, and every user who may read keys can read a record.
     private byte[] Serialize(IEnumerable<KeyValuePair<string, object>>? context)
     {
-        Dictionary<string, object>? kept =
-            context?.Where(static entry => !entry.Key.StartsWith("quorleans-", StringComparison.Ordinal)).ToDictionary();
+        Dictionary<string, object>? kept = StreamTracing.Inject(
+            context?.Where(static entry => !entry.Key.StartsWith("quorleans-", StringComparison.Ordinal)).ToDictionary());
         return kept is { Count: > 0 } ? _serializer.SerializeToArray(kept) : [];
     }
 

@@ -1,19 +1,23 @@
+using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization.Invocation;
 using Orleans.Streams;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Subscribers;
 using static Quorleans.Providers.Streams.OrleansInternals;
 
 namespace Quorleans.Providers.Streams;
 
-/// <summary>Observes some calls of Orleans' stream runtime, and passes all others on.</summary>
+/// <summary>Observes some calls of Orleans' stream runtime, and gives the calls of grains with states an identity.</summary>
 /// <remarks>
 /// Orleans tells a provider neither why a delivery failed nor that a stream has a new subscriber. Without the reason, an unreachable
 /// subscriber would look like a failing one and lose its order.
 /// </remarks>
 internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGrainCallFilter, IIncomingGrainCallFilter
 {
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
+
     /// <inheritdoc/>
     public Task Invoke(IIncomingGrainCallContext context) => context.MethodName switch
     {
@@ -21,7 +25,10 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
             && services.GetKeyedService<IQueueAdapterFactory>(stream.ProviderName) is StreamAdapter adapter =>
             SubscribeAsync(context, adapter, stream.StreamId),
         AddSubscriber when Declares(context) && QueueReceiver.Of(context.TargetContext) is { } receiver => AddAsync(context, receiver),
-        _ => context.Invoke(),
+        DeliverBatch when Declares(context) && DeliveriesOf(context.Request.GetArgument(2)) is [_, ..] deliveries =>
+            StreamTracing.ProcessAsync(
+            ((QualifiedStreamId)context.Request.GetArgument(1)!).ProviderName, deliveries, () => GrainCall.InvokeAsync(context)),
+        _ => GrainCall.InvokeAsync(context),
     };
 
     /// <inheritdoc/>
@@ -59,8 +66,13 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         QueueReceiver receiver =
             QueueReceiver.Of(context.SourceContext) ?? throw new SiloUnavailableException("The queue's reader has stopped.");
         GrainType type = context.TargetId.Type;
+        long start = Stopwatch.GetTimestamp();
+        await receiver.Windows.EnterAsync(context.TargetId);
+        // The wait counts against the round's time, which is meant for the subscriber's own attempts.
+        bool hasWaited = Stopwatch.GetElapsedTime(start) > LongWait, hasTimedOut = false;
         try
         {
+            if (hasWaited && receiver.Cache.IsStopping) throw new SiloUnavailableException("The queue's reader is stopping.");
             ClassState state = receiver.Registrar.Check(type);
             if (state == ClassState.Down) throw new SiloUnavailableException($"No running silo has the grain class '{type}'.");
             if (state == ClassState.Removed) await Skip(context);
@@ -73,12 +85,21 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         {
             // Orleans has no exception type for a class without a silo. A subscriber whose own writes fail can throw anything, too.
             FailureKind kind = FailureRound.KindOf(e);
-            if (kind != FailureKind.Outage && (receiver.Registrar.Check(type) == ClassState.Down || !await receiver.IsStoreUpAsync()))
+            hasTimedOut = kind == FailureKind.Timeout;
+            if (kind != FailureKind.Outage
+                && (hasWaited || receiver.Registrar.Check(type) == ClassState.Down || !await receiver.IsStoreUpAsync()))
+            {
                 kind = FailureKind.Outage;
+            }
+
             cursor.Fail(kind, e);
             // Orleans ends the subscription after this exception, although a grain has only passed it on from a call of its own.
             if (e is ClientNotAvailableException && !context.TargetId.IsClient()) throw new OrleansException(e.Message, e);
             throw;
+        }
+        finally
+        {
+            receiver.Windows.Leave(context.TargetId, hasTimedOut);
         }
 
         // A result is the subscriber's own position. It has not taken the events, and the agent replaces the cursor.
@@ -120,6 +141,6 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
     private static async Task SubscribeAsync(IIncomingGrainCallContext context, StreamAdapter adapter, StreamId stream)
     {
         await context.Invoke();
-        await adapter.AnnounceSubscriberAsync(stream);
+        await adapter.AnnounceSubscriberAsync(stream, ((GuidId)context.Request.GetArgument(0)!).Guid);
     }
 }

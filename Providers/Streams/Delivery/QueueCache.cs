@@ -13,6 +13,9 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
     /// <summary>The bytes of recent records, and the bytes of records in cursors at which the receiver stops reading.</summary>
     public const int RecentBytes = 2 << 20, ReadyBytes = 4 << 20;
 
+    /// <summary>The sequence number that stands for the oldest record in the store.</summary>
+    public const long Oldest = 1;
+
     private const int RecordOverhead = 200;
 
     // A token this far ahead of the clock and the queue comes from another provider.
@@ -36,6 +39,9 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
 
     /// <summary>The sequence number up to which the queue was read.</summary>
     public long Read => _marks.Read.Sequence;
+
+    /// <summary>The sequence number from which on all records are in memory.</summary>
+    public long FirstInMemory => Volatile.Read(ref _recentAfter) + 1;
 
     /// <summary>Whether the cursors hold as many records as they may.</summary>
     public bool IsFull => Volatile.Read(ref _readyBytes) >= ReadyBytes;
@@ -107,9 +113,10 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
                 return foreign;
             }
 
-            if (token.EventIndex == StreamCursor.AfterRecord) return Add(streamId, token.SequenceNumber + 1);
-            StreamCursor cursor = Add(streamId, token.SequenceNumber);
-            cursor.BeginAt(token.SequenceNumber, Math.Max(0, token.EventIndex));
+            bool isBetween = token.EventIndex == StreamCursor.AfterRecord;
+            StreamCursor cursor = Add(streamId, isBetween ? token.SequenceNumber + 1 : token.SequenceNumber);
+            if (isBetween) cursor.BeginsAtOldest = cursor.Next == Oldest;
+            else cursor.BeginAt(token.SequenceNumber, Math.Max(0, token.EventIndex));
             return cursor;
         }
     }
@@ -122,7 +129,7 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
         {
             if (Recover(streamId) is { } recovered) return QueueCacheCursorResult<IQueueCacheCursor>.FromCursor(recovered);
             bool isOldest = startPosition == StreamSubscriptionStartPosition.EarliestAvailable;
-            StreamCursor cursor = Add(streamId, isOldest ? 1 : Read + 1);
+            StreamCursor cursor = Add(streamId, isOldest ? Oldest : Read + 1);
             cursor.BeginsAtOldest = isOldest;
             return QueueCacheCursorResult<IQueueCacheCursor>.FromCursor(cursor);
         }
@@ -198,6 +205,12 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
             IEnumerable<StreamCursor> unused = _cursors.GetValueOrDefault(stream)?.Where(static cursor => !cursor.HasMoved) ?? [];
             return unused.Min(static cursor => (long?)cursor.Next) ?? _marks.Delivered.Sequence + 1;
         }
+    }
+
+    /// <summary>Whether all subscribers of a stream have all its events.</summary>
+    public bool IsDelivered(StreamId stream)
+    {
+        lock (Lock) return _cursors.GetValueOrDefault(stream)?.TrueForAll(static cursor => cursor.Needed == long.MaxValue) != false;
     }
 
     /// <summary>Finds the cursor of a subscription whose delivery has failed.</summary>

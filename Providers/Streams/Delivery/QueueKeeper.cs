@@ -12,9 +12,12 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
 {
     private readonly Lock _lock = new();
     private QueuePosition _delivered;
-    private long _needed, _saved, _epoch;
+    private long _needed, _saved, _epoch, _trimmed;
     private int _starts, _seenStarts;
     private volatile BackgroundLoop? _loop;
+
+    /// <summary>Called when records have been deleted, also by an earlier reader.</summary>
+    public Action? Trimmed { get; init; }
 
     /// <summary>Begins at the position that is in the store.</summary>
     /// <param name="stored">The position.</param>
@@ -93,6 +96,12 @@ internal sealed class QueueKeeper(QueueLog queue, QueueTrimmer trimmer, TimeProv
 
         return await TrimAsync().ConfigureAwait(false);
 
-        Task<TimeSpan> TrimAsync() => trimmer.TrimAsync(delivered, Volatile.Read(ref _needed), epoch, cancellationToken);
+        async Task<TimeSpan> TrimAsync()
+        {
+            TimeSpan pause = await trimmer.TrimAsync(delivered, Volatile.Read(ref _needed), epoch, cancellationToken).ConfigureAwait(false);
+            if (trimmer.Trimmed > _trimmed) Trimmed?.Invoke();
+            _trimmed = trimmer.Trimmed;
+            return pause;
+        }
     }
 }

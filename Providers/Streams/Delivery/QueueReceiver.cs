@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 using Quorleans.Clerk;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Streams.Queues;
 using Quorleans.Providers.Streams.Subscribers;
 
@@ -26,6 +27,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private readonly StreamStore _store;
     private readonly QueueLog _queue;
     private readonly QueueKeeper _keeper;
+    private readonly BackgroundLoop _inboxes;
     private readonly Signal _work;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -39,10 +41,18 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private long? _fullSince, _loggedAt;
 
     /// <summary>Creates the receiver of a queue.</summary>
-    public QueueReceiver(StreamStore store, int queue, QuorleansStreamOptions options, Signal work, ILogger logger)
+    public QueueReceiver(StreamStore store, int queue, QuorleansStreamOptions options, Signal work, InboxSweeper inboxes, ILogger logger)
     {
         (_store, _queue, _time, _logger, _work) = (store, store.Queues[queue], store.Time, logger, work);
-        _keeper = new QueueKeeper(_queue, new QueueTrimmer(_queue, options.RetentionTime, options.RetentionBytesPerQueue, _time), _time);
+        _inboxes = new("the removal of old inboxes", inboxes.StepAsync, _time, logger) { HasLongSteps = true, LogError = Report };
+        _keeper = new QueueKeeper(_queue, new QueueTrimmer(_queue, options.RetentionTime, options.RetentionBytesPerQueue, _time), _time)
+        {
+            Trimmed = () =>
+            {
+                inboxes.Request();
+                _inboxes.Wake();
+            },
+        };
     }
 
     /// <summary>The receivers that run in this process.</summary>
@@ -65,6 +75,12 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
 
     /// <summary>Moves the events of the queue's outbox into it.</summary>
     public required OutboxRelay Relay { get; init; }
+
+    /// <summary>Cleans <c>PubSubStore</c>; null for all queues but one.</summary>
+    public ProducerSweeper? Producers { get; init; }
+
+    /// <summary>The deliveries in flight.</summary>
+    public DeliveryWindows Windows { get; } = new();
 
     /// <summary>The queue's number.</summary>
     public int Queue => _queue.Number;
@@ -102,7 +118,11 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         BackgroundLoop watch = new($"the watch of queue {Queue} of '{Provider}'", WatchAsync, _time, _logger) { LogError = Report };
         _background = Task.WhenAll(
             watch.RunAsync(host: null, _stop.Token), _keeper.RunAsync(Provider, Report, Loops, _stop.Token),
-            Relay.RunAsync(Loops, _stop.Token));
+            Relay.RunAsync(Loops, _stop.Token), _inboxes.RunAsync(Loops, _stop.Token),
+            Producers is null ? Task.CompletedTask : new BackgroundLoop("the removal of old producers", Producers.StepAsync, _time, _logger)
+            {
+                HasLongSteps = true, FirstPause = ProducerSweeper.Interval,
+            }.RunAsync(Loops, _stop.Token));
         return Task.CompletedTask;
     }
 
@@ -223,6 +243,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         long start = _time.GetTimestamp();
         List<StreamRecord> records = await _queue.ReadAsync(Cache.Read, end.Sequence, QueueLog.PageRecords, cancellationToken);
         if (records.Count == 0) Cache.Reach(end);
+        records.ForEach(Registrar.Observe);
         found.AddRange(records.Select(static record => new Announcement(record.Stream, record.Sequence, record)));
 
         // Reads are slow when the silos are saturated, and fewer, larger ones leave more CPU to producers. A backlog is read at once.

@@ -57,6 +57,9 @@ internal sealed class StreamDelivery : IBatchContainer
     /// <summary>The token of the last event. Orleans resumes after it, so the first event's token would repeat the others.</summary>
     public StreamSequenceToken SequenceToken => new EventSequenceTokenV2(_sequence, _lastIndex);
 
+    /// <summary>The number of its events.</summary>
+    public int Count => _events.IsEmpty ? 0 : _lastIndex - _firstIndex + 1;
+
     /// <summary>The cursor that returned it; null on another silo or a client.</summary>
     public StreamCursor? Cursor => _cursor;
 

@@ -35,6 +35,14 @@ internal sealed partial class QueueLog
         return (new QueuePosition(oldest.Count > 0 ? QueueKeys.SequenceOf(oldest[0].Key.Span) : 0, 0, 0), false);
     }
 
+    /// <summary>The sequence number up to which no record will be delivered again; 0 while a restore may bring records back.</summary>
+    public async Task<long> ReadFinalTrimmedAsync(CancellationToken cancellationToken)
+    {
+        if (!(await clerk.GetAsync(_keys.State, cancellationToken).ConfigureAwait(false)).Value.Span.SequenceEqual(QueueHead.Open.Span))
+            return 0;
+        return (await ReadTrimmedAsync(cancellationToken).ConfigureAwait(false)).Position.Sequence;
+    }
+
     /// <summary>Moves the position up to which records may be deleted.</summary>
     /// <param name="stored">The position in the store; null if it has none.</param>
     /// <param name="to">The position of a delivered record.</param>

@@ -14,8 +14,14 @@ namespace Quorleans.Providers.Streams.Queues;
 /// </remarks>
 internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
 {
+    /// <summary>The length of the random end of an entry's key. An <see cref="OutboxHold"/> has its id there.</summary>
+    public const int RandomDigits = 16;
+
+    /// <summary>The first byte of an entry that counts only when its <see cref="OutboxHold"/> is gone.</summary>
+    public const byte HeldFormat = 2;
+
     // An entry must fit into the transaction of one append.
-    private const int EntryRecords = 50, PageEntries = 512, RandomDigits = 16;
+    private const int EntryRecords = 50, EntryBytes = 512 << 10, PageEntries = 512;
     private const byte Format = 1;
     private readonly QueueKeys _keys = new(store.Name, number);
 
@@ -29,21 +35,27 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     public QueueLog Log => store.Queues[number];
 
     /// <summary>Packs records into the values of entries.</summary>
-    public static IEnumerable<byte[]> Encode(IEnumerable<StreamRecord> records)
+    public static IEnumerable<byte[]> Encode(IEnumerable<StreamRecord> records, KeyValueLimits limits)
     {
-        foreach (StreamRecord[] chunk in records.Chunk(EntryRecords))
+        int mostRecords = Math.Min(EntryRecords, (limits.MaxTransactionOperations - QueueLog.AppendOverhead - 2) / 2);
+        int mostBytes = Math.Min(EntryBytes, limits.MaxValueBytes), count = 0;
+        ArrayBufferWriter<byte> value = new();
+        foreach (StreamRecord record in records)
         {
-            ArrayBufferWriter<byte> value = new(1 + chunk.Sum(static record => sizeof(int) + record.Value.Length));
-            value.Write([Format]);
-            foreach (StreamRecord record in chunk)
+            if (count > 0 && (count >= mostRecords || value.WrittenCount + sizeof(int) + record.Value.Length > mostBytes))
             {
-                BinaryPrimitives.WriteInt32LittleEndian(value.GetSpan(sizeof(int)), record.Value.Length);
-                value.Advance(sizeof(int));
-                value.Write(record.Value);
+                yield return value.WrittenSpan.ToArray();
+                value.ResetWrittenCount();
+                count = 0;
             }
 
-            yield return value.WrittenSpan.ToArray();
+            if (count++ == 0) value.Write([Format]);
+            BinaryPrimitives.WriteInt32LittleEndian(value.GetSpan(sizeof(int)), record.Value.Length);
+            value.Advance(sizeof(int));
+            value.Write(record.Value);
         }
+
+        if (count > 0) yield return value.WrittenSpan.ToArray();
     }
 
     /// <summary>The key of a new entry. Its random end keeps two activations of a grain from overwriting each other's entries.</summary>
@@ -105,6 +117,10 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
         ],
         [.. entries.Select(static entry => Do.Delete(entry.Key))], cancellationToken);
 
+    /// <summary>Reads the hold of an entry; null if it has none.</summary>
+    public Task<OutboxHold?> ReadHoldAsync(OutboxEntry entry, CancellationToken cancellationToken) =>
+        OutboxHold.ReadAsync(clerk, entry.Key, cancellationToken);
+
     /// <summary>Watches the entries.</summary>
     public IWatch Watch() => clerk.Watch(new WatchRequest { Prefix = Prefix, Start = WatchStart.State, RestartsWhenBehind = true });
 
@@ -118,12 +134,12 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     {
         List<StreamRecord> records = [];
         ReadOnlySpan<byte> rest = item.Value.Span;
-        if (rest is not [Format, _, ..]) return new(item.Key, item.Version, null);
+        if (rest is not [Format or HeldFormat, _, ..]) return new(item.Key, item.Version, null);
         try
         {
             for (rest = rest[1..]; !rest.IsEmpty; rest = rest[(sizeof(int) + records[^1].Value.Length)..])
                 records.Add(StreamRecord.Decode(0, rest.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(rest))));
-            return new(item.Key, item.Version, records);
+            return new(item.Key, item.Version, records) { MayBeHeld = item.Value.Span[0] == HeldFormat };
         }
         catch (Exception e) when (e is QuorleansStorageException or ArgumentOutOfRangeException)
         {
@@ -136,7 +152,11 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
 /// <param name="Key">Its key.</param>
 /// <param name="Version">The key's version.</param>
 /// <param name="Records">One record for each event; null if the value has an unknown format.</param>
-internal sealed record OutboxEntry(ReadOnlyMemory<byte> Key, long Version, IReadOnlyList<StreamRecord>? Records);
+internal sealed record OutboxEntry(ReadOnlyMemory<byte> Key, long Version, IReadOnlyList<StreamRecord>? Records)
+{
+    /// <summary>Whether it was stored ahead of its state, under an <see cref="OutboxHold"/>.</summary>
+    public bool MayBeHeld { get; init; }
+}
 
 /// <summary>Entries that wait, and the number of the last one.</summary>
 internal readonly record struct OutboxBacklog(long LastNumber, long Entries, long Events, long Bytes);

@@ -21,6 +21,9 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
     private long _deletedThrough;
     private DateTimeOffset? _oldest;
 
+    /// <summary>The sequence number up to which records are deleted, as far as it is known.</summary>
+    public long Trimmed => _trimmed?.Sequence ?? 0;
+
     /// <summary>Forgets everything that was read from the store.</summary>
     public void Forget() => (_trimmed, _stored, _remaining, _deletedThrough, _oldest) = (null, null, null, 0, null);
 

@@ -15,11 +15,11 @@ internal sealed partial class StreamRegistrar : IStreamPubSub
 
     /// <inheritdoc/>
     public Task UnregisterProducer(QualifiedStreamId streamId, GrainId streamProducer) =>
-        _configured.UnregisterProducer(streamId, streamProducer);
+        UnregisterProducer(streamId, streamProducer, CancellationToken.None);
 
     /// <inheritdoc/>
     public Task UnregisterProducer(QualifiedStreamId streamId, GrainId streamProducer, CancellationToken cancellationToken) =>
-        _configured.UnregisterProducer(streamId, streamProducer, cancellationToken);
+        _registrations.IsStored(streamId) ? _explicit!.UnregisterProducer(streamId, streamProducer, cancellationToken) : Task.CompletedTask;
 
     /// <inheritdoc/>
     public Task RegisterConsumer(GuidId subscriptionId, QualifiedStreamId streamId, GrainId streamConsumer, string? filterData) =>

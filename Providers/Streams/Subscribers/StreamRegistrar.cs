@@ -1,10 +1,12 @@
 using System.Collections;
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Streams;
 using Quorleans.Providers.Streams.Delivery;
+using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Streams.Subscribers;
 
@@ -28,6 +30,10 @@ internal sealed partial class StreamRegistrar
     private readonly ClassDirectory _directory;
     private readonly IStreamPubSub _configured;
     private readonly IStreamPubSub? _explicit, _implicit;
+    private readonly StreamRegistrations _registrations;
+
+    // With a default start position of "earliest": the new subscriptions that the next lookup of each stream will find.
+    private readonly Dictionary<QualifiedStreamId, HashSet<Guid>>? _announced;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private SubscriberClasses? _classes;
@@ -44,6 +50,8 @@ internal sealed partial class StreamRegistrar
         _configured = _orleans.GetPubSub(services, type);
         if (type != StreamPubSubType.ImplicitOnly) _explicit = _orleans.GetPubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
         if (type != StreamPubSubType.ExplicitGrainBasedOnly) _implicit = _orleans.GetPubSub(services, StreamPubSubType.ImplicitOnly);
+        _registrations = new StreamRegistrations(_explicit, agent.GrainId, _streams, TryDrop, time);
+        if (services.GetRequiredKeyedService<DefaultStartPosition>(provider).IsEarliest) _announced = [];
         _orleans.SetPubSub(agent, this);
     }
 
@@ -65,10 +73,22 @@ internal sealed partial class StreamRegistrar
             }
         }
 
+        _ = _registrations.Update();
         if (_steps.Count == 0 || (!hasChanged && _time.GetElapsedTime(_retriedAt) < ShortestPause)) return;
         _retriedAt = _time.GetTimestamp();
         foreach (Step step in _steps.Values.Where(step => hasChanged || _time.GetElapsedTime(step.EndedAt) >= step.Pause).ToList())
             _ = RunAsync(step);
+    }
+
+    /// <summary>Looks for new subscribers of a record's stream if the agent would not have been told of them.</summary>
+    public void Observe(StreamRecord record)
+    {
+        QualifiedStreamId stream = new(_provider, record.Stream);
+        StepId lookup = new(stream, default, default);
+        bool isReleased = _registrations.Use(stream), isKnown = _streams.Contains(stream);
+        if (_announced is not null && record.Count == 0 && (isReleased || !isKnown || _steps.ContainsKey(lookup)))
+            (CollectionsMarshal.GetValueRefOrAddDefault(_announced, stream, out _) ??= []).Add(record.Target);
+        if (isReleased && isKnown) _ = BeginAsync(lookup, record.Sequence);
     }
 
     /// <summary>The state of a subscriber's class. The log names a class that is not running once a minute.</summary>
@@ -81,11 +101,12 @@ internal sealed partial class StreamRegistrar
         return state;
     }
 
-    /// <summary>Takes a new subscription if its class is down. The agent would drop it.</summary>
+    /// <summary>Takes a new subscription if it begins at the oldest event, or if its class is down and the agent would drop it.</summary>
     public bool TryDefer(PubSubSubscriptionState subscription)
     {
-        if (!IsReady || Check(subscription.Consumer.Type) != ClassState.Down) return false;
-        _ = BeginAsync(subscription, _cache.Read + 1);
+        _registrations.AddSubscriber(subscription.Stream);
+        if (!IsReady || (_announced is null && Check(subscription.Consumer.Type) != ClassState.Down)) return false;
+        _ = BeginAsync(subscription, _announced is null ? _cache.Read + 1 : QueueCache.Oldest);
         return true;
     }
 
@@ -101,6 +122,7 @@ internal sealed partial class StreamRegistrar
         // Waiting keeps the reader from running far ahead of subscribers that work. One that hangs delays the queue only briefly.
         TimeSpan longestWait = TimeSpan.FromMilliseconds(500 + Math.Min(_running, 4000));
         long first = _cache.FirstOf(stream);
+        _registrations.Use(stream);
         List<Task> steps = [];
         if (_explicit is not null) steps.Add(BeginAsync(new StepId(stream, default, default), first));
         if (_implicit is not null)
@@ -146,13 +168,25 @@ internal sealed partial class StreamRegistrar
         {
             // The agent ignores new subscribers while it has dropped the stream. If it registers the stream again, the call is repeated.
             step.IsOutdated = false;
-            found = await _explicit!.RegisterProducer(step.Id.Stream, _agent.GrainId);
+            found = await _registrations.RegisterAsync(step.Id.Stream);
         }
         while (step.IsOutdated);
 
-        Task[] added = [.. found.Select(one => BeginAsync(one, step.Hold.Sequence))];
+        // A subscription that is not known to be new begins in memory, as in Orleans, so a restart does not repeat all kept events.
+        HashSet<Guid>? fresh = null;
+        _announced?.Remove(step.Id.Stream, out fresh);
+        long first = _announced is null ? step.Hold.Sequence : Math.Min(step.Hold.Sequence, _cache.FirstInMemory);
+        Task[] added =
+            [.. found.Select(one => BeginAsync(one, fresh?.Contains(one.SubscriptionId.Guid) == true ? QueueCache.Oldest : first))];
         End(step);
         await Task.WhenAll(added);
+    }
+
+    private bool TryDrop(QualifiedStreamId stream)
+    {
+        if (_cache.IsStopping || !_cache.IsDelivered(stream)) return false;
+        _orleans.DropStream(_agent, stream, _logger);
+        return true;
     }
 
     private async Task AddAsync(Step step)

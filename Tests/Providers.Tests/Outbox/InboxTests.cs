@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
 using Orleans.Streams;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams.Queues;
@@ -14,6 +15,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 [Collection(nameof(SharedMail))]
 public sealed class InboxTests(MailCluster cluster)
 {
+    private const string Floor = "0700000000000000" + "00000000000000000000000000000000" + "6400000000000000" + "FFFFFF7F";
     private readonly string _name = Guid.NewGuid().ToString("N");
     private readonly ConcurrentQueue<int> _calls = [];
 
@@ -57,6 +59,7 @@ public sealed class InboxTests(MailCluster cluster)
         await HasAsync(1, 2);
         await next.AreAsync(1, 2);
         Assert.Equal(calls, _calls);
+        if (afterItsWrite) Assert.Contains(9111, cluster.Log.All);
     }
 
     [Fact]
@@ -92,9 +95,9 @@ public sealed class InboxTests(MailCluster cluster)
     }
 
     [Fact]
-    public async Task Marks_OfManyStreams_AreFolded_AndStillKnowRepetitions()
+    public async Task Marks_OfManyStreams_KnowRepetitions()
     {
-        const int Count = 3 * InboxMarks.MarksOfQueue;
+        const int Count = 96;
         await SubscribeAsync(static (_, _) => Task.CompletedTask);
         QueuePosition before = await EndAsync();
         for (int coin = 0; coin < Count; coin++)
@@ -102,10 +105,10 @@ public sealed class InboxTests(MailCluster cluster)
             await cluster.RunAsync(_name, grain => grain.SubscribeAsync($"{_name}-{coin}"));
             await cluster.Stream($"{_name}-{coin}").OnNextAsync(coin);
             await HasAsync([.. Enumerable.Range(0, coin + 1)]);
-            if (coin % 24 == 23) await Eventually.Holds("the queue has delivered all", IsDrainedAsync);
         }
 
-        Assert.InRange(Assert.Single(await MarksAsync()).Value.Length / 36, 1, 2 * InboxMarks.MarksOfQueue);
+        Assert.Equal(Count + 1, (await MarksAsync()).Count);
+        await cluster.RunAsync(_name, static grain => grain.DeactivateAsync());
         await RepeatAsync(before);
         await Eventually.Holds("the queue has delivered all again", IsDrainedAsync);
         Assert.Equal(Enumerable.Range(0, Count), _calls);
@@ -114,18 +117,88 @@ public sealed class InboxTests(MailCluster cluster)
     }
 
     [Fact]
-    public async Task Marks_ExpireWithTheirState()
+    public async Task Marks_AreDeleted_WhenTheirEventsAre_AndARewindRepeatsNothing()
     {
-        await cluster.RunAsync(_name, grain =>
-            grain.Stream<int>(_name, MailCluster.Direct).SubscribeWithInboxAsync(grain.Expiring, static _ => Task.CompletedTask));
-        IWatch watch = cluster.Clerk.WatchPrefix($"$inbox/{MailCluster.Expiring}/", WatchStart.State);
-        await using IAsyncEnumerator<WatchEvent> changes = watch.GetAsyncEnumerator(Cancel);
-        Assert.Equal(WatchEventKind.Ready, await NextAsync());
-        await cluster.Stream(_name, MailCluster.Direct).OnNextAsync(1);
-        Assert.Equal((WatchEventKind.Put, WatchEventKind.Delete), (await NextAsync(), await NextAsync()));
+        await SubscribeAsync(static (_, _) => Task.CompletedTask);
+        await cluster.Stream(_name).OnNextAsync(1);
+        await HasAsync(1);
+        StreamSequenceToken? first = null;
+        IAsyncStream<int> brief = cluster.Stream(_name, MailCluster.Brief);
+        await brief.SubscribeAsync((int _, StreamSequenceToken? token) => Task.FromResult(first ??= token));
+        await cluster.RunAsync(_name, grain => Brief(grain).SubscribeWithInboxAsync(grain.Expiring, CountAsync));
+        await brief.OnNextAsync(2);
+        await Eventually.Holds("the event is handled", () => _calls.Contains(2) && first is not null);
+        await Eventually.Holds("only the marks of the kept event remain", async () =>
+            await MarksAsync() is [var one, var other] && one.Key.Span.EndsWith("/purse"u8) && other.Key.Span.StartsWith(one.Key.Span));
 
-        async Task<WatchEventKind?> NextAsync() =>
-            await changes.MoveNextAsync().AsTask().WaitAsync(Eventually.Timeout, Cancel) ? changes.Current.Kind : null;
+        // The reader still has the event in memory.
+        await cluster.RunAsync(_name, async grain =>
+            await (await Brief(grain).GetAllSubscriptionHandles())[0].ResumeWithInboxAsync(grain.Expiring, CountAsync, first));
+        await brief.OnNextAsync(3);
+        await Eventually.Holds("the next event is handled", () => _calls.Contains(3));
+        Assert.Equal([1, 2, 3], _calls);
+
+        IAsyncStream<int> Brief(MailGrain grain) => grain.Stream<int>(_name, MailCluster.Brief);
+    }
+
+    [Fact]
+    public async Task Subscriptions_AtTheSameTime_EachGetAllEvents()
+    {
+        await SubscribeAsync(static (_, _) => Task.CompletedTask);
+        await cluster.RunAsync(_name, grain => grain.SubscribeAsync(_name));
+        await cluster.Stream(_name).OnNextAsync(1);
+        await HasAsync(1, 1);
+        await cluster.Stream(_name).OnNextAsync(2);
+        await HasAsync(1, 1, 2, 2);
+    }
+
+    [Fact]
+    public async Task Rewind_BeforeTheSubscription_HandlesOnlyTheEventsThatItHasMissed()
+    {
+        StreamSequenceToken? first = null;
+        await cluster.Stream(_name).SubscribeAsync((int _, StreamSequenceToken? token) => Task.FromResult(first ??= token));
+        await cluster.Stream(_name).OnNextAsync(1);
+        await Eventually.Holds("the token is known", () => first is not null);
+        await SubscribeAsync(static (_, _) => Task.CompletedTask);
+        await cluster.Stream(_name).OnNextAsync(2);
+        await HasAsync(2);
+        await cluster.RunAsync(_name, async grain => await (await grain.Stream<int>(_name).GetAllSubscriptionHandles())[0]
+            .ResumeWithInboxAsync(grain.Purse, coin => MailGrain.Handlers[_name](grain, coin), first));
+        await cluster.Stream(_name).OnNextAsync(3);
+        await HasAsync(2, 1, 3);
+    }
+
+    [Fact]
+    public async Task Marks_OfVersion05_AreObeyed_AndThatVersionFindsTheNewOnes()
+    {
+        await SubscribeAsync(static (_, _) => Task.CompletedTask);
+        MarkId id = default;
+        await cluster.RunAsync(_name, async grain =>
+        {
+            StreamSubscriptionHandle<int> handle = (await grain.Stream<int>(_name).GetAllSubscriptionHandles())[0];
+            id = MarkId.Of(cluster.Outbox.Prefix.Span, [.. handle.HandleId.ToByteArray(), .. handle.StreamId.FullKey.Span]);
+        });
+        QuorleansGrainStorage storage = (QuorleansGrainStorage)cluster.Services.GetRequiredService<IGrainStorage>();
+        byte[] key = storage.KeyOf(GrainId.Create("mail", _name), "purse").Inbox;
+
+        // The earlier version handles the odd coins. It removes the subscription's mark, and adds its own at the end.
+        foreach (int coin in (int[])[1, 3])
+        {
+            await cluster.WithoutReaderAsync(async () =>
+            {
+                await cluster.RunAsync(_name, static grain => grain.DeactivateAsync());
+                await cluster.Stream(_name).OnNextAsync(coin);
+                byte[] others = [.. (await cluster.Clerk.GetAsync(key, Cancel)).Value.ToArray().Skip(1 + 36)];
+                await cluster.Clerk.PutAsync(key, (byte[])[1, .. others, .. MarkOf((await EndAsync()).Sequence)], Cancel);
+            });
+            await cluster.Stream(_name).OnNextAsync(coin + 1);
+            await HasAsync(coin == 1 ? [2] : [2, 4]);
+            byte[] expected = [1, .. MarkOf((await EndAsync()).Sequence), .. new byte[36]];
+            Assert.Equal(expected, (await cluster.Clerk.GetAsync(key, Cancel)).Value.ToArray());
+        }
+
+        byte[] MarkOf(long sequence) =>
+            [.. BitConverter.GetBytes(id.Queue), .. id.Subscription.ToByteArray(), .. BitConverter.GetBytes(sequence), 0, 0, 0, 0];
     }
 
     [Fact]
@@ -145,30 +218,39 @@ public sealed class InboxTests(MailCluster cluster)
     }
 
     [Fact]
-    public void Marks_FoldOnlyWhatTheQueueHasDelivered_AndHaveALimit()
+    public void Marks_ForVersion05_HaveALimit_AndKeepThoseOfThatVersion()
     {
-        InboxMarks marks = InboxMarks.None;
-        for (int i = 1; i <= InboxMarks.MostMarks; i++) marks = marks.With(Id(i), new EventPosition(i, 1));
-        Assert.Equal(ClerkError.Busy, Assert.Throws<ClerkException>(() => marks.With(Id(0), default)).Error);
-        marks = InboxMarks.Decode(new StateKey([], null), marks.Fold(queue: 7, delivered: 100).Encode());
-        Assert.Equal(1 + (36 * (InboxMarks.MostMarks - 99)), marks.Encode().Length);
-        Assert.Equal((true, false), (marks.Has(Id(50), new(50, 1)), marks.Has(Id(50), new(101, 0))));
-        Assert.Equal((true, false), (marks.Has(Id(200), new(200, 1)), marks.Has(Id(200), new(200, 2))));
-        Assert.False(marks.Has(Id(50) with { Queue = 8 }, new(50, 1)));
-
-        static MarkId Id(int subscription) => new(7, new Guid(subscription, 1, 0, new byte[8]));
+        InboxMarks marks = InboxMarks.Decode(Convert.FromHexString("01" + Floor));
+        for (int i = 1; i <= 2 * InboxMarks.MostCopies; i++) marks = InboxMarks.Decode(marks.With(Id(i), new EventPosition(i, 1)).Encode());
+        Assert.Equal(1 + (36 * (InboxMarks.MostCopies + 2)), marks.Encode().Length);
+        Assert.Equal(new EventPosition(100, int.MaxValue), marks.HandledByEarlierVersion(Id(500)));
+        Assert.Null(marks.HandledByEarlierVersion(Id(500) with { Queue = 8 }));
     }
 
     [Fact]
     public void StoredBytes_StayReadable()
     {
-        const string Marks = "01" + "0700000000000000" + "01000000010000000000000000000000" + "0500000000000000" + "02000000";
-        InboxMarks marks = InboxMarks.None.With(new MarkId(7, new Guid(1, 1, 0, new byte[8])), new EventPosition(5, 2));
-        Assert.Equal(Marks, Convert.ToHexString(marks.Encode()));
-        Assert.Throws<QuorleansStorageException>(() => InboxMarks.Decode(new StateKey([], null), Convert.FromHexString("02" + Marks[2..])));
+        const string Mark = "0700000000000000" + "01000000010000000000000000000000" + "0500000000000000" + "02000000";
+        Assert.Equal(new EventPosition(5, 2), InboxMarks.Decode(Convert.FromHexString("01" + Mark + Floor)).HandledByEarlierVersion(Id(1)));
+        Assert.Equal("01" + Mark + new string('0', 72), Convert.ToHexString(InboxMarks.Decode([]).With(Id(1), new(5, 2)).Encode()));
+        Assert.Throws<QuorleansStorageException>(() => InboxMarks.Decode(Convert.FromHexString("02" + Mark)));
+
+        const string Ranges = "02" + Mark + "0900000000000000" + "00000000";
+        HandledRange range = new(Id(1).Subscription, new(5, 2), new(9, 0));
+        Assert.Equal(Ranges, Convert.ToHexString(new InboxRanges(7, [range]).Encode()));
+        Assert.Equal([range], InboxRanges.Decode(Convert.FromHexString(Ranges)).All);
+        Assert.Throws<QuorleansStorageException>(() => InboxRanges.Decode(Convert.FromHexString("03" + Ranges[2..])));
 
         StreamRecord record = StreamRecord.Create(StreamId.Create("a", "b"), DateTimeOffset.UnixEpoch, 1, [], [9]);
-        Assert.Equal([1, 44, 0, 0, 0, .. record.Value], Assert.Single(QueueOutbox.Encode([record])));
+        Assert.Equal([1, 44, 0, 0, 0, .. record.Value], Assert.Single(QueueOutbox.Encode([record], KeyValueLimits.Default)));
+    }
+
+    private static MarkId Id(int subscription) => new(7, new Guid(subscription, 1, 0, new byte[8]));
+
+    private Task CountAsync(int coin)
+    {
+        _calls.Enqueue(coin);
+        return Task.CompletedTask;
     }
 
     private Task SubscribeAsync(Func<MailGrain, int, Task> then)

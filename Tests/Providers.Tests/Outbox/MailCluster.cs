@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Providers;
@@ -25,15 +26,24 @@ public sealed class MailCluster : IAsyncLifetime
     /// <summary>Orleans' providers for states and streams.</summary>
     public const string Memory = "Memory";
 
+    /// <summary>
+    /// A stream provider that deletes each event after its delivery, and one whose new subscriptions begin at the oldest.
+    /// </summary>
+    public const string Brief = "Brief", Earliest = "Earliest";
+
     private readonly TestDirectory _directory = TestDirectory.OnDisk();
     private readonly EmbeddedCluster _cluster;
 
     public MailCluster() => _cluster = new EmbeddedCluster(new EmbeddedClusterOptions
     {
         DataDirectory = _directory.Path, Nodes = 1, SiloPort = 0, GatewayPort = 0, ConfigureSilo = ConfigureSilo,
+        ConfigureLogging = logging => logging.AddProvider(Log),
     });
 
     public static GrainIndex<Purse, string> ByName { get; } = new("name", "mail", "indexed", purse => [purse.Name]) { IsUnique = true };
+
+    /// <summary>The ids of the logged conditions.</summary>
+    public EventIds Log { get; } = new();
 
     public IServiceProvider Services => _cluster.GetServices("n1")!;
 
@@ -54,11 +64,12 @@ public sealed class MailCluster : IAsyncLifetime
     }
 
     /// <summary>Runs code in a grain.</summary>
-    public Task RunAsync(string grain, Func<MailGrain, Task> script)
+    public Task RunAsync(string grain, Func<MailGrain, Task> script, bool interleaves = false)
     {
         Guid id = Guid.NewGuid();
         MailGrain.Scripts[id] = script;
-        return Services.GetRequiredService<IGrainFactory>().GetGrain<IMailGrain>(grain).Run(id);
+        IMailGrain target = Services.GetRequiredService<IGrainFactory>().GetGrain<IMailGrain>(grain);
+        return interleaves ? target.Interleave(id) : target.Run(id);
     }
 
     /// <summary>The coins that a grain's default state has in the store.</summary>
@@ -109,8 +120,8 @@ public sealed class MailCluster : IAsyncLifetime
 
     public Task StartReaderAsync() => CommandAsync(PersistentStreamProviderCommand.StartAgents);
 
-    private Task<object?> CommandAsync(PersistentStreamProviderCommand command) =>
-        Services.GetRequiredKeyedService<IControllable>(Streams).ExecuteCommand((int)command, null);
+    public Task<object?> CommandAsync(PersistentStreamProviderCommand command, string provider = Streams) =>
+        Services.GetRequiredKeyedService<IControllable>(provider).ExecuteCommand((int)command, null);
 
     private static void ConfigureSilo(string node, ISiloBuilder silo)
     {
@@ -118,7 +129,7 @@ public sealed class MailCluster : IAsyncLifetime
         silo.Services.AddQuorleansClerk(LongTimeouts.ForClerk);
         silo.Services.AddKeyedSingleton<IClerk>(
             nameof(Lossy), static (services, _) => new LossyClerk(services.GetRequiredService<IClerk>().ForSystemKeys()));
-        silo.AddQuorleansGrainStorage("PubSubStore").AddMemoryGrainStorage(Memory).AddMemoryStreams(Memory);
+        silo.AddActivityPropagation().AddQuorleansGrainStorage("PubSubStore").AddMemoryGrainStorage(Memory).AddMemoryStreams(Memory);
         silo.AddQuorleansGrainStorageAsDefault(static options => options.ClerkKey = nameof(Lossy));
         silo.AddQuorleansGrainStorage(Deleting, static options => (options.ClerkKey, options.DeleteStateOnClear) = (nameof(Lossy), true));
         silo.AddQuorleansGrainStorage(Indexed, static options => options.KeyPrefix = Indexed).AddQuorleansIndex(ByName, Indexed);
@@ -127,6 +138,13 @@ public sealed class MailCluster : IAsyncLifetime
         silo.AddQuorleansGrainStorage(Migrating, static options => options.MigrateFrom(Memory));
         silo.AddQuorleansStreams(Streams, static options => (options.Queues, options.ClerkKey) = (1, nameof(Lossy)));
         silo.AddQuorleansStreams(Direct, static options => options.Queues = 3);
+        silo.AddQuorleansStreams(Brief, static options => (options.Queues, options.RetentionTime) = (1, TimeSpan.Zero));
+        silo.AddQuorleansStreams(Earliest, static options => options.Queues = 1, static orleans => orleans.ConfigurePullingAgent(
+            static agent => agent.Configure(static options =>
+                options.InitialSubscriptionStartPosition = StreamSubscriptionStartPosition.EarliestAvailable)));
+
+        // An application's own factory, which is registered last.
+        silo.Services.AddSingleton<IPersistentStateFactory, PersistentStateFactory>();
     }
 }
 
@@ -148,6 +166,26 @@ public sealed class Deliveries
     {
         await Eventually.Holds($"{coins[^1]} arrives", () => _all.Any(one => one.Coin == coins[^1]));
         Assert.Equal(coins, _all.Distinct().Select(static one => one.Coin));
+    }
+}
+
+/// <summary>Collects the ids of warnings and errors.</summary>
+public sealed class EventIds : ILoggerProvider, ILogger
+{
+    public ConcurrentQueue<int> All { get; } = [];
+
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        All.Enqueue(eventId.Id);
+
+    public void Dispose()
+    {
     }
 }
 

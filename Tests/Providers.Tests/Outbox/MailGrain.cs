@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Orleans.Concurrency;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 
@@ -17,6 +18,9 @@ public sealed class Purse
 public interface IMailGrain : IGrainWithStringKey
 {
     Task Run(Guid script);
+
+    [AlwaysInterleave]
+    Task Interleave(Guid script);
 }
 
 /// <summary>Runs a test's code in a grain that has a state in each provider of <see cref="MailCluster"/>.</summary>
@@ -49,6 +53,8 @@ public sealed class MailGrain(
     public IPersistentState<Purse> Memory => memory;
 
     public Task Run(Guid script) => Scripts.TryRemove(script, out var run) ? run(this) : throw new KeyNotFoundException();
+
+    public Task Interleave(Guid script) => Run(script);
 
     public IAsyncStream<T> Stream<T>(string key, string provider = MailCluster.Streams) =>
         this.GetStreamProvider(provider).GetStream<T>("mail", key);

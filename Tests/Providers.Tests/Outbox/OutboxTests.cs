@@ -1,9 +1,13 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
 using Orleans.Streams;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Outbox;
+using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Queues;
 using Quorleans.Providers.Tests.Clusters;
 using Quorleans.Tests.Shared;
@@ -235,19 +239,89 @@ public sealed class OutboxTests(MailCluster cluster)
     });
 
     [Fact]
-    public Task TooManyOrTooLargeEvents_AreRefused_BeforeAnythingIsWritten() => RunAsync(async grain =>
+    public Task TooLargeEvents_AreRefused_BeforeAnythingIsWritten() => RunAsync(async grain =>
     {
-        for (int coin = 0; coin < 500; coin++) grain.Add(grain.Purse, coin);
-        Assert.Equal(ClerkError.TransactionTooLarge, Assert.Throws<QuorleansStorageException>(() => grain.Add(grain.Purse, 500)).Error);
+        IAsyncStream<byte[]> large = grain.Stream<byte[]>("large");
+        byte[] most = new byte[Mailbox.MostEventBytes - 1024];
+        for (int i = 0; i < Mailbox.MostBytes / Mailbox.MostEventBytes; i++) grain.Purse.AddToOutbox(large, most);
+        Assert.Equal(
+            ClerkError.TransactionTooLarge, Assert.Throws<QuorleansStorageException>(() => grain.Purse.AddToOutbox(large, most)).Error);
         await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+        await grain.Purse.ReadStateAsync();
         Assert.Equal(ClerkError.ValueTooLarge, Assert.Throws<QuorleansStorageException>(
-            () => grain.Second.AddToOutbox(grain.Stream<byte[]>("large"), new byte[512 << 10])).Error);
+            () => grain.Second.AddToOutbox(large, new byte[Mailbox.MostEventBytes])).Error);
         (byte[] huge, long before) = (new byte[100 << 20], GC.GetAllocatedBytesForCurrentThread());
         Assert.Equal(ClerkError.ValueTooLarge, Assert.Throws<QuorleansStorageException>(
-            () => grain.Second.AddToOutbox(grain.Stream<byte[]>("large"), huge)).Error);
+            () => grain.Second.AddToOutbox(large, huge)).Error);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, huge.Length / 4);
         Assert.Empty(await cluster.StoredAsync(_name));
     });
+
+    [Fact]
+    public async Task FailedWrite_WhoseChangeIsTakenBack_NeverSendsItsEvent()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(() => RunAsync(async grain =>
+        {
+            await grain.SendAsync(grain.Purse, 1);
+            cluster.Lossy.IsFull = true;
+            await FailureAsync(() => grain.SendAsync(grain.Purse, 2));
+            cluster.Lossy.IsFull = false;
+            grain.Purse.State.Coins.Remove(2);
+            await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+            await grain.Purse.ReadStateAsync();
+            await grain.SendAsync(grain.Purse, 3);
+        }));
+        await stream.AreAsync(1, 3);
+    }
+
+    [Fact]
+    public async Task Events_ThatExceedOneTransaction_CommitWithTheState_InOrder()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await RunAsync(async grain =>
+        {
+            await grain.SendAsync(grain.Purse, 0);
+            grain.Purse.State.Notes = new string('n', 1_000_000);
+            for (int coin = 1; coin < 6; coin++)
+            {
+                grain.Purse.AddToOutbox(grain.Stream<byte[]>("large"), new byte[400 << 10]);
+                grain.Add(grain.Purse, coin);
+            }
+
+            await grain.Purse.WriteStateAsync();
+            await grain.SendAsync(grain.Purse, 6);
+        });
+        await stream.AreAsync(0, 1, 2, 3, 4, 5, 6);
+        Assert.Empty((await cluster.Clerk.ScanAsync(new() { Prefix = "$outbox-holds/"u8.ToArray() }, Cancel)).Items);
+    }
+
+    [Fact]
+    public async Task Events_ThatACrashedWriteHasStoredAhead_AreDiscarded_AndHoldUpOnlyUntilThen()
+    {
+        FakeTimeProvider time = new();
+        QueueOutbox outbox = new StreamStore(cluster.Clerk, $"test/{_name}", 1, TimeProvider.System).Outboxes[0];
+        OutboxOrder order = new("{grain}"u8.ToArray());
+        TransactionStep[] crashed = await order.PutAsync(outbox, [Entry(1), Entry(2)], Cancel);
+        OutboxHold hold = OutboxHold.For(cluster.Clerk, crashed);
+        await hold.StageAsync(crashed, KeyValueLimits.Default, Cancel);
+        await cluster.Clerk.ExecuteAsync((await order.PutAsync(outbox, [Entry(3)], Cancel))[0], Cancel);
+        OutboxRelay relay = new(outbox, KeyValueLimits.Default, time, NullLogger.Instance);
+        relay.Observe(await outbox.Log.WatchAsync(Cancel).FirstAsync(Cancel) with { HasOutbox = true });
+
+        Assert.NotEqual(Timeout.InfiniteTimeSpan, await relay.StepAsync(Cancel));
+        await hold.CheckAsync(Cancel);
+        Assert.Empty(await outbox.Log.ReadAsync(0, long.MaxValue - 1, 10, Cancel));
+        time.Advance(OutboxRelay.LongestHold);
+        await relay.StepAsync(Cancel);
+        Assert.Equal(Timeout.InfiniteTimeSpan, await relay.StepAsync(Cancel));
+        Assert.Equal([3], Assert.Single(await outbox.Log.ReadAsync(0, long.MaxValue - 1, 10, Cancel)).Events.ToArray());
+        Assert.False((await cluster.Clerk.TransactAsync(Txn.If(hold.IsOpen).Then(hold.Commit), Cancel)).Succeeded);
+        Assert.Equal(default, await outbox.ReadBacklogAsync([], Cancel));
+
+        static byte[] Entry(byte content) => QueueOutbox.Encode(
+            [StreamRecord.Create(StreamId.Create("a", "b"), DateTimeOffset.UnixEpoch, 1, [], [content])], KeyValueLimits.Default).Single();
+    }
 
     [Fact]
     public async Task Grain_WhoseEventsPileUp_IsRefused_UntilTheyHaveMoved()

@@ -1,0 +1,178 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Streams;
+using Quorleans.Clerk;
+
+namespace Quorleans.Providers.Outbox;
+
+/// <summary>The handlers of events. They run one at a time, and other calls may interleave with them.</summary>
+/// <remarks>
+/// Only the handler's own write stores the event's mark. While the handler has unsaved changes, the operations of other calls wait, so its
+/// effect is never stored without the mark. If it fails, the state goes back to its content before the handler.
+/// </remarks>
+internal sealed partial class OutboxState<T>
+{
+    private const int MostKeptBytes = 1 << 20;
+    private Inbox? _inbox;
+    private HandlerRun? _handler;
+    private Task _lastEvent = Task.CompletedTask;
+
+    // The content of the last write, until a call accesses the state. It saves the next handler a serialization.
+    private StateImage? _stored;
+
+    /// <summary>Prepares the handling of a stream's events.</summary>
+    /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
+    public Subscription Follow<TEvent>(string provider, StreamId stream, bool rewinds) => new(
+        _mailbox.FindProvider(provider).QueueOf(stream), stream, rewinds,
+        async () =>
+        [
+            .. (await _grain.ActivationServices.GetRequiredKeyedService<IStreamProvider>(provider).GetStream<TEvent>(stream)
+                .GetAllSubscriptionHandles()).Select(static handle => handle.HandleId),
+        ]);
+
+    /// <summary>Handles an event, unless the state has its effect.</summary>
+    public Task HandleAsync<TEvent>(Subscription subscription, StreamSequenceToken token, Func<TEvent, Task> handler, TEvent item) =>
+        _lastEvent = HandleAsync(_lastEvent, subscription, new EventPosition(token.SequenceNumber, token.EventIndex), handler, item);
+
+    private async Task HandleAsync<TEvent>(
+        Task previous, Subscription subscription, EventPosition position, Func<TEvent, Task> handler, TEvent item)
+    {
+        await Ended(previous);
+        _inbox ??= new Inbox(_storage.Clerk, _key);
+        if (await _inbox.PlanAsync(subscription, position) is not { } mark) return;
+
+        // A read or a clear that is under way would drop the handler's changes.
+        if ((_running ?? []).Concat(_waiting).LastOrDefault(static operation => operation.Kind != Kind.Write) is { } replacement)
+            await Ended(replacement.Task);
+        if (EndIfInvalid())
+        {
+            throw new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen,
+                $"The event waits for the next activation, because {_key} cannot be written: {_invalid}.");
+        }
+
+        GrainCall call = GrainCall.Current = new();
+        HandlerRun run = _handler = new HandlerRun(call.UseOf(this), mark, _stored ?? _memory.Image(), _memory.Image);
+        RequestContext.Set(HandlerRun.ChainKey, run.Id);
+        int? turn = Task.CurrentId;
+        try
+        {
+            await handler(item);
+            await Ended(run.LastOperation);
+            if (run.Mark is not null || run.HasUnsavedEvents || (run.HasAccessed && run.HasChangedContent()))
+            {
+                Operation write = Enqueue(Kind.Write, CancellationToken.None);
+                write.IsOptional = run.Mark is not null;
+                await write.Task;
+            }
+
+            if (run.IsSplit) OutboxLog.WarnOfSplit(_factory.Logger, _grain.GrainId.Type, handler);
+        }
+        catch (Exception e)
+        {
+            await Ended(run.LastOperation);
+            if (run.Mark is null) OutboxLog.LogFailedAfterWrite(_factory.Logger, e, subscription.Stream, _grain.GrainId);
+            RollBack(run, hasYielded: turn is null || turn != Task.CurrentId);
+            throw;
+        }
+        finally
+        {
+            (_handler, call.HasEnded) = (null, true);
+            Schedule();
+        }
+    }
+
+    private static ConfiguredTaskAwaitable Ended(Task task) =>
+        task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    /// <summary>Chooses the operation that runs next; null if all must wait for the handler.</summary>
+    /// <param name="isHandlers">Whether the operation stores the handler's effect.</param>
+    private Operation? ChooseNext(out bool isHandlers)
+    {
+        isHandlers = false;
+        if (_handler is not { } handler) return _waiting[0];
+        Operation? own = _waiting.Find(operation => operation.Use == handler.Use);
+        if (own is null && !handler.MayHaveChanges()) return _waiting[0];
+
+        // The handler waits for the calls that it has made, so they cannot wait for it.
+        if (own is null && (own = _waiting.Find(operation => operation.Chain == handler.Id)) is not null) handler.LastOperation = own.Task;
+        isHandlers = own is not null;
+        if (own is not null) return own;
+        for (int i = _waiting.Count - 1; i >= 0 && !_waiting[i].IsHeld; i--) _ = HoldAsync(_waiting[i]);
+        return null;
+    }
+
+    // The handler may be waiting for the operation's caller, for example for its lock.
+    private async Task HoldAsync(Operation operation)
+    {
+        operation.IsHeld = true;
+        await Ended(operation.Task.WaitAsync(_factory.LongestHold, _factory.Time, operation.Cancellation));
+        if (!_waiting.Remove(operation)) return;
+        if (operation.Cancellation.IsCancellationRequested)
+        {
+            operation.SetCanceled(operation.Cancellation);
+            return;
+        }
+
+        if (_mailbox.HasEventsOf(operation.Use)) _invalid ??= "a write with events has waited too long for an event handler";
+        operation.SetException(new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen,
+            $"Cannot use {_key}: an event handler has changed the state, and has not written it for "
+            + $"{_factory.LongestHold.TotalSeconds:F0} s. Move the handler's slow work, and any lock, before its changes."));
+    }
+
+    // A handler that has changed nothing must not create the state, or bring a cleared one back.
+    private async Task<bool> TryIgnoreAsync(HandlerRun handler)
+    {
+        if (_inner.RecordExists || handler.HasUnsavedEvents || handler.HasChangedContent()) return false;
+        HandlerRun.Accesses moment = handler.Now;
+        await handler.Mark!.StoreAloneAsync();
+        handler.Stored(handler.Image, moment);
+        return true;
+    }
+
+    private void RollBack(HandlerRun run, bool hasYielded)
+    {
+        _mailbox.RemoveEventsOf(run.Use);
+        if (_mailbox.Count == 0) _refused = null;
+        if (run.HasChangedContent())
+        {
+            string? before = _invalid;
+            _invalid ??= "an event handler has failed after it had changed the state, and other calls have used the state meanwhile";
+            if (run.Image is { } image && TryRestore(image, hasYielded) && !run.IsShared)
+            {
+                // The image has the changes of all unsaved events.
+                _invalid = before;
+                _mailbox.ForgetCallers();
+            }
+        }
+
+        _stored = null;
+
+        // The cause may be an unsaved change of an earlier call, which would fail every attempt.
+        if (!EndIfInvalid() && run.IsRefused) End("the write of an event handler was refused");
+    }
+
+    private bool TryRestore(StateImage image, bool hasYielded)
+    {
+        try
+        {
+            if (_mailbox.HasLostChanges([])) return false;
+            _memory.Restore(image, mayDropChanges: hasYielded);
+            return true;
+        }
+        catch (Exception)
+        {
+            // The serializer cannot read what it has written. The handler's own exception matters more.
+            return false;
+        }
+    }
+
+    // A read would silently drop the changes of calls that write later. In a new activation, no such call exists.
+    private bool EndIfInvalid()
+    {
+        if (_invalid is not null) End(_invalid);
+        return _invalid is not null;
+    }
+
+    private void End(string reason) =>
+        _grain.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationError, $"{_key} must be read again: {reason}."));
+}

@@ -1,0 +1,62 @@
+namespace Quorleans.Providers.Outbox;
+
+/// <summary>One call's use of one state. It detects that another call has replaced the object which this one has changed.</summary>
+/// <param name="call">The call; null if there is none.</param>
+internal sealed class StateUse(GrainCall? call)
+{
+    private StateCopy? _copy, _earlier;
+    private bool _hasLostChanges;
+
+    /// <summary>Whether a read has dropped events of the call.</summary>
+    public bool HasLostEvents { get; set; }
+
+    /// <summary>Records that the call has accessed the state's current object.</summary>
+    public void Access(StateCopy current)
+    {
+        if (_copy == current) return;
+        if (_copy is not null) (_hasLostChanges, _earlier) = (_hasLostChanges || _copy.HadUnsavedChanges, _copy);
+        _copy = current;
+        current.Add(this);
+    }
+
+    /// <summary>Whether changes of the call may be in an object that no write will store.</summary>
+    public bool HasLostChanges() => HasLostEvents || _hasLostChanges || _copy?.HadUnsavedChanges == true
+        || _copy?.WasChangedSince?.Invoke() == true || _earlier?.WasChangedSince?.Invoke() == true;
+
+    /// <summary>Records a successful write. A background loop is then as good as new; a running call may still have the object.</summary>
+    public void Saved()
+    {
+        if (call is not { HasEnded: false }) Reset();
+    }
+
+    /// <summary>Records that the call itself has asked for a new object.</summary>
+    public void Reset() => (_copy, _earlier, _hasLostChanges, HasLostEvents) = (null, null, false, false);
+}
+
+/// <summary>The life of one object of a state, until a read, a clear or the rollback of a handler replaces it.</summary>
+internal sealed class StateCopy
+{
+    private StateUse? _first;
+    private bool _hasSeveralUsers;
+
+    /// <summary>Whether the replacement has dropped changes.</summary>
+    public bool HadUnsavedChanges { get; set; }
+
+    /// <summary>After the replacement: whether a call has changed the old object through a reference that it kept.</summary>
+    public Func<bool>? WasChangedSince { get; set; }
+
+    /// <summary>Records a user of the object.</summary>
+    public void Add(StateUse use) => _hasSeveralUsers |= (_first ??= use) != use;
+
+    /// <summary>Whether any other call has accessed the object.</summary>
+    public bool IsUsedBeside(StateUse use) => _hasSeveralUsers || (_first ?? use) != use;
+}
+
+/// <summary>
+/// The serialized form of a state at one moment. Null stands for a state that the serializer refuses, and equals nothing.
+/// </summary>
+internal sealed record StateImage(ReadOnlyMemory<byte> Content)
+{
+    public static bool AreEqual(StateImage? one, StateImage? other) =>
+        one is not null && other is not null && one.Content.Span.SequenceEqual(other.Content.Span);
+}
