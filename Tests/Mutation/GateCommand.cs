@@ -90,10 +90,12 @@ internal static class GateCommand
             {
                 "simulation" => hunt.Simulation(folder),
                 "sharded" or "watch" or "transactions" or "captures" or "damage" or "autopilot" => hunt.Simulation(folder, hunter),
+                "programs" => hunt.Programs(folder),
                 "crash-points" => hunt.CrashPoints(folder),
                 "labs" => hunt.Labs(folder, mutant.Labs),
                 _ when hunter.StartsWith("tests:", StringComparison.Ordinal) => hunt.Tests(folder, hunter["tests:".Length..]),
-                _ => throw new MutationException($"{mutant.Id}: '{hunter}' is no hunter; there are simulation, sharded, watch, transactions, crash-points, labs, and tests:CLASS."),
+                _ => throw new MutationException($"{mutant.Id}: '{hunter}' is no hunter; there are "
+                    + "simulation, sharded, watch, transactions, programs, crash-points, labs, and tests:CLASS."),
             };
             last = (one, hunter);
             if (last.Catch.Found) break;

@@ -20,14 +20,20 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
     internal void End() => _running?.Kill(entireProcessTree: true);
 
     /// <summary>The simulator, seed after seed.</summary>
-    internal Catch Simulation(string mutant, string profile = "full")
+    internal Catch Simulation(string mutant, string profile = "full") => Seeds("Simulation", mutant, "--profile", profile);
+
+    /// <summary>The generated grain programs, seed after seed.</summary>
+    internal Catch Programs(string mutant) => Seeds("GrainPrograms", mutant);
+
+    private Catch Seeds(string project, string mutant, params string[] options)
     {
-        (int status, string output, TimeSpan took) = Run("Simulation", "Quorleans.Simulation", mutant, ["--seeds", $"1-{seeds}", "--quiet", "--profile", profile]);
+        string assembly = $"Quorleans.{project}";
+        (int status, string output, TimeSpan took) = Run(project, assembly, mutant, ["--seeds", $"1-{seeds}", "--quiet", .. options]);
         string[] words = Last(output).Split(' ', 4);
         if (status == 1 && words is ["violation", var runs, var seed, var invariant])
         {
             // A failure that also occurs without the mutant proves nothing.
-            if (Run("Simulation", "Quorleans.Simulation", Path.Combine(mutant, "control"), ["--seed", seed, "--quiet", "--profile", profile]).Status != 0)
+            if (Run(project, assembly, Path.Combine(mutant, "control"), ["--seed", seed, "--quiet", .. options]).Status != 0)
                 throw new MutationException($"Seed {seed} fails without any mutant too ({invariant}): mend that first.");
             return new Catch(true, $"{invariant} (seed {seed})", long.Parse(runs, CultureInfo.InvariantCulture), took);
         }
