@@ -21,7 +21,7 @@ cat > App.csproj <<PROJECT
     <RestoreAdditionalProjectFallbackFolders>$cache</RestoreAdditionalProjectFallbackFolders>
   </PropertyGroup>
   <ItemGroup>
-    <PackageReference Include="Quorleans" Version="*" />
+    <PackageReference Include="Quorleans" Version="*-*" />
     <PackageReference Include="Microsoft.AspNetCore.OpenApi" Version="10.0.15" />
     <PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="10.0.15" />
   </ItemGroup>
