@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Quorleans.KeyValue;
 
@@ -48,6 +49,7 @@ public static class ClerkServiceCollectionExtensions
         // A host with a Clerk of its own Orleans cluster may have described that cluster in its options.
         services.AddSingleton(provider => Connect(provider, options, isOnlyStore: provider.GetService<ConnectionWatch>() is null));
         services.AddSingleton(static provider => provider.GetRequiredService<ClerkConnection>().Clerk);
+        services.TryAddSingleton(static provider => StartClock(provider, provider.GetRequiredService<ClerkConnection>()));
         return services;
     }
 
@@ -65,6 +67,7 @@ public static class ClerkServiceCollectionExtensions
         ClerkConnectionOptions options = MakeOptions(gateways, configure);
         services.AddKeyedSingleton(serviceKey, (provider, _) => Connect(provider, options, isOnlyStore: false));
         services.AddKeyedSingleton(serviceKey, static (provider, key) => provider.GetRequiredKeyedService<ClerkConnection>(key).Clerk);
+        services.TryAddSingleton(provider => StartClock(provider, provider.GetRequiredKeyedService<ClerkConnection>(serviceKey)));
         return services;
     }
 
@@ -76,6 +79,14 @@ public static class ClerkServiceCollectionExtensions
         configure?.Invoke(options);
         _ = new GatewayAddresses(options.Gateways); // refuses wrong addresses here, and not at the first operation
         return options;
+    }
+
+    private static ClusterClock StartClock(IServiceProvider provider, ClerkConnection connection)
+    {
+        ILogger logger = provider.GetService<ILogger<ClusterClock>>() ?? NullLogger<ClusterClock>.Instance;
+        ClusterClock clock = new(new GatewayClocks(connection), TimeProvider.System, logger);
+        _ = clock.StartAsync();
+        return clock;
     }
 
     private static ClerkConnection Connect(IServiceProvider provider, ClerkConnectionOptions options, bool isOnlyStore) => new(

@@ -15,7 +15,6 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
 {
     private const long LeastFreeBytes = 1L << 30, LeastFiles = 4096;
     private const double LeastFreeShare = 0.1, SlowSyncUs = 50_000;
-    private static readonly TimeSpan LargestClockDifference = TimeSpan.FromSeconds(1);
 
     /// <summary>Finds the problems in an overview.</summary>
     /// <param name="overview">The overview; its alarms are not read.</param>
@@ -32,6 +31,7 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         }
 
         foreach (NodeOverview node in overview.Nodes) Look(node, overview, alarms);
+        alarms.AddRange(ClockAlarms.Find(overview));
         alarms.AddRange(GroupAlarms.Find(overview));
         if (BackupAlarms.Find(overview) is { } backup) alarms.Add(backup);
         if (overview.Groups.Count == 0 && overview.Nodes.All(static node => node.State != nameof(NodeState.Running)))
@@ -66,8 +66,6 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         alarms.AddRange(SecurityAlarms.Find(node, overview));
         if (details.FileLimit is >= 0 and < LeastFiles)
             alarms.Add(new ClusterAlarm("file-limit", false, Say($"Node {node.Name} may open {details.FileLimit} files and connections."), Say($"Raise the limit to {LeastFiles} or more (ulimit -n, LimitNOFILE).")));
-        if (Math.Abs(details.ClockMs - overview.ClockMs) > LargestClockDifference.TotalMilliseconds)
-            alarms.Add(new ClusterAlarm("clock", false, Say($"The clock of node {node.Name} differs from that of {overview.Node} by {Math.Abs(details.ClockMs - overview.ClockMs) / 1000.0:F1} s."), "Let chrony or another NTP service set the clocks."));
     }
 
     private static ClusterAlarm? SlowDiskAlarm(string node, ClusterOverview overview)

@@ -15,10 +15,14 @@ internal sealed class BackupFolder(string folder, string series)
         Path.Combine(folder, time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture) + _ending);
 
     /// <summary>Finds the backups to delete after a new one is durable.</summary>
-    /// <param name="newest">The new one. It stays even if a wrong clock has given other backups later names.</param>
+    /// <remarks>A backup with a later name than the new one was named by a wrong clock. Its age is unknown, so it goes first.</remarks>
+    /// <param name="newest">The new one.</param>
     /// <param name="keep">The number of backups that stay, with the new one.</param>
     public string[] FindSurplus(string newest, int keep) =>
-        [.. Find(_ending).Where(path => path != newest).OrderDescending(StringComparer.Ordinal).Skip(keep - 1)];
+    [
+        .. Find(_ending).Where(path => path != newest).OrderByDescending(path => string.CompareOrdinal(path, newest) < 0)
+            .ThenByDescending(static path => path, StringComparer.Ordinal).Skip(keep - 1),
+    ];
 
     /// <summary>Finds the unfinished files of processes that were killed.</summary>
     public string[] FindUnfinished() => [.. Find(_ending + DurableFile.PartEnding)];

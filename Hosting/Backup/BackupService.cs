@@ -4,17 +4,15 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
-using Quorleans.Grains;
 using Quorleans.Grains.Raft;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Runs the node's <see cref="BackupSchedule"/> while its silo is active, and publishes its metrics.</summary>
 /// <param name="services">The silo's services.</param>
-/// <param name="time">The clock.</param>
+/// <param name="time">The cluster's clock.</param>
 /// <param name="logger">Receives the outcomes.</param>
-internal sealed partial class BackupService(
-    IServiceProvider services, [FromKeyedServices(StoreClock.Key)] TimeProvider time, ILogger<BackupSchedule> logger)
+internal sealed partial class BackupService(IServiceProvider services, ClusterClock time, ILogger<BackupSchedule> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     // A folder on a network file system may hang, and must not keep the silo from stopping.

@@ -38,6 +38,12 @@ internal sealed class ClerkMembershipTable : IMembershipTable
         _table = _prefix + "table";
     }
 
+    /// <summary>The clock of the stored times. Those in Orleans' entries are by the system's clock, which may be wrong.</summary>
+    public TimeProvider Calendar { get; init; } = TimeProvider.System;
+
+    /// <summary>The clock by which Orleans computes the date of a cleanup.</summary>
+    public TimeProvider CleanupClock { get; init; } = TimeProvider.System;
+
     /// <inheritdoc/>
     public Task InitializeMembershipTable(bool tryInitTableVersion) => InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);
 
@@ -75,8 +81,10 @@ internal sealed class ClerkMembershipTable : IMembershipTable
     /// <inheritdoc/>
     public async Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken)
     {
+        if (Calendar.GetAgreedNow() is not { } now) return;
+        DateTime before = Shift(beforeDate.UtcDateTime, from: CleanupClock.GetUtcNow(), to: now);
         (TableText table, long etag, Dictionary<string, DateTime> alive) = await ReadAsync(cancellationToken).ConfigureAwait(false);
-        RowText[] defunct = [.. table.Rows.Where(row => row.Status == SiloStatus.Dead && LastSign(row, alive) < beforeDate.UtcDateTime).Take(MaxDeletes)];
+        RowText[] defunct = [.. table.Rows.Where(row => row.Status == SiloStatus.Dead && LastSign(row, alive) < before).Take(MaxDeletes)];
         if (defunct.Length == 0) return;
         // The table's version stays the same, because Orleans does not act on rows of dead silos. The next cleanup removes
         // further rows, and these if another silo changes the table first.
@@ -174,8 +182,9 @@ internal sealed class ClerkMembershipTable : IMembershipTable
         string silo = SiloEntry.Key(entry.SiloAddress);
         if (tableVersion.VersionEtag != etag.ToString(CultureInfo.InvariantCulture) || table.Rows.Any(row => row.Silo == silo) == isNew) return false;
         RowText changed = new(
-            silo, entry.SiloName, entry.Status, entry.ProxyPort, entry.HostName, entry.RoleName, entry.UpdateZone, entry.FaultZone, entry.StartTime,
-            [.. (entry.SuspectTimes ?? []).Select(static vote => new VoteText(SiloEntry.Key(vote.Item1), vote.Item2))]);
+            silo, entry.SiloName, entry.Status, entry.ProxyPort, entry.HostName, entry.RoleName, entry.UpdateZone, entry.FaultZone,
+            Stored(entry.StartTime),
+            [.. (entry.SuspectTimes ?? []).Select(vote => new VoteText(SiloEntry.Key(vote.Item1), Stored(vote.Item2)))]);
         TableText next = new(tableVersion.Version, [.. table.Rows.Where(row => row.Silo != silo), changed]);
         return await WriteAsync(next, etag, [Do.Put(AliveKey(silo), Text(entry.IAmAliveTime))], cancellationToken).ConfigureAwait(false);
     }
@@ -205,7 +214,15 @@ internal sealed class ClerkMembershipTable : IMembershipTable
 
     private string AliveKey(string silo) => $"{_prefix}alive/{silo}";
 
-    private static string Text(DateTime time) => DateTime.SpecifyKind(time, DateTimeKind.Utc).ToString("O", CultureInfo.InvariantCulture);
+    private string Text(DateTime time) => DateTime.SpecifyKind(Stored(time), DateTimeKind.Utc).ToString("O", CultureInfo.InvariantCulture);
+
+    private DateTime Stored(DateTime time) => Shift(time, from: TimeProvider.System.GetUtcNow(), to: Calendar.GetUtcNow());
+
+    private DateTime Own(DateTime stored) => Shift(stored, from: Calendar.GetUtcNow(), to: TimeProvider.System.GetUtcNow());
+
+    // Clocks that agree leave the time exactly as it is.
+    private static DateTime Shift(DateTime time, DateTimeOffset from, DateTimeOffset to) =>
+        (to - from).Duration() <= ClusterClock.Tolerance ? time : time.AddClamped(to - from);
 
     private DateTime LastSign(RowText row, Dictionary<string, DateTime> alive) =>
         row.Votes.Select(static vote => vote.Time).Append(row.Start).Append(alive.GetValueOrDefault(AliveKey(row.Silo))).Max();
@@ -220,9 +237,9 @@ internal sealed class ClerkMembershipTable : IMembershipTable
         RoleName = row.Role!,
         UpdateZone = row.UpdateZone,
         FaultZone = row.FaultZone,
-        StartTime = row.Start,
-        IAmAliveTime = alive.GetValueOrDefault(AliveKey(row.Silo), row.Start),
-        SuspectTimes = [.. row.Votes.Select(static vote => Tuple.Create(SiloAddress.FromParsableString(vote.Silo), vote.Time))],
+        StartTime = Own(row.Start),
+        IAmAliveTime = Own(alive.GetValueOrDefault(AliveKey(row.Silo), row.Start)),
+        SuspectTimes = [.. row.Votes.Select(vote => Tuple.Create(SiloAddress.FromParsableString(vote.Silo), Own(vote.Time)))],
     };
 
     private sealed record TableText(int Version, IReadOnlyList<RowText> Rows);

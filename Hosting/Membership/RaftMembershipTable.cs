@@ -38,6 +38,9 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
     /// <summary>Receives the rows that this silo reads and writes, with the table's version.</summary>
     internal Action<IEnumerable<MembershipEntry>, TableVersion>? Observer { get; set; }
 
+    /// <summary>The clock by which Orleans computes the date of a cleanup; null if it is that of the entries.</summary>
+    internal TimeProvider? CleanupClock { get; init; }
+
     private DateTime Now => time.GetUtcNow().UtcDateTime;
 
     /// <summary>Answers from memory and drops all writes, for a silo that stops while the group has no majority.</summary>
@@ -73,8 +76,11 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
     public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => CleanupDefunctSiloEntriesAsync(beforeDate, CancellationToken.None);
 
     /// <inheritdoc/>
-    public async Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) =>
-        await members.ExecuteAsync(new RemoveDefunct(SiloEntry.Age(beforeDate.UtcDateTime, Now)), cancellationToken).ConfigureAwait(false);
+    public async Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken)
+    {
+        long ageMs = SiloEntry.Age(beforeDate.UtcDateTime, (CleanupClock ?? time).GetUtcNow().UtcDateTime);
+        await members.ExecuteAsync(new RemoveDefunct(ageMs), cancellationToken).ConfigureAwait(false);
+    }
 
     /// <inheritdoc/>
     public Task<MembershipTableData> ReadRow(SiloAddress key) => ReadRowAsync(key, CancellationToken.None);
@@ -217,8 +223,8 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
         return new MembershipTableData(entries, version);
     }
 
-    // After the clock was set back, a dead silo at this address may have a later start than this one, and Orleans would end this silo (see
-    // SiloClock). The other silo is certainly dead, because this silo listens on its port.
+    // After the clock was set back, a dead silo at this address may have a later start than this one, and Orleans would end this silo.
+    // The other silo is certainly dead, because this silo listens on its port.
     private bool IsDeadSuccessor(MembershipEntry entry) =>
         entry.Status == SiloStatus.Dead && Silo?.SiloAddress is { } own && entry.SiloAddress.Endpoint.Equals(own.Endpoint) && entry.SiloAddress.Generation > own.Generation;
 

@@ -217,7 +217,7 @@ internal sealed partial class NodeHost
 
     private async Task AwaitMajorityAsync(CancellationToken cancellationToken)
     {
-        // The nodes of an embedded cluster have one clock and one list of nodes.
+        // The nodes of an embedded cluster have one list of nodes.
         if (!Plan.IsEmbedded) await Members.WaitAsync(Progress.Wait, cancellationToken).ConfigureAwait(false);
         if (Self is { } self && Service is { } service)
         {
@@ -233,9 +233,6 @@ internal sealed partial class NodeHost
             // This process holds the lock of the node's only directory. So every earlier silo has ended, and no probes are needed.
             await Members.RetireSilosAsync(self.Name, cancellationToken).ConfigureAwait(false);
         }
-
-        if (!Plan.IsEmbedded)
-            await SiloClock.WaitAsync(Peers, Members, Self?.Name, Progress.Wait, Time, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task JoinSiloAsync(IServiceProvider silo, CancellationToken cancellationToken)
@@ -245,17 +242,10 @@ internal sealed partial class NodeHost
         // Orleans reads the membership table only once, and ends the silo if that fails.
         if (Plan.Connection is not null && silo.GetRequiredService<ClerkConnection>().Clerk is { } store)
             await StoreReader.WaitAsync(store, Progress.Wait, cancellationToken).ConfigureAwait(false);
+        await silo.GetRequiredService<ClusterClock>().StartAsync(_stopping.Token).WaitAsync(cancellationToken).ConfigureAwait(false);
         Progress.Enter(StartStep.JoinSilo);
 
-        // Orleans has fixed the silo's start time before the wait, and a clock that was corrected makes it older still.
         SiloAddress address = silo.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        bool hasOthers = Mode is not (NodeMode.Embedded or NodeMode.CallerOpened) && !(IsUnlisted && Peers.Configuration.Nodes.Count == 1);
-        if (hasOthers && SiloAddress.AllocateNewGeneration() - address.Generation is > SiloClock.Tolerance and int age)
-        {
-            throw new ClusterException(ClusterError.WrongState, $"{Name} could join only now, {age / 60} minutes after the start of this "
-                + "silo. Orleans would take it for dead. Start the process again.");
-        }
-
         SiloLocator silos = _silos = silo.GetRequiredService<SiloLocator>();
         _transport.ConnectGrains(silo.GetRequiredService<IGrainFactory>(), silos);
         _opened.TrySetResult();

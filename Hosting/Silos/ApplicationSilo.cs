@@ -44,7 +44,7 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
     {
         RaftMembershipTable table = services.GetRequiredService<RaftMembershipTable>();
         ILocalSiloDetails silo = services.GetRequiredService<ILocalSiloDetails>();
-        DateTime now = services.GetMembershipClock().GetUtcNow().UtcDateTime;
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
         MembershipEntry entry = new()
         {
             SiloAddress = silo.SiloAddress, SiloName = silo.Name, HostName = silo.DnsHostName, RoleName = "", Status = SiloStatus.Active,

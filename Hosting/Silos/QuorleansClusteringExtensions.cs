@@ -19,7 +19,10 @@ public static class QuorleansClusteringExtensions
         silo.UseTransport(configuration);
         AddTable(silo.Services, configuration with { IsSilo = true });
         silo.Services.AddSingleton<IMembershipTable>(static services =>
-            new RaftMembershipTable(services.GetRequiredService<MembersClient>(), services.GetMembershipClock()) { Silo = services.GetRequiredService<ILocalSiloDetails>() });
+            new RaftMembershipTable(services.GetRequiredService<MembersClient>(), TimeProvider.System)
+            {
+                Silo = services.GetRequiredService<ILocalSiloDetails>(), CleanupClock = services.GetMembershipClock(),
+            });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinTurn.Create);
         // Search a group on its first nodes, and then on all others, because it may have moved.
         silo.Services.AddOptions<ClerkOptions>().PostConfigure<PeerClient>(static (clerk, peers) => clerk.Nodes = peers.Configuration.NodesToAsk(clerk.Nodes));
@@ -42,7 +45,7 @@ public static class QuorleansClusteringExtensions
         silo.Services.PostConfigure<SiloMessagingOptions>(options => options.MaxMessageBodySize = Math.Max(options.MaxMessageBodySize, configuration.MaxMessageBytes));
     }
 
-    /// <summary>The clock of Orleans' membership, whose times the table keeps.</summary>
+    /// <summary>The clock of the timers of Orleans' membership. The times in its entries are those of the system's clock.</summary>
     internal static TimeProvider GetMembershipClock(this IServiceProvider services) => services.GetKeyedService<TimeProvider>(TimeProviderNames.Membership) ?? TimeProvider.System;
 
     private static void SetIds(ClusterOptions options) => (options.ClusterId, options.ServiceId) = (OrleansIds.ClusterId, OrleansIds.ServiceId);

@@ -106,6 +106,7 @@ public static class QuorleansHostingExtensions
         if (!AddStore(services, client.Configuration, configure, isSilo: false)) return client;
         services.AddSingleton<SiloNodes>();
         services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, NodeListReader>();
+        SiloClocks.AddClusterClock(services);
         // The secret and UseTls are not known yet.
         client.UseCluster(static provider => new ApplicationDirectory(FindTable(provider), provider), needsLogin: true);
         services.TryAddSingleton<IClerk>(static provider => provider.GetService<ClerkConnection>()?.Clerk ?? provider.GetRequiredService<OrleansClerk>());
@@ -180,9 +181,10 @@ public static class QuorleansHostingExtensions
             new ClientConnections(provider.GetRequiredService<PeerClient>(), provider.GetService<ILogger<ClientConnections>>()));
         services.TryAddSingleton(static provider => new MembersClient(provider.GetRequiredService<PeerClient>(), TimeProvider.System));
         services.AddSingleton(static provider => new RaftMembershipTable(
-            provider.GetRequiredService<MembersClient>(), provider.GetMembershipClock(), provider.GetService<SiloNodes>(), () => provider.GetRequiredService<PeerClient>().Local?.Node)
+            provider.GetRequiredService<MembersClient>(), TimeProvider.System, provider.GetService<SiloNodes>(),
+            () => provider.GetRequiredService<PeerClient>().Local?.Node)
         {
-            Silo = provider.GetService<ILocalSiloDetails>(),
+            Silo = provider.GetService<ILocalSiloDetails>(), CleanupClock = provider.GetMembershipClock(),
         });
         // Null when the application's own silos store the data.
         services.AddSingleton(static provider =>
@@ -195,5 +197,8 @@ public static class QuorleansHostingExtensions
 
     private static IMembershipTable FindTable(IServiceProvider provider) => provider.GetService<ClerkConnection>() is { } connection
         ? new ClerkMembershipTable(connection.Clerk, provider.GetRequiredService<IOptions<ClusterOptions>>().Value, () => provider.GetRequiredService<MembersClient>().IsLeaving)
+        {
+            Calendar = provider.GetClusterClock(), CleanupClock = provider.GetMembershipClock(),
+        }
         : provider.GetRequiredService<RaftMembershipTable>();
 }

@@ -77,6 +77,7 @@ public static class QuorleansSiloExtensions
     {
         silo.Services.TryAddSingleton(TimeProvider.System);
         silo.Services.TryAddKeyedSingleton(StoreClock.Key, TimeProvider.System);
+        SiloClocks.AddTo(silo.Services);
         silo.Services.AddSingleton(static services => services.GetRequiredService<NodeHost>().Loops);
         silo.Services.AddSingleton(NodeHost.Participant);
         silo.Services.AddSingleton<IHomeNode, HomeNode>();
@@ -126,9 +127,11 @@ public static class QuorleansSiloExtensions
     {
         silo.Configure<DeploymentLoadPublisherOptions>(static options => options.DeploymentLoadPublisherRefreshTime = TimeSpan.FromSeconds(10));
         silo.Configure<StatelessWorkerOptions>(static options => options.IdleWorkersInspectionPeriod = TimeSpan.FromSeconds(10));
-        LateTimers time = new(TimeProvider.System);
-        silo.Services.AddKeyedSingleton<TimeProvider>(TimeProviderNames.SystemTimers, time);
-        silo.Services.AddKeyedSingleton<TimeProvider>(TimeProviderNames.Membership, time);
+        foreach (string area in (string[])[TimeProviderNames.SystemTimers, TimeProviderNames.Membership])
+        {
+            silo.Services.AddKeyedSingleton<TimeProvider>(
+                area, static (host, _) => new LateTimers(new ForwardClock(host.GetClusterClock())));
+        }
     }
 
     // A batch has at most 4 MiB and a chunk of a snapshot 1 MiB. The limit bounds the memory that a corrupt length prefix can request.

@@ -46,7 +46,12 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
     {
         ArgumentNullException.ThrowIfNull(options);
         byte[] name = Key(key);
-        CacheEntry entry = CacheEntry.Create(value, options, time.GetUtcNow());
+        DateTimeOffset now = time.GetUtcNow();
+        // On a machine whose clock is behind, the application computes dates that have passed by the cluster's clock.
+        if (time is ClusterClock && options is { AbsoluteExpirationRelativeToNow: null, AbsoluteExpiration: { } end } && end <= now
+            && end - TimeProvider.System.GetUtcNow() is { Ticks: > 0 } left)
+            options = new() { AbsoluteExpirationRelativeToNow = left, SlidingExpiration = options.SlidingExpiration };
+        CacheEntry entry = CacheEntry.Create(value, options, now);
         if (!HasLease(entry))
         {
             await clerk.ExecuteAsync(Put(name, entry), token).ConfigureAwait(false);

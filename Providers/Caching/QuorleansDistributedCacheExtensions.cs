@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Options;
+using Quorleans;
 using Quorleans.Providers;
 using Quorleans.Providers.Caching;
 
@@ -20,7 +21,7 @@ public static class QuorleansDistributedCacheExtensions
         return services.AddSingleton<IDistributedCache>(static provider =>
         {
             QuorleansDistributedCacheOptions options = provider.GetRequiredService<IOptions<QuorleansDistributedCacheOptions>>().Value;
-            return new QuorleansDistributedCache(provider.GetClerk(options.ClerkKey), options.KeyPrefix, provider.GetService<TimeProvider>() ?? TimeProvider.System);
+            return new QuorleansDistributedCache(provider.GetClerk(options.ClerkKey), options.KeyPrefix, provider.GetCalendar());
         });
     }
 }

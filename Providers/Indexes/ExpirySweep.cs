@@ -35,13 +35,14 @@ internal sealed class ExpirySweep(StateIndexes indexes)
     private async IAsyncEnumerable<string> FindDueAsync(
         string id, int pageItems, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        if (Time.GetAgreedNow() is not { } now) yield break;
         string entries = IndexKeys.Entries(id), from = entries;
         while (await indexes.FirstKeyAsync(entries, from, cancellationToken).ConfigureAwait(false) is { } first)
         {
             string type = first[entries.Length..first.IndexOf(IndexKeys.ValueEnd, StringComparison.Ordinal)];
             from = entries + type + IndexKeys.AfterValue;
             if (indexes.Expiry.LifetimeOf(type) is not { } lifetime) continue;
-            string end = entries + type + IndexKeys.ValueEnd + IndexValue.Encode(Time.GetUtcNow() - lifetime) + IndexKeys.AfterValue;
+            string end = entries + type + IndexKeys.ValueEnd + IndexValue.Encode(now - lifetime) + IndexKeys.AfterValue;
             if (string.CompareOrdinal(first, end) >= 0) continue;
             ScanRequest due = new() { From = IndexKeys.Bytes(first), To = IndexKeys.Bytes(end), Limit = pageItems };
             await foreach (ScanItem entry in indexes.Clerk.ScanAllAsync(due, cancellationToken).ConfigureAwait(false))

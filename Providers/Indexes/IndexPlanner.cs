@@ -22,7 +22,7 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
 
     /// <summary>The section of a state that is written at this moment, in an index of write times.</summary>
     public IndexSection WrittenNow(StateKey key) =>
-        new([IndexValue.Encode(IndexKeys.TypeOf(key)) + IndexKeys.ValueEnd + IndexValue.Encode(time.GetUtcNow())]);
+        new([IndexValue.Encode(IndexKeys.TypeOf(key)) + IndexKeys.ValueEnd + IndexValue.Encode(time.GetLatestNow())]);
 
     /// <summary>The record that an ETag stands for. Sections of a later record do no harm, because its version differs.</summary>
     public async ValueTask<RecordBasis> BasisAsync(StateKey key, object holder, StateETag etag, CancellationToken cancellationToken)

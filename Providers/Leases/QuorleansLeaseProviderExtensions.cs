@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.LeaseProviders;
+using Quorleans;
 using Quorleans.Providers;
 using Quorleans.Providers.Leases;
 
@@ -16,7 +17,7 @@ public static class QuorleansLeaseProviderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.AddSingleton<ILeaseProvider>(provider => new QuorleansLeaseProvider(
-            provider.GetClerk(clerkKey), provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, provider.GetService<TimeProvider>() ?? TimeProvider.System));
+            provider.GetClerk(clerkKey), provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, provider.GetCalendar()));
         return builder;
     }
 }

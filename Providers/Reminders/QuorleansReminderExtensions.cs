@@ -1,7 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Reminders;
+using Quorleans;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Reminders;
@@ -54,6 +57,13 @@ public static class QuorleansReminderExtensions
                 TimeProvider.System,
                 provider.GetRequiredService<ILogger<QuorleansReminderTable>>());
         });
+        services.TryAddKeyedSingleton(ReminderTimeProviderNames.Reminders, static (provider, _) => CreateServiceClock(provider));
         return services;
     }
+
+    // A table that the application has added later would store the times of a clock with a lead.
+    private static TimeProvider CreateServiceClock(IServiceProvider services) =>
+        services.FindReplacedClock() ?? (services.GetService<IReminderTable>() is QuorleansReminderTable table
+            ? table.ServiceClock = new ForwardClock(services.GetClusterClock())
+            : TimeProvider.System);
 }

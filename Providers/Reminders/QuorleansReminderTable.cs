@@ -25,6 +25,14 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     private readonly Lock _lock = new();
     private long? _warnedAt;
 
+    /// <summary>
+    /// The clock of Orleans' reminder service; null if that has another one. Rows keep calendar times, and the service gets them by this
+    /// clock. So a reminder that is loaded after the calendar was set back does not fire early.
+    /// </summary>
+    public ForwardClock? ServiceClock { get; set; }
+
+    private TimeSpan Lead => ServiceClock?.Lead ?? TimeSpan.Zero;
+
     /// <inheritdoc/>
     public Task<ReminderTableData> ReadRows(GrainId grainId) => ReadRows(grainId, CancellationToken.None);
 
@@ -98,7 +106,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         ArgumentNullException.ThrowIfNull(entry);
         if (entry.Period <= TimeSpan.Zero)
             throw new ArgumentOutOfRangeException(nameof(entry), entry.Period, $"The period of reminder '{entry.ReminderName}' of {entry.GrainId} must be longer than zero.");
-        byte[] key = keys.Of(entry.GrainId, entry.ReminderName), row = ReminderRow.Encode(entry);
+        byte[] key = keys.Of(entry.GrainId, entry.ReminderName), row = ReminderRow.Encode(entry, Lead);
         bool isOpen = false;
         try
         {
@@ -208,6 +216,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     {
         ReminderEntry? row = ReminderRow.Decode(value.Span, version);
         if (row is null) LogUnreadable(ReminderKeys.ToText(key.Span), value.Length);
+        else row.StartAt = row.StartAt.AddClamped(Lead);
         return row;
     }
 

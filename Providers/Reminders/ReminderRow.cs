@@ -23,14 +23,15 @@ internal static class ReminderRow
 
     /// <summary>Creates the value of a reminder.</summary>
     /// <param name="entry">The reminder.</param>
-    public static byte[] Encode(ReminderEntry entry)
+    /// <param name="lead">The time by which the clock of the reminder's start is ahead of the calendar.</param>
+    public static byte[] Encode(ReminderEntry entry, TimeSpan lead = default)
     {
         ReadOnlySpan<byte> type = entry.GrainId.Type.AsSpan(), key = entry.GrainId.Key.AsSpan();
         byte[] name = Encoding.UTF8.GetBytes(entry.ReminderName);
         byte[] row = new byte[FixedBytes + 2 * sizeof(int) + type.Length + key.Length + name.Length];
         DateTime start = entry.StartAt.Kind == DateTimeKind.Local ? entry.StartAt.ToUniversalTime() : entry.StartAt;
         row[0] = Format;
-        BinaryPrimitives.WriteInt64LittleEndian(row.AsSpan(1), start.Ticks);
+        BinaryPrimitives.WriteInt64LittleEndian(row.AsSpan(1), start.AddClamped(-lead).Ticks);
         BinaryPrimitives.WriteInt64LittleEndian(row.AsSpan(1 + sizeof(long)), entry.Period.Ticks);
         name.CopyTo(Append(Append(row.AsSpan(FixedBytes), type), key));
         return row;

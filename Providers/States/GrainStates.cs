@@ -40,7 +40,7 @@ public sealed partial class GrainStates
         QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(provider);
         _services = services;
         _clerk = services.GetClerk(options.ClerkKey);
-        _store = new StateStore(_clerk, services.GetLimits(options.ClerkKey), options.MaxStateBytes);
+        _store = new StateStore(_clerk, services.GetLimits(options.ClerkKey), options.MaxStateBytes, services.GetCalendar());
         _scope = new StateScope(services.GetProviderClusterOptions(provider).Value.ServiceId, options.KeyPrefix);
         _keys = new StateKeys(_scope.ServiceId, _scope.KeyPrefix);
         _catalog = new StateCatalog(RangeReaders.Of(_clerk));

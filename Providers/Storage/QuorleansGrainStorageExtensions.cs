@@ -9,6 +9,7 @@ using Orleans.Providers;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
+using Quorleans;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers;
@@ -108,7 +109,7 @@ public static class QuorleansGrainStorageExtensions
     {
         QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
         (IClerk clerk, KeyValueLimits limits) = (services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey));
-        StateStore store = new(clerk, limits, options.MaxStateBytes, services.GetService<TimeProvider>())
+        StateStore store = new(clerk, limits, options.MaxStateBytes, services.GetCalendar())
         {
             Writer = new StateWriter(name, services),
         };

@@ -46,7 +46,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         _mapper = new HashRingBasedStreamQueueMapper(new HashRingStreamQueueMapperOptions { TotalQueueCount = _options.Queues }, name);
         string serviceId = services.GetProviderClusterOptions(name).Value.ServiceId;
         _store = new StreamStore(
-            services.GetClerk(_options.ClerkKey), StreamStore.NameOf(serviceId, name), _options.Queues, TimeProvider.System);
+            services.GetClerk(_options.ClerkKey), StreamStore.NameOf(serviceId, name), _options.Queues, services.GetClusterClock());
         KeyValueLimits limits = services.GetLimits(_options.ClerkKey);
         Forwarder? forwarder = ClerkKey is null && services.GetService<IAppenderDirectory>() is { } all ? new(all, name, _store) : null;
         _writers = [.. _store.Queues.Select(queue => new QueueWriter(_store, queue, limits, forwarder))];
@@ -144,7 +144,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
             $"The events for the stream {stream} of {_store.Name} were not stored. They exceed the limit of a value, "
             + $"{_maxValueBytes} bytes. Send smaller batches, or store large content elsewhere and send its key."));
         _serializer.Serialize(events, bytes);
-        return StreamRecord.Create(stream, _store.Time.GetUtcNow(), events.Count, Serialize(context), bytes.WrittenSpan);
+        return StreamRecord.Create(stream, _store.Time.GetLatestNow(), events.Count, Serialize(context), bytes.WrittenSpan);
     }
 
     /// <summary>
@@ -155,7 +155,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     {
         try
         {
-            DateTimeOffset now = _store.Time.GetUtcNow();
+            DateTimeOffset now = _store.Time.GetLatestNow();
             await AppendAsync(StreamRecord.Create(stream, now, 0, [], []).Resend(subscription, now)).ConfigureAwait(false);
         }
         catch (QuorleansStorageException e)

@@ -182,6 +182,17 @@ public sealed class BackupScheduleTests(WebSilo silo) : IClassFixture<WebSilo>, 
         Assert.Equal(2, Files.Length);
     }
 
+    [Fact]
+    public async Task BackupsFromTheFuture_AreDeletedBeforeNewOnes()
+    {
+        Directory.CreateDirectory(Folder);
+        foreach (string day in (string[])["06-01", "06-02", "06-03"])
+            await File.WriteAllTextAsync(Path.Combine(Folder, Name($"{day}T00-00")), "", Cancel);
+        BackupSchedule node = Create("n1", keep: 3);
+        for (int day = 0; day < 2; day++, _time.Advance(Day)) await StepAsync(node);
+        Assert.Equal([Name("01-01T00-00"), Name("01-02T00-00"), Name("06-03T00-00")], Files);
+    }
+
     [Theory]
     [InlineData(" ", 60, 7, null, "Backup:Folder is empty")]
     [InlineData("b", 0, 7, null, "Backup:Interval is 00:00:00")]

@@ -13,13 +13,17 @@ namespace Quorleans.Hosting.Tests;
 public sealed class GoodGuestTests
 {
     [Fact]
-    public void ResolvedOptions_AreEqual_WithAndWithoutTheStore()
+    public void ResolvedOptions_AreEqual_WithAndWithoutTheStore_ExceptForOneRule()
     {
         HostApplicationBuilder plain = Build(static silo => silo.Services.AddSingleton<IMembershipTable, ProcessMembershipTable>()), guest = Build(static silo => silo.UseQuorleans());
         IReadOnlyList<Type> types = ResolvedOptions.Find(plain.Services);
         using IHost without = plain.Build(), with = guest.Build();
         SortedDictionary<string, string> before = ResolvedOptions.Read(without.Services, types), after = ResolvedOptions.Read(with.Services, types);
         Assert.True(before.Count > 200, $"Only {before.Count} options were found.");
+        // With this rule, silos whose clocks differ evict each other while they join.
+        const string rule = "ClusterMembershipOptions.EvictWhenMaxJoinAttemptTimeExceeded";
+        Assert.Equal(("True", "False"), (before[rule], after[rule]));
+        before[rule] = after[rule];
         Assert.Equal([], before.Keys.Union(after.Keys).Where(name => before.GetValueOrDefault(name) != after.GetValueOrDefault(name))
             .Select(name => $"{name}: {before.GetValueOrDefault(name)} -> {after.GetValueOrDefault(name)}"));
     }

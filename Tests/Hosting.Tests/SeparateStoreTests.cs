@@ -77,6 +77,36 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
     }
 
     [Fact]
+    public async Task MembershipTable_KeepsTheTimesOfTheMajority_AndIsNotCleanedWithoutOne()
+    {
+        ServiceCollection services = new();
+        services.AddQuorleansClerk(store.Gateway, UseStore);
+        await using ServiceProvider provider = services.BuildServiceProvider();
+        // This machine is a day ahead of the other nodes.
+        NodeClocks nodes = new(TimeProvider.System);
+        nodes.Set(TimeSpan.FromDays(-1), "n2", "n3");
+        using ClusterClock clock = await nodes.OpenAsync("n1");
+        ClusterOptions ids = new() { ClusterId = "clocks", ServiceId = "clocks" };
+        IClerk clerk = provider.GetRequiredService<IClerk>();
+        ClerkMembershipTable table = new(clerk, ids) { Calendar = clock }, stored = new(clerk, ids);
+        await table.InitializeMembershipTable(tryInitTableVersion: true);
+        (DateTime now, TimeSpan margin) = (DateTime.UtcNow, TimeSpan.FromMinutes(1));
+        MembershipEntry dead = new()
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, 1000, 1), SiloName = "dead", Status = SiloStatus.Dead, IAmAliveTime = now,
+        };
+        Assert.True(await table.InsertRow(dead, (await table.ReadAll()).Version.Next()));
+        await table.CleanupDefunctSiloEntries(now.AddHours(-1));
+        Assert.Equal(now, (await table.ReadAll()).Members.Single().Item1.IAmAliveTime, margin);
+        Assert.Equal(now.AddDays(-1), (await stored.ReadAll()).Members.Single().Item1.IAmAliveTime, margin);
+
+        nodes.Silent.Add("n3");
+        await clock.CompareAsync(TestContext.Current.CancellationToken);
+        await table.CleanupDefunctSiloEntries(now.AddHours(1));
+        Assert.Single((await table.ReadAll()).Members);
+    }
+
+    [Fact]
     public async Task StoppingSilo_DoesNotWaitForAMembershipTableThatCannotBeReached()
     {
         ServiceCollection services = new();

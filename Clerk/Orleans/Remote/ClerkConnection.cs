@@ -15,6 +15,7 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ClusterConnector _connector;
     private readonly Lazy<Task<IClerk>> _opened;
     private IHost? _host;
@@ -59,6 +60,9 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
     /// <summary>The services of the Orleans client; null until it is connected.</summary>
     public IServiceProvider? Services => _host?.Services;
 
+    /// <summary>Completes when <see cref="Services"/> is set. It does not open the connection.</summary>
+    public Task Connected => _connected.Task;
+
     /// <summary>Why the attempts to connect have failed, or null while that is unknown.</summary>
     public string? Cause => _connector.Cause;
 
@@ -91,6 +95,7 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
         _host = await _connector.ConnectAsync(TimeSpan.MaxValue, _stopping.Token).ConfigureAwait(false);
         options.Controller ??= KeyValue.GroupNames.Controller;
         Directory.Complete(options);
+        _connected.SetResult();
         return _host.Services.CreateQuorleansClerk(options);
     }
 }

@@ -12,6 +12,7 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
     // A limit is exceeded by this fraction before records are deleted, so that each scan deletes many.
     private const int Slack = 16;
     private static readonly TimeSpan LongestSlack = TimeSpan.FromMinutes(1), LongestPause = TimeSpan.FromDays(1);
+    private static readonly TimeSpan PauseWithoutTime = TimeSpan.FromSeconds(10);
 
     // These differ only while the store is full. The record at the trimmed position then remains.
     private QueuePosition? _trimmed, _stored;
@@ -46,10 +47,12 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
             (_trimmed, _stored) = (from, isStored ? from : null);
         }
 
-        DateTimeOffset now = time.GetUtcNow();
+        // Without an agreed time, only the size counts.
+        DateTimeOffset? now = time.GetAgreedNow();
         if (from == _stored && _oldest is { } oldest && delivered.Since(from).Bytes - retentionBytes <= retentionBytes / Slack)
         {
-            double overdue = (now - oldest).TotalSeconds - retention.TotalSeconds;
+            if (now is null) return PauseWithoutTime;
+            double overdue = (now.Value - oldest).TotalSeconds - retention.TotalSeconds;
             double wait = Math.Min(retention.TotalSeconds / Slack, LongestSlack.TotalSeconds) - overdue;
             if (wait > 0) return TimeSpan.FromSeconds(Math.Min(wait, LongestPause.TotalSeconds));
         }
@@ -61,7 +64,7 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
         {
             if (record.Sequence > to.Sequence)
             {
-                if (delivered.Since(to).Bytes <= retentionBytes && now - record.SentAt < retention) break;
+                if (delivered.Since(to).Bytes <= retentionBytes && !IsOld(record)) break;
                 to = record.Sequence == delivered.Sequence ? delivered : to.After(record);
             }
 
@@ -80,6 +83,8 @@ internal sealed class QueueTrimmer(QueueLog queue, TimeSpan retention, long rete
         if (records.Count == 0) _deletedThrough = Math.Max(_deletedThrough, limit);
         else if (due > 0) _deletedThrough = records[due - 1].Sequence;
         return TimeSpan.Zero;
+
+        bool IsOld(StreamRecord record) => retention == TimeSpan.Zero || now - record.SentAt >= retention;
     }
 
     // Returns false if another process has moved the position.

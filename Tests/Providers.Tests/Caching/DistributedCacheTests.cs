@@ -123,6 +123,17 @@ public sealed class DistributedCacheTests(OneNode cluster)
     }
 
     [Fact]
+    public async Task AbsoluteExpiration_FromAClockThatIsBehind_KeepsItsDistance()
+    {
+        NodeClocks nodes = new(TimeProvider.System);
+        nodes.Set(TimeSpan.FromDays(1), "n2", "n3");
+        using ClusterClock clock = await nodes.OpenAsync("n1");
+        QuorleansDistributedCache cache = new(cluster.Clerk, "behind", clock);
+        await cache.SetAsync("k", [7], new DistributedCacheEntryOptions { AbsoluteExpiration = DateTimeOffset.UtcNow.AddHours(1) });
+        Assert.Equal(Bytes(7), await cache.GetAsync("k"));
+    }
+
+    [Fact]
     public async Task Entries_AreCompatibleWithTheFirstRelease()
     {
         QuorleansDistributedCache cache = Create("formats");

@@ -48,6 +48,9 @@ internal sealed class Application(OneNode node)
 
     public FakeTimeProvider Time { get; } = new();
 
+    /// <summary>The clock of the silos that start from now on; null for <see cref="Time"/>.</summary>
+    public TimeProvider? Clock { get; set; }
+
     public static GrainId Id(string key) => GrainId.Create("user", key);
 
     public Silo Start(params GrainIndex[] indexes) => new(this, node.Clerk, new(), indexes);
@@ -81,7 +84,7 @@ internal sealed class Silo
         IServiceProvider services = application.Node.Services;
         KeyValueLimits limits = new() { MaxValueBytes = ValueBytes };
         options.GrainStorageSerializer = services.GetRequiredService<StateJsonSerializer>();
-        StateStore store = new(clerk, limits, options.MaxStateBytes, application.Time);
+        StateStore store = new(clerk, limits, options.MaxStateBytes, application.Clock ?? application.Time);
         Indexes = new StateIndexes(clerk, limits, store, application.Scope, options, indexes)
         {
             FindObstacle = _ => Obstacle, LockTime = Eventually.Timeout,

@@ -6,6 +6,7 @@ using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Tests.Clusters;
+using Quorleans.Tests.Shared;
 using static Quorleans.Providers.Tests.Indexes.Application;
 
 namespace Quorleans.Providers.Tests.Indexes;
@@ -36,6 +37,44 @@ public sealed class ExpiryTests(OneNode node)
 
         await silo.WriteAsync("ann", ann);
         Assert.Equal((bytes, "ann"), ((await silo.ReadAsync("ann")).State!.Notes!.Length, await silo.FindAsync(ByMail, "a@x")));
+    }
+
+    [Theory]
+    [InlineData(-2, false)]
+    [InlineData(2, false)]
+    [InlineData(-2, true)]
+    [InlineData(2, true)]
+    public async Task WrongClock_DeletesNoStateEarly_AndExpiryWaitsForAMajority(int hours, bool lacksMajority)
+    {
+        NodeClocks nodes = new(_application.Time);
+        nodes.Set(TimeSpan.FromHours(hours), "n1");
+        if (lacksMajority) nodes.Silent.Add("n3");
+        using ClusterClock wrongClock = await nodes.OpenAsync("n1"), rightClock = await nodes.OpenAsync("n2");
+        Silo wrong = await StartWithAsync(wrongClock), right = await StartWithAsync(rightClock);
+        await wrong.PutAsync("ann", new());
+        await right.PutAsync("bob", new());
+        Assert.Equal(2, await CountAfterAsync(20));
+        nodes.Silent.Clear();
+        Assert.Equal(2, await CountAfterAsync(20));
+        nodes.Silent.Add("n3");
+        Assert.Equal(2, await CountAfterAsync(200));
+        nodes.Silent.Clear();
+        Assert.Equal(0, await CountAfterAsync(1));
+
+        Task<Silo> StartWithAsync(ClusterClock clock)
+        {
+            _application.Clock = clock;
+            return StartAsync(AfterAnHour);
+        }
+
+        async Task<int> CountAfterAsync(int minutes)
+        {
+            _application.Time.Advance(TimeSpan.FromMinutes(minutes));
+            await Task.WhenAll(wrongClock.CompareAsync(default), rightClock.CompareAsync(default));
+            await wrong.WorkAsync();
+            await right.WorkAsync();
+            return (await TypesAsync()).Count();
+        }
     }
 
     [Fact]

@@ -107,6 +107,26 @@ public sealed class QueueLogTests(OneNode node)
     }
 
     [Fact]
+    public async Task Trimmer_WithAWrongClock_DeletesByAgeOnlyWhenAMajorityAgrees()
+    {
+        QueueLog queue = Open();
+        QueuePosition delivered = await AppendAsync(queue, 3, 0);
+        NodeClocks nodes = new(_time) { Silent = { "n3" } };
+        nodes.Set(TimeSpan.FromDays(1), "n1");
+        using ClusterClock clock = await nodes.OpenAsync("n1");
+        QueueTrimmer trimmer = new(queue, TimeSpan.FromHours(1), long.MaxValue, clock);
+        Assert.Equal((TimeSpan.FromSeconds(10), 3), (await TrimAsync(trimmer, delivered, long.MaxValue), await CountAsync(queue)));
+        nodes.Silent.Clear();
+        foreach (int left in (int[])[3, 0])
+        {
+            _time.Advance(TimeSpan.FromMinutes(40));
+            await clock.CompareAsync(Cancel);
+            await TrimAsync(trimmer, delivered, long.MaxValue);
+            Assert.Equal(left, await CountAsync(queue));
+        }
+    }
+
+    [Fact]
     public async Task Trimmer_BySize_KeepsTheNewestRecords_AndDeletesWhatACrashHasLeft()
     {
         QueueLog queue = Open();

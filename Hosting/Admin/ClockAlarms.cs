@@ -1,0 +1,35 @@
+using static System.FormattableString;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Finds the nodes whose clocks differ from those of the majority.</summary>
+internal static class ClockAlarms
+{
+    private const string Kind = "clock", Action = "Let chrony or another NTP service set the clocks.";
+    private const long ToleranceMs = 1000;
+
+    /// <summary>Returns an alarm for each wrong clock, or one for all clocks if no majority agrees.</summary>
+    public static IEnumerable<ClusterAlarm> Find(ClusterOverview overview)
+    {
+        (string Node, long Ms)[] clocks =
+            [.. from node in overview.Nodes where node.Details is not null select (node.Name, node.Details!.ClockMs)];
+        if (ClockQuorum.Find(clocks.Select(static clock => clock.Ms), overview.Nodes.Count, ToleranceMs) is { } agreed)
+        {
+            return from clock in clocks
+                   where Math.Abs(clock.Ms - agreed) > ToleranceMs
+                   select new ClusterAlarm(Kind, false, $"The clock of node {Compare(clock, agreed)} those of most nodes.", Action);
+        }
+
+        if (clocks.Length == 0) return [];
+        ((string Node, long Ms) first, (string Node, long Ms) last) = (clocks.MinBy(Time), clocks.MaxBy(Time));
+        if (last.Ms - first.Ms <= ToleranceMs) return [];
+        string text = $"No majority of the nodes agrees on the time: the clock of node {Compare(last, first.Ms)} that of {first.Node}.";
+        if (last.Ms - first.Ms > ClusterClock.Tolerance.TotalMilliseconds) text += " Expiry and retention may wait meanwhile.";
+        return [new ClusterAlarm(Kind, false, text, Action)];
+
+        static long Time((string Node, long Ms) clock) => clock.Ms;
+    }
+
+    private static string Compare((string Node, long Ms) clock, long otherMs) =>
+        Invariant($"{clock.Node} is {Math.Abs(clock.Ms - otherMs) / 1000.0:F1} s {(clock.Ms > otherMs ? "ahead of" : "behind")}");
+}
