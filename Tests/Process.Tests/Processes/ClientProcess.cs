@@ -11,6 +11,9 @@ internal sealed record ClientRun(int Status, string Output, string Error)
 {
     /// <summary>Standard error when it is one line, as it must be.</summary>
     public string OneErrorLine => Assert.Single(Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+
+    // The generated method would read OneErrorLine, which throws.
+    public override string ToString() => $"status {Status}: {Output}{Error}";
 }
 
 /// <summary>
