@@ -28,17 +28,24 @@ public sealed partial class EngineTests
 
         // The witness no longer leads, and it answers later than the other node asks for votes.
         Assert.True(_cluster.Start(behind));
+        behind.ReplicaOf("g1")!.Guard.AbandonAll(""); // as if it had only been cut off
         witness.Pause();
         _world.RunFor(TimeSpan.FromSeconds(1));
         Assert.True(_cluster.Start(older));
-        older.Core("g1")!.StartElection();
-        behind.Core("g1")!.StartElection();
+        Campaign(older);
+        Campaign(behind);
         _world.RunFor(TimeSpan.FromMilliseconds(150));
         witness.Resume();
 
         _world.RunFor(TimeSpan.FromSeconds(3));
         Assert.Contains($"{witness.Name} knows that it had stored entry", older.Failure("g1"));
         ReadAll();
+
+        static void Campaign(SimulatedNode node) => _ = node.Raft!.LookAsync("g1", (_, _, _) =>
+        {
+            node.Core("g1")!.StartElection();
+            return true;
+        });
     }
 
     [Fact]
@@ -92,7 +99,19 @@ public sealed partial class EngineTests
     public void OlderCopy_IsToldByItsLeader_WhenItDoesNotAsk()
     {
         Start();
-        SimulatedNode older = RollBackFollower(started: static node => node.ReplicaOf("g1")!.Guard.AbandonAll(""));
+        SimulatedNode older = RollBackFollower(started: node =>
+        {
+            // Such a machine has had its checkups long ago.
+            RollbackGuard guard = node.ReplicaOf("g1")!.Guard;
+            guard.AbandonAll("");
+            foreach (Member voter in _cluster.Initial.Voters.Where(voter => voter.Node != node.Name))
+            {
+                guard.OnCheckup(new RaftMessage
+                {
+                    Kind = MessageKind.CheckupReply, From = voter.Id, To = node.Core("g1")!.Self, Term = Term.Zero,
+                });
+            }
+        });
         Assert.Contains("older copy", older.Failure("g1"));
     }
 

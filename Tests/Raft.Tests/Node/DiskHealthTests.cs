@@ -39,6 +39,21 @@ public sealed class DiskHealthTests
         Assert.Equal(isSlow, health.RememberedMs > 0);
     }
 
+    [Fact]
+    public void Disk_IsNotSlow_WhenTheLoopHadNoCpuDuringItsOperations()
+    {
+        WatchedDisk disk = new(new TimedDisk(static _ => { }));
+        DiskHealth health = new(disk, TickMs);
+        for (int i = 0; i < 100; i++)
+        {
+            using WatchedDisk.Operation operation = disk.Begin();
+            health.Look(1);
+            health.Look(20);
+        }
+
+        Assert.Equal(0, health.RememberedMs);
+    }
+
     private sealed class TimedDisk(Action<string> take) : IDisk, IDiskFile
     {
         public string Path => "timed";
