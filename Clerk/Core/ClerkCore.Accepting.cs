@@ -32,6 +32,8 @@ public sealed partial class ClerkCore
     {
         operation.Bytes = operation.Key.Length + operation.Value.Length + operation.ScanAfter.Length;
         if (operation.Scan is { } scan) operation.Bytes += scan.Prefix.Length + scan.From.Length + scan.To.Length;
+        // The outstanding operations may be waiting for the evicted silo's node.
+        if (operation.Kind == OperationKind.Fence) return true;
         if (Outstanding >= _options.MaxOutstandingOperations)
             return Refuse(
                 operation, ClerkError.Busy, $"{Outstanding} operations are outstanding in this Clerk, its limit. Wait for some to end, or raise {nameof(ClerkOptions.MaxOutstandingOperations)}.");

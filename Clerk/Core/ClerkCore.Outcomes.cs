@@ -55,6 +55,11 @@ public sealed partial class ClerkCore
                 End(operation, ClerkError.Overflow, OperationOutcome.DidNotHappen, $"{Incremented(operation)} would exceed the range of 64-bit integers.");
                 return true;
 
+            case OperationStatus.Evicted:
+                End(operation, ClerkError.Evicted, OperationOutcome.DidNotHappen,
+                    "Orleans has declared this silo dead, so the store refuses its writes. Restart the process.");
+                return true;
+
             case OperationStatus.DeadlinePassed:
                 // The log itself decided this, for every attempt of the operation.
                 End(operation, ClerkError.DeadlineExceeded, OperationOutcome.DidNotHappen,
@@ -200,6 +205,7 @@ public sealed partial class ClerkCore
         if (operation.Run is { } run) _transactions.OnLeft(run);
         else if (operation.Gather is { } gather) DropParts(gather);
         else if (!operation.IsRead) operation.Shard!.Session.Remove(operation);
+        if (operation.Kind == OperationKind.Fence) operation.Shard!.OpenFences--;
         operation.Current = null;
         operation.State = OperationState.Done;
         Outstanding--;

@@ -36,7 +36,9 @@ public sealed partial class ClerkCore
 
         if (!gather.MissesAny) return;
         _maps.RequestMap();
-        scan.LastProblem = "some of its shards have no owner";
+        scan.LastProblem = Array.Exists(_shards, static shard => shard.OpenFences > 0)
+            ? "some shards have not fenced an evicted silo yet"
+            : "some of its shards have no owner";
         PauseScan(scan, nowMs);
     }
 
@@ -45,7 +47,7 @@ public sealed partial class ClerkCore
         byte[]? taken = null;
         for (int i = 0; i < _shards.Length; i++)
         {
-            if (_shards[i].Group != group || !ShardBits.Contains(gather.Missing, new ShardId(i))) continue;
+            if (_shards[i].Group != group || _shards[i].OpenFences > 0 || !ShardBits.Contains(gather.Missing, new ShardId(i))) continue;
             taken ??= new byte[gather.Missing.Length];
             ShardBits.Add(taken, new ShardId(i));
         }

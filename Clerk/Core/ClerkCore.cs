@@ -41,6 +41,9 @@ namespace Quorleans.Clerk;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ClerkCore
 {
+    // A fence keeps its place before the other operations while its group has no quorum.
+    private const int FenceTimeoutMs = 24 * 60 * 60 * 1000;
+
     private readonly ClerkOptions _options;
     private readonly KeyValueLimits _limits;
     private readonly ClientId _client;
@@ -152,7 +155,7 @@ public sealed partial class ClerkCore
         if (!Accept(operation)) return;
         Outstanding++;
         OutstandingBytes += operation.Bytes;
-        operation.DeadlineMs = nowMs + _timeoutMs;
+        operation.DeadlineMs = nowMs + (operation.Kind == OperationKind.Fence ? FenceTimeoutMs : _timeoutMs);
         _deadlines.Add(operation);
         if (operation.Scan is not null)
         {
@@ -173,8 +176,22 @@ public sealed partial class ClerkCore
             shard.Session.Add(operation);
         }
 
+        if (operation.Kind == OperationKind.Fence) shard.OpenFences++;
         if (shard.NotBeforeMs > nowMs) ParkUntil(operation, shard.NotBeforeMs);
-        else Enqueue(operation);
+        else EnqueueBehindFences(operation, nowMs);
+    }
+
+    // Until the fence is applied, the evicted silo could still change a key that this operation reads or writes.
+    private void EnqueueBehindFences(ClerkOperation operation, long nowMs)
+    {
+        if (operation.Shard is not { OpenFences: > 0 } || operation.Kind == OperationKind.Fence)
+        {
+            Enqueue(operation);
+            return;
+        }
+
+        operation.LastProblem = "its shard has not fenced an evicted silo yet";
+        ParkUntil(operation, nowMs + LockPause(++operation.Refusals));
     }
 
     /// <summary>Ends an operation without reporting it. An attempt in flight may still take effect.</summary>
@@ -256,7 +273,7 @@ public sealed partial class ClerkCore
             if (operation.Gather is not null) Split(operation, nowMs);
             else if (operation.Run is { } run) _transactions.BeginRound(run, nowMs);
             else if (operation is ScanPart part && IsOutdated(part)) Dissolve(part, nowMs);
-            else Enqueue(operation);
+            else EnqueueBehindFences(operation, nowMs);
         }
     }
 

@@ -74,6 +74,9 @@ public enum ClerkError
     /// The operation needs a key whose block is damaged on all replicas. Other keys still work. <c>doctor</c> names the way out.
     /// </summary>
     DataLost,
+
+    /// <summary>Orleans has declared this silo dead, so the store refuses its writes. The process must restart.</summary>
+    Evicted,
 }
 
 /// <summary>An operation failed. <see cref="Outcome"/> tells whether it may have taken effect.</summary>

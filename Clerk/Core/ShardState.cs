@@ -26,6 +26,9 @@ internal sealed class ShardState(ShardId id, GroupState group)
     /// <summary>The time of the next attempt after a refusal. All operations on the shard wait until then.</summary>
     public long NotBeforeMs { get; private set; } = long.MinValue;
 
+    /// <summary>The number of fences without an answer. All other operations on the shard wait for them.</summary>
+    public int OpenFences { get; set; }
+
     /// <summary>Sets the group that serves the shard.</summary>
     public void MoveTo(GroupState group, long epoch)
     {

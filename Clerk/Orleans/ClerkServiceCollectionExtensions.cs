@@ -106,6 +106,7 @@ public static class ClerkServiceCollectionExtensions
             provider.GetService<ConnectionWatch>(),
             provider.GetService<INodeGateways>(),
             provider.GetService<IHomeNode>(),
-            provider.GetService<INodeLinks>());
+            provider.GetService<INodeLinks>(),
+            provider.GetService<ClerkOwner>());
     }
 }

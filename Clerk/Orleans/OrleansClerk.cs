@@ -50,13 +50,16 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     }
 
     /// <summary>Creates a Clerk that calls nodes directly: the one in its own silo, and those with links.</summary>
-    internal OrleansClerk(IGrainFactory grains, ClerkOptions? options, TimeProvider? time, ConnectionWatch? connections, INodeGateways? gateways, IHomeNode? home, INodeLinks? links)
+    internal OrleansClerk(
+        IGrainFactory grains, ClerkOptions? options, TimeProvider? time, ConnectionWatch? connections, INodeGateways? gateways,
+        IHomeNode? home, INodeLinks? links, ClerkOwner? owner = null)
     {
         ArgumentNullException.ThrowIfNull(grains);
         (_grains, _gateways, _time) = (grains, gateways, time ?? TimeProvider.System);
         _start = _time.GetTimestamp();
         Span<byte> random = stackalloc byte[ClientId.Size + sizeof(ulong)];
         RandomNumberGenerator.Fill(random);
+        owner?.Id().CopyTo(random);
         options ??= new ClerkOptions();
         _shards = options.Shards;
         Unrestricted = new AllKeys(this);

@@ -66,6 +66,14 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     private static bool IsForged(SubmitRequest batch) =>
         !batch.IsQuery && batch.Payload is [KeyValueCodec.HandoffCommand or RaiseVersion.FirstByte, ..];
 
+    private static bool HasFence(ReadOnlySpan<byte> payload)
+    {
+        WriteBatchReader batch = new(payload);
+        while (batch.TryRead(out WriteOperationView write))
+            if (write.Kind == OperationKind.Fence) return true;
+        return false;
+    }
+
     // Clients need these groups to find all others.
     private static bool IsUrgent(string group, SubmitRequest batch) =>
         group is GroupNames.Controller or GroupNames.Members || KeyValueCodec.IsUrgent(batch.Payload);
@@ -112,7 +120,9 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         if (needed == ClusterFormats.First || needed > ClusterFormats.Newest) return refusal;
         if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return refusal;
         if (!state.IsLeader) return new Outcome(OutcomeStatus.NotLeader, default, state.Leader, state.Time, null);
-        bool mayBeOver = state.Applied < state.Last || ((IStateMachine)machine).Validate(payload, isQuery: false) is null;
+        // A silo's operations wait for its fence, so it must not be retried for as long as the leader has writes. The silo repeats it later.
+        bool mayLag = state.Applied < state.Last && !HasFence(payload.Span);
+        bool mayBeOver = mayLag || ((IStateMachine)machine).Validate(payload, isQuery: false) is null;
         return mayBeOver ? new Outcome(OutcomeStatus.Busy, default, null, state.Time, refusal.Error, VersionRetryMs) : refusal;
     }
 }

@@ -14,7 +14,7 @@ internal static class StoreClients
     {
         services.TryAddSingleton(provider => new OrleansClerk(
             provider.GetRequiredService<IGrainFactory>(), options(provider), TimeProvider.System, provider.GetService<ConnectionWatch>(), provider.GetService<INodeGateways>(),
-            provider.GetService<IHomeNode>(), provider.GetService<INodeLinks>()));
+            provider.GetService<IHomeNode>(), provider.GetService<INodeLinks>(), provider.GetService<ClerkOwner>()));
         services.TryAddSingleton<IShardController>(static provider => new ShardController(provider.GetRequiredService<IGrainFactory>(), provider.GetService<INodeGateways>(), TimeProvider.System));
         services.TryAddSingleton<IJobs>(static provider => new JobsClient(provider.GetRequiredService<IGrainFactory>(), TimeProvider.System, provider.GetService<INodeGateways>()));
         services.AddQuorleansClerk();

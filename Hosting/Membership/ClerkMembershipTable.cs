@@ -44,6 +44,9 @@ internal sealed class ClerkMembershipTable : IMembershipTable
     /// <summary>The clock by which Orleans computes the date of a cleanup.</summary>
     public TimeProvider CleanupClock { get; init; } = TimeProvider.System;
 
+    /// <summary>Fences evicted silos before Orleans learns of them; null for a client.</summary>
+    public SiloFence? Evictions { get; init; }
+
     /// <inheritdoc/>
     public Task InitializeMembershipTable(bool tryInitTableVersion) => InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);
 
@@ -113,7 +116,10 @@ internal sealed class ClerkMembershipTable : IMembershipTable
             using CancellationTokenSource limit = Limit(cancellationToken);
             (TableText table, long etag, Dictionary<string, DateTime> alive) = await ReadAsync(limit.Token).ConfigureAwait(false);
             string text = etag.ToString(CultureInfo.InvariantCulture);
-            return _last = new MembershipTableData([.. table.Rows.Select(row => Tuple.Create(ToEntry(row, alive), text))], new TableVersion(table.Version, text));
+            MembershipTableData data = _last =
+                new([.. table.Rows.Select(row => Tuple.Create(ToEntry(row, alive), text))], new TableVersion(table.Version, text));
+            if (Evictions is { } fence) await fence.ObserveAsync(data.Members.Select(static row => row.Item1)).ConfigureAwait(false);
+            return data;
         }
         catch (Exception e) when (_last is not null && IsFarewell(e, cancellationToken))
         {
@@ -138,7 +144,9 @@ internal sealed class ClerkMembershipTable : IMembershipTable
         try
         {
             using CancellationTokenSource limit = Limit(cancellationToken);
-            return await ChangeAsync(entry, tableVersion, isNew: false, limit.Token).ConfigureAwait(false);
+            bool isWritten = await ChangeAsync(entry, tableVersion, isNew: false, limit.Token).ConfigureAwait(false);
+            if (isWritten && Evictions is { } fence) await fence.ObserveAsync([entry]).ConfigureAwait(false);
+            return isWritten;
         }
         catch (Exception e) when (IsFarewell(e, cancellationToken))
         {
@@ -163,7 +171,8 @@ internal sealed class ClerkMembershipTable : IMembershipTable
     // RaftMembershipTable does. The other silos detect that this one has ended.
     private bool IsFarewell(Exception cause, CancellationToken cancellationToken) =>
         _isLeaving?.Invoke() == true && !cancellationToken.IsCancellationRequested
-        && cause is OperationCanceledException or ClerkException { Error: ClerkError.DeadlineExceeded or ClerkError.Busy } && (_isCutOff = true);
+        && cause is OperationCanceledException or ClerkException { Error: ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.Evicted }
+        && (_isCutOff = true);
 
     private CancellationTokenSource Limit(CancellationToken cancellationToken)
     {

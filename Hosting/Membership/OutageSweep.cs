@@ -17,7 +17,7 @@ namespace Quorleans.Hosting;
 /// A silo is declared dead only if all of this holds for <see cref="Silence"/>: a majority of the table's voters has no active silo; no
 /// node's active silo accepts a connection; and the silo has written no heartbeat, and answers neither at its own port nor at its node's.
 /// The kernel accepts connections for a paused or busy process, so such a silo is left to Orleans. A silo that is only disconnected ends
-/// when it reads its row, as after any eviction. It cannot harm data meanwhile, because Raft and ETags decide on each write.
+/// when it reads its row, as after any eviction. It cannot harm data meanwhile, because the store refuses its writes.
 /// </remarks>
 internal sealed partial class OutageSweep(NodeHost host, IServiceProvider services, ILogger<OutageSweep> logger)
     : ILifecycleParticipant<ISiloLifecycle>

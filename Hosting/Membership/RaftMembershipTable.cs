@@ -41,6 +41,9 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
     /// <summary>The clock by which Orleans computes the date of a cleanup; null if it is that of the entries.</summary>
     internal TimeProvider? CleanupClock { get; init; }
 
+    /// <summary>Fences evicted silos before Orleans learns of them; null outside of an application's silo.</summary>
+    internal SiloFence? Evictions { get; init; }
+
     private DateTime Now => time.GetUtcNow().UtcDateTime;
 
     /// <summary>Answers from memory and drops all writes, for a silo that stops while the group has no majority.</summary>
@@ -105,6 +108,7 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
             (MembersAnswer table, long logTime) = await members.ReadAllAsync(cancellationToken).ConfigureAwait(false);
             MembershipTableData data = _last = ToData(table, logTime);
             Observer?.Invoke(data.Members.Select(static row => row.Item1), data.Version);
+            if (Evictions is { } fence) await fence.ObserveAsync(data.Members.Select(static row => row.Item1)).ConfigureAwait(false);
             return data;
         }
         catch (ClusterException e) when (IsFarewell(e) && _last is { } last)
@@ -152,7 +156,9 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
             Request = Guid.NewGuid(), TableEtag = tableEtag, RowEtag = rowEtag, TableVersion = tableVersion.Version, Silo = SiloEntry.Key(entry.SiloAddress), Node = node,
             Status = (int)entry.Status, AliveAgeMs = SiloEntry.Age(entry.IAmAliveTime, now), SignAgeMs = SiloEntry.SignAge(entry, now), Entry = SiloEntry.Encode(entry, node, now),
         };
-        return Report(await WriteAsync(update, cancellationToken).ConfigureAwait(false), entry, tableVersion);
+        bool isWritten = await WriteAsync(update, cancellationToken).ConfigureAwait(false);
+        if (isWritten && !_isCutOff && Evictions is { } fence) await fence.ObserveAsync([entry]).ConfigureAwait(false);
+        return Report(isWritten, entry, tableVersion);
     }
 
     /// <inheritdoc/>

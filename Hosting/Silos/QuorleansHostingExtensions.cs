@@ -71,6 +71,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<ApplicationSilo>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ApplicationSilo>());
         AddNode(silo);
+        SiloFence.AddTo(services);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);
@@ -185,13 +186,14 @@ public static class QuorleansHostingExtensions
             () => provider.GetRequiredService<PeerClient>().Local?.Node)
         {
             Silo = provider.GetService<ILocalSiloDetails>(), CleanupClock = provider.GetMembershipClock(),
+            Evictions = provider.GetService<SiloFence>(),
         });
         // Null when the application's own silos store the data.
         services.AddSingleton(static provider =>
             provider.GetRequiredService<SiloPlan>() is { Connection: { } connection, Configuration: var own }
                 ? new ClerkConnection(
                     connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode),
-                    ConnectionClerkOptions.Combine(connection.Clerk, provider, isOnlyStore: true))
+                    ConnectionClerkOptions.Combine(connection.Clerk, provider, isOnlyStore: true)) { Owner = provider.GetService<ClerkOwner>() }
                 : null!);
     }
 
@@ -199,6 +201,7 @@ public static class QuorleansHostingExtensions
         ? new ClerkMembershipTable(connection.Clerk, provider.GetRequiredService<IOptions<ClusterOptions>>().Value, () => provider.GetRequiredService<MembersClient>().IsLeaving)
         {
             Calendar = provider.GetClusterClock(), CleanupClock = provider.GetMembershipClock(),
+            Evictions = provider.GetService<SiloFence>(),
         }
         : provider.GetRequiredService<RaftMembershipTable>();
 }

@@ -7,7 +7,8 @@ namespace Quorleans.KeyValue;
 
 /// <summary>
 /// The sender of operations: 128 random bits that a Clerk draws when it starts and never reuses. Sequence numbers are
-/// relative to it. Ordered as an unsigned number, which is the order of its 16 encoded bytes.
+/// relative to it. Ordered as an unsigned number, which is the order of its 16 encoded bytes. In an application's silo, the first 8 bytes
+/// identify the silo instead (<see cref="OperationKind.Fence"/>).
 /// </summary>
 /// <param name="Value">The random number; 0 means no client.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

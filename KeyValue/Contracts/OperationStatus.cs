@@ -65,4 +65,9 @@ public enum OperationStatus : byte
 
     /// <summary>The lease of the operation is over, or was never granted in the key's shard. Neither it nor the rest of its transaction was executed.</summary>
     LeaseNotFound = 13,
+
+    /// <summary>
+    /// The client belongs to an evicted silo (<see cref="OperationKind.Fence"/>). No attempt of the operation was executed, or will be.
+    /// </summary>
+    Evicted = 14,
 }

@@ -64,7 +64,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
                 if (!state.Serves(shard.Id.Value)) continue;
                 keys += shard.Keys;
                 bytes += shard.Bytes;
-                sessions += shard.SessionCount;
+                sessions += shard.SessionCount - shard.Fences;
                 results += shard.Results;
             }
 

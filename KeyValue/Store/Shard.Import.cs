@@ -110,6 +110,7 @@ internal sealed partial class Shard
         ref Session session = ref _sessions.GetOrAdd(client, out bool exists);
         if (exists) return false;
         session = new Session(floor, latestDeadlineMs);
+        if (floor == Session.FenceFloor) Fences++;
         Digest += session.Hash(client);
         return true;
     }

@@ -11,7 +11,7 @@ internal sealed partial class Shard
         private readonly SessionTable _sessions = new();
         private ClientId _client;
         private long _bytes, _valueBytes, _bodyBytes;
-        private int _keys, _results;
+        private int _keys, _results, _fences;
         private UInt128 _digest;
 
         /// <summary>Adds a key with its value.</summary>
@@ -36,6 +36,7 @@ internal sealed partial class Shard
             _client = client;
             ref Session session = ref _sessions.GetOrAdd(client, out _);
             session = new Session(floor, latestDeadlineMs);
+            if (floor == Session.FenceFloor) _fences++;
             _digest += session.Hash(client);
             return null;
         }
@@ -59,7 +60,7 @@ internal sealed partial class Shard
         public Shard Build() => new(id, _data.Build(), _sessions)
         {
             Revision = revision, _removedAt = revision, Bytes = _bytes, Digest = _digest, Results = _results, _bodyBytes = _bodyBytes,
-            Keys = _keys, _valueBytes = _valueBytes,
+            Keys = _keys, _valueBytes = _valueBytes, Fences = _fences,
         };
     }
 }

@@ -33,6 +33,7 @@ internal sealed partial class Shard
             return default;
         }
 
+        if (operation.Kind == OperationKind.Fence) return Fence(operation.Value);
         ref Session session = ref _sessions.FindForUpdate(client);
         bool isNew = Unsafe.IsNullRef(in session);
         if (!isNew)
@@ -54,6 +55,8 @@ internal sealed partial class Shard
         CommitStep step = default;
         bool isStep = operation.Kind == OperationKind.CommitStep;
         if (isStep) Invariant.Check(CommitStep.Read(operation.Operation, out step) is null, "a committed step of a transaction is malformed");
+        // A write from before the fence has returned its result above. The steps after a decision only finish a transaction.
+        if (step.Phase <= CommitPhase.Decide && IsFenced(client)) return Done(OperationStatus.Evicted, 0);
         if (FindLock(operation, step) is { } held && !(step.Phase == CommitPhase.Decide && IsAborted(step)))
         {
             if (step.Phase != CommitPhase.TryPrepare) return Done(OperationStatus.Busy, 0) with { Body = held };
@@ -70,7 +73,7 @@ internal sealed partial class Shard
         if (isStep && Transactions?.HasRoomFor(step.Phase) == false) return Done(OperationStatus.Busy, 0);
         if (isNew)
         {
-            if (_sessions.Count >= limits.MaxSessionsPerShard) return Done(OperationStatus.Busy, 0);
+            if (_sessions.Count - Fences >= limits.MaxSessionsPerShard) return Done(OperationStatus.Busy, 0);
             session = ref AddSession(client, operation.Floor);
         }
         else if (session.Count >= limits.MaxSessionResults || !HasRoom(session, body, ref plan, limits))
@@ -107,7 +110,8 @@ internal sealed partial class Shard
         while (budget > 0)
         {
             SessionTable.Cursor cursor = _sessions.SeekAfter(after);
-            if (cursor.IsEnd) return true;
+            // Fences come last, and do not expire.
+            if (cursor.IsEnd || cursor.Session.Floor == Session.FenceFloor) return true;
             ref readonly Session session = ref cursor.Session;
             after = cursor.Client;
             budget -= 1 + session.Count / 16;

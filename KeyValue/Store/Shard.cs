@@ -68,7 +68,7 @@ internal sealed partial class Shard : IStoredKeys
         {
             Revision = Revision, Bytes = Bytes, Digest = Digest, Results = Results, _sharedRevision = Revision, _removedAt = _removedAt, _expiry = _expiry?.Clone(), Transactions = Transactions?.Clone(),
             _valueBytes = _valueBytes, _bodyBytes = _bodyBytes, Keys = Keys, IsPartial = IsPartial, Stored = IsPartial ? Stored : null,
-            _clonedAt = CommonRevision,
+            _clonedAt = CommonRevision, Fences = Fences,
         };
     }
 

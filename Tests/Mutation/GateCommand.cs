@@ -89,7 +89,8 @@ internal static class GateCommand
             Catch one = hunter switch
             {
                 "simulation" => hunt.Simulation(folder),
-                "sharded" or "watch" or "transactions" or "captures" or "damage" or "autopilot" => hunt.Simulation(folder, hunter),
+                "sharded" or "watch" or "transactions" or "captures" or "damage" or "evictions" or "autopilot" =>
+                    hunt.Simulation(folder, hunter),
                 "programs" => hunt.Programs(folder),
                 "crash-points" => hunt.CrashPoints(folder),
                 "labs" => hunt.Labs(folder, mutant.Labs),

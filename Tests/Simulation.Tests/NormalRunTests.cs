@@ -107,6 +107,17 @@ public sealed class NormalRunTests
     }
 
     [Fact]
+    public void EvictedClients_WriteNothing_OverRestartsTransactionsAndMoves()
+    {
+        IEnumerable<SimulationOptions> runs = Enumerable.Range(1, Depth.Of(48))
+            .Select(static seed => new SimulationOptions { Seed = (ulong)seed, Profile = ShardedSimulator.EvictionProfile });
+        Campaign campaign = new(runs, Math.Min(4, Environment.ProcessorCount), limit: null);
+        campaign.Run(TestContext.Current.CancellationToken);
+        if (campaign.Failed is { } failed) Assert.Fail($"{failed.Violation}\nTo see it again: {failed.Options.CommandLine()} --trace");
+        RequireMarks(campaign.Totals, ["eviction: a write is refused", "eviction: a transaction is finished", "hand-off: Release, done"]);
+    }
+
+    [Fact]
     public void SameCaptureSeed_GivesTheSameTrace() =>
         Assert.Equal(Trace(3, ShardedSimulator.CaptureProfile), Trace(3, ShardedSimulator.CaptureProfile));
 

@@ -8,7 +8,8 @@ namespace Quorleans.Simulation.Tests;
 public sealed class OperationModelTests
 {
     // The simulator gives an expiring key's end as an operation of its own. Leases are compared with a model in Tests/KeyValue.Tests.
-    private static readonly string[] WithoutModel = ["put-expiring", "put-leased", "grant-lease", "renew-lease", "revoke-lease", "pass-time", "commit-step"];
+    private static readonly string[] WithoutModel =
+        ["put-expiring", "put-leased", "grant-lease", "renew-lease", "revoke-lease", "pass-time", "commit-step", "fence"];
 
     [Fact]
     public void EveryOperation_HasAModel() =>

@@ -41,6 +41,7 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
         {
             client.Services.AddSingleton(time);
             if (loggers is not null) client.Services.AddSingleton(loggers);
+            if (Owner is { } owner) client.Services.AddSingleton(owner);
             client.Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (options.ClusterId, options.ServiceId));
             client.UseCluster(_ => Directory, security.NeedsLogin);
         })
@@ -50,6 +51,9 @@ internal sealed class ClerkConnection : IAsyncDisposable, IDisposable
         _opened = new Lazy<Task<IClerk>>(() => Task.Run(() => OpenAsync(clerk.Copy())));
         Clerk = new DeferredClerk(_opened, clerk.OperationTimeout, time, () => Explain(options));
     }
+
+    /// <summary>The silo whose eviction ends the Clerk's writes; null if there is none.</summary>
+    public ClerkOwner? Owner { get; init; }
 
     /// <summary>The Clerk. Its operations wait for the connection.</summary>
     public IClerk Clerk { get; }

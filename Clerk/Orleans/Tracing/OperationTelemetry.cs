@@ -31,7 +31,8 @@ internal static class OperationTelemetry
             var kind => OperationTable.Find(kind)?.Name ?? "unknown",
         };
         // The providers poll their reserved keys, and leases renew themselves. Each such operation would be a trace of its own.
-        return ObserveAsync(name, mayBeRoot: key is not [(byte)'$', ..] && operation.Kind != OperationKind.RenewLease, state, run);
+        bool mayBeRoot = key is not [(byte)'$', ..] && operation.Kind is not (OperationKind.RenewLease or OperationKind.Fence);
+        return ObserveAsync(name, mayBeRoot, state, run);
     }
 
     /// <summary>Runs work in a span, and measures it.</summary>

@@ -68,6 +68,12 @@ public enum OperationKind : byte
 
     /// <summary>One step of a transaction over several shards (<see cref="Quorleans.KeyValue.CommitStep"/>).</summary>
     CommitStep = 32,
+
+    /// <summary>
+    /// Makes the key's shard refuse all later writes of some silos. Silos send it after an eviction. The value has 8 bytes for each silo,
+    /// with which the ids of its clients begin.
+    /// </summary>
+    Fence = 33,
 }
 
 /// <summary>
@@ -179,6 +185,12 @@ public static class OperationTable
         {
             Name = "commit-step", Summary = "A step of a transaction over several shards.", Number = "PHASE", Value = "STEP", Format = KeyValueCodec.UniformVersion, IsStep = false,
         },
+        OperationKind.Fence => new()
+        {
+            // A full disk must not let an evicted silo delete keys.
+            Name = "fence", Summary = "Refuse the writes of evicted silos in a key's shard.", Value = "SILOS", Format = 4, IsStep = false,
+            FreesSpace = true, ReturnsVersion = false,
+        },
         OperationKind.Get => new()
         {
             Name = "get", Summary = "Read a key.", IsWrite = false, UsesValue = true, ReturnsValue = true, Flag = "found", Unmet = "no such key",
@@ -207,7 +219,8 @@ public static class OperationTable
         OperationKind.RenewLease => new(keys.TryKeepLease(operation.Number, 0) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         OperationKind.RevokeLease => new(keys.TryEndLease(operation.Number) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         OperationKind.Get => Get(keys, operation),
-        OperationKind.None or OperationKind.Scan or OperationKind.Transaction or OperationKind.ReadTransaction or OperationKind.PassTime or OperationKind.CommitStep => throw new ArgumentException($"{operation.Kind} is no operation on one key."),
+        OperationKind.None or OperationKind.Scan or OperationKind.Transaction or OperationKind.ReadTransaction or OperationKind.PassTime or OperationKind.CommitStep
+            or OperationKind.Fence => throw new ArgumentException($"{operation.Kind} is no operation on one key."),
     };
 #pragma warning restore CS8524
 

@@ -69,7 +69,7 @@ public sealed record ClusterFormats
     /// <summary>
     /// The version that each format of a batch of writes needs (<see cref="KeyValueCodec"/>): 1, 2 with transactions, and from 3 on one format for the new operations of each version.
     /// </summary>
-    public ImmutableArray<int> WriteBatches { get; init; } = [First, First, 2];
+    public ImmutableArray<int> WriteBatches { get; init; } = [First, First, 2, 6];
 
     /// <summary>The version that each format of a hand-off's steps needs (<see cref="Quorleans.KeyValue.HandoffCommand"/>).</summary>
     public ImmutableArray<int> HandoffCommands { get; init; } = [First];

@@ -124,6 +124,7 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
                 AddTransaction(shard, prepared is null ? step.Body : TransactionTable.BodyOf(prepared));
                 break;
             case OperationKind.GrantLease or OperationKind.RenewLease or OperationKind.RevokeLease or OperationKind.PassTime:
+            case OperationKind.Fence:
                 // Their key only selects the shard.
                 break;
             default:

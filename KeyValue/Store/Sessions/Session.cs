@@ -17,6 +17,9 @@ internal struct Session
     /// <summary>The deadline of an operation without one.</summary>
     public const long NoDeadline = long.MaxValue;
 
+    /// <summary>The floor of a session that stands for a fence. No client reaches it, because a floor is below a sequence number.</summary>
+    public const long FenceFloor = long.MaxValue;
+
     /// <summary>The only result if there is no list; without a status, there is none.</summary>
     private CachedResult _only;
     private ResultList? _list;

@@ -63,5 +63,6 @@ internal sealed class FailureRound
     }
 
     private static bool IsOutage(ClerkError error) =>
-        error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull or ClerkError.MemoryFull or ClerkError.Disposed;
+        error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull or ClerkError.MemoryFull or ClerkError.Disposed
+            or ClerkError.Evicted;
 }

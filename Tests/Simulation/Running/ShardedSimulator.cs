@@ -21,6 +21,9 @@ internal sealed class ShardedSimulator
     /// <summary>The profile in which runs and manifests rot, besides.</summary>
     internal const string DamageProfile = "damage";
 
+    /// <summary>The profile with transactions, and clients that are evicted.</summary>
+    internal const string EvictionProfile = "evictions";
+
     private readonly SimulationOptions _options;
     private readonly Swarm _swarm;
     private readonly ShardedSwarm _sharded;
@@ -37,7 +40,7 @@ internal sealed class ShardedSimulator
     internal ShardedSimulator(SimulationOptions options)
     {
         _options = options;
-        if (options.Profile == CaptureProfile) options = options with { Profile = TransactionProfile };
+        if (options.Profile is CaptureProfile or EvictionProfile) options = options with { Profile = TransactionProfile };
         if (options.Profile == DamageProfile) options = options with { Profile = Profile };
         _sharded = ShardedSwarm.Of(options);
         Swarm swarm = Swarm.Of(options);
@@ -54,6 +57,7 @@ internal sealed class ShardedSimulator
         }
 
         if (_options.Profile == DamageProfile) _swarm = RotFaults.AddTo(_swarm, options);
+        if (_options.Profile == EvictionProfile) _swarm = EvictionFaults.AddTo(_swarm, options, _sharded.Shards, () => _checker!.Serial!);
         _world = new World(options.Seed, options.Trace is null ? null : new Trace(options.Trace));
         int nodes = _swarm.Nodes + _swarm.Spares;
         FaultyNetwork network = new(_world.Random.Fork(), nodes + _swarm.Clients + 1 + SimulatedWatches.Clients, nodes)
@@ -103,7 +107,7 @@ internal sealed class ShardedSimulator
 
     /// <summary>Whether a profile is of the sharded world.</summary>
     internal static bool Runs(string profile) =>
-        profile is Profile or WatchProfile or TransactionProfile or CaptureProfile or DamageProfile;
+        profile is Profile or WatchProfile or TransactionProfile or CaptureProfile or DamageProfile or EvictionProfile;
 
     private ClerkOptions ClerkOptionsOf(ClerkOptions clerk, IReadOnlyList<string> nodes) => new()
     {

@@ -28,7 +28,8 @@ internal sealed partial class SerialOrder
         }
 
         call.IsOver = true;
-        if (operation.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull)
+        CheckWitness(call);
+        if (operation.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull or ClerkError.Evicted)
         {
             if (call.Decided is { IsImpossible: false }) fail(Serial, $"{call} has happened, but its answer is: {operation.ErrorMessage}");
         }

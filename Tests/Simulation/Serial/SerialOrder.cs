@@ -46,7 +46,9 @@ internal sealed partial class SerialOrder(
         {
             ShardId id = empty.Shards.Of(write.Key);
             if ((copies[id.Value] ??= store.FindServed(id)?.Clone()) is not { } shard) continue;
+            bool isRetry = HasResult(shard, batch.Client, write.Sequence);
             CachedResult result = shard.Apply(batch.Client, write, entry.Time.Milliseconds, KeyValueLimits.Default, store.ClusterVersion);
+            CheckFences(batch.Client, write, id.Value, result.Status, isRetry);
             if (result.Status == OperationStatus.Busy && result.Body is not null)
                 marks.Reached($"serial: {write.Kind} waits for a transaction");
             if (CachedResult.IsOfDone(result.Status)) Take(batch.Client, write, id.Value, result);
