@@ -14,6 +14,25 @@ public sealed class CheckerTests
     public void States_HaveEachAcknowledgedNumberOnce_AtItsPosition(long[] list, string? problem) =>
         AssertFinds(problem, States.Check([new(4, 0), new(8, null), new(12, 1)], new() { [States.KeyOf(4)] = list }));
 
+    [Theory]
+    [InlineData(7, null)]
+    [InlineData(9, "s3 has written 2 times after s1")]
+    public void EvictedSilo_WritesNothing(long last, string? problem) => AssertFinds(problem, Evictions.Check([new("s3", "s1", 7, last)]));
+
+    [Fact]
+    public void Partitions_CountErrorsAtHealthyHosts_UnlessAnotherFaultOverlaps()
+    {
+        Partitions.Fault[] faults = [Fault(100, 130, host: 2), Fault(200, 230, host: 0), Fault(190, 195, host: null)];
+        (int Host, int Second)[] errors = [(0, 99), (1, 104), (0, 105), (2, 129), (1, 133), (2, 134), (1, 150), (1, 220)];
+        Assert.Equal(
+            "partitions of one host: 2, without another fault: 1; at healthy hosts, the latest error after a beginning: 5.0 s; "
+                + "errors within 15 s of an end: 1",
+            Partitions.Describe(faults, [.. errors.Select(static error => (error.Host, TimeSpan.FromSeconds(error.Second)))]));
+
+        static Partitions.Fault Fault(int begin, int end, int? host) =>
+            new(TimeSpan.FromSeconds(begin)) { End = TimeSpan.FromSeconds(end), IsolatedHost = host };
+    }
+
     [Fact]
     public void States_MustExist() => AssertFinds("4 was acknowledged", States.Check([new(4, 0)], []));
 

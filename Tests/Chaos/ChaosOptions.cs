@@ -26,6 +26,9 @@ internal sealed record ChaosOptions
     /// <summary>Whether the application breaks its promises on purpose.</summary>
     public bool Plants { get; init; }
 
+    /// <summary>Whether the application calls <c>UseQuorleansFailureDetection</c>.</summary>
+    public bool DetectsFast { get; init; }
+
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
@@ -53,6 +56,7 @@ internal sealed record ChaosOptions
                 + FormattableString.Invariant($" --clients {Clients}{without}")
                 + (DataMegabytes > 0 ? FormattableString.Invariant($" --data {DataMegabytes}") : "")
                 + (HeapMebibytes is { } heap ? FormattableString.Invariant($" --heap {heap}") : "")
+                + (DetectsFast ? " --fast-detection" : "")
                 + (HasTls ? " --tls" : "");
         }
     }

@@ -92,6 +92,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         int replicas = await CompareReplicasAsync(client, await client.Shards.GetMapAsync(CancellationToken.None));
         log.Say($"{replicas} replicas compared");
         SayCounts();
+        log.Say($"{api.Partitions.Summary}");
     }
 
     private async Task RunServerAsync(ChaosWorld world, CancellationToken interrupted)
@@ -209,6 +210,8 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             Without((FaultKind.Cut, 1), (FaultKind.CutOneWay, 1))),
         new("operator", options.Seed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(20),
             Without((FaultKind.Transfer, 1), (FaultKind.Shards, 1))),
+        new("machines", options.Seed, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(90),
+            Without((FaultKind.ClockJump, 1), (FaultKind.DiskHang, 1))),
     ];
 
     private List<Lane> ServerLanes()
@@ -264,6 +267,8 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         FaultKind.StopAll => "stop of all",
         FaultKind.LostDisk => "lost disk",
         FaultKind.DiskFull => "disk full",
+        FaultKind.DiskHang => "hanging disk",
+        FaultKind.ClockJump => "clock jump",
         FaultKind.CutOneWay => "cut one way",
         FaultKind.Shards => "shard move",
         FaultKind.Members => "membership change",

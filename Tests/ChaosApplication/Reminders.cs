@@ -9,7 +9,7 @@ public interface IAlarmGrain : IGrainWithStringKey
     Task Unregister();
 }
 
-/// <summary>Has one reminder, and stores the time of its last tick.</summary>
+/// <summary>Has one reminder, and stores the time of its last tick by the machine's monotonic clock, which does not jump.</summary>
 public sealed class AlarmGrain([PersistentState(Numbers.StateName)] IPersistentState<Numbers> ticks, Plant plant)
     : Grain, IAlarmGrain, IRemindable
 {
@@ -26,7 +26,7 @@ public sealed class AlarmGrain([PersistentState(Numbers.StateName)] IPersistentS
 
     public Task ReceiveReminder(string reminderName, TickStatus status)
     {
-        ticks.State.Items = [TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()];
+        ticks.State.Items = [Environment.TickCount64];
         return ticks.WriteStateAsync();
     }
 }
@@ -43,12 +43,17 @@ internal static class Reminders
             await LastTicksAsync(await table.ReadRows(GrainId.Create("alarm", key)), states));
     }
 
-    // The time is 0 for a reminder that has not fired.
+    // The time is 0 for a reminder that has not fired. One that a clock far ahead has registered is not due, and counts as fired.
     private static async Task<Dictionary<string, long>> LastTicksAsync(ReminderTableData rows, GrainStates states)
     {
         Dictionary<string, long> ticks = [];
         foreach (ReminderEntry row in rows.Reminders)
-            ticks[row.GrainId.Key.ToString()] = (await states.ReadAsync<Numbers>(row.GrainId, Numbers.StateName))?.State.Items[0] ?? 0;
+        {
+            ticks[row.GrainId.Key.ToString()] = row.StartAt > TimeProvider.System.GetUtcNow().UtcDateTime.AddMinutes(1)
+                ? long.MaxValue
+                : (await states.ReadAsync<Numbers>(row.GrainId, Numbers.StateName))?.State.Items[0] ?? 0;
+        }
+
         return ticks;
     }
 }

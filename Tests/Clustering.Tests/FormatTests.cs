@@ -24,6 +24,9 @@ public sealed class FormatTests : IDisposable
     private const int Keys = 400;
     private static readonly Guid Cluster = new("00000000-0000-0000-0000-0000000000c1");
     private static readonly byte[] AutopilotRecord = "Paused * *\n"u8.ToArray();
+
+    // The first silo's fence is in the snapshot, and the second one's in the log.
+    private static readonly byte[] Fenced = [0xd1, 0xd2];
     private readonly string _folder = Directory.CreateTempSubdirectory("quorleans-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -34,6 +37,7 @@ public sealed class FormatTests : IDisposable
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
+    [InlineData(6)]
     public async Task ADirectoryOfAnEarlierVersion_IsOpened_WithAllThatIsInIt(int version)
     {
         string fixture = Path.Combine(TestData(), $"node-v{version}");
@@ -51,6 +55,12 @@ public sealed class FormatTests : IDisposable
                 Assert.NotEmpty(Directory.GetFiles(fixture, "run-g1-*"));
                 SubmitReply read = await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, true, MembersCodec.ReadAutopilot()));
                 Assert.Equal(AutopilotRecord, MembersCodec.ReadAutopilot(read.Result).Record.ToArray());
+            }
+
+            if (version >= 6)
+            {
+                foreach (byte silo in Fenced)
+                    Assert.Equal(OperationStatus.Evicted, await WriteAsSiloAsync(service, silo, OperationKind.Put));
             }
 
             await PutAsync(service, 3, "later", "more");
@@ -122,7 +132,9 @@ public sealed class FormatTests : IDisposable
             byte[] autopilot = MembersCodec.Encode(new PutAutopilot(new AutopilotEntry(0, AutopilotRecord)));
             Assert.Equal(OutcomeStatus.Ok, (await service.SubmitAsync(GroupNames.Members, new SubmitRequest(0, false, autopilot))).Status);
             await OpenTransactions.BeginAsync(service);
+            await WriteAsSiloAsync(service, Fenced[0], OperationKind.Fence);
             for (int i = 0; i < Keys; i++) await PutAsync(service, i + 1, Key(i), Value(i));
+            await WriteAsSiloAsync(service, Fenced[1], OperationKind.Fence);
             NodesFile.Write(fixture, service.Nodes!);
         }
 
@@ -222,6 +234,19 @@ public sealed class FormatTests : IDisposable
         Assert.True(batch.TryAdd(new WriteOperation { Kind = OperationKind.Put, Sequence = sequence, DeadlineMs = long.MaxValue / 2, Key = Encoding.UTF8.GetBytes(key), Value = Encoding.UTF8.GetBytes(value) }));
         SubmitReply reply = await service.SubmitAsync(NodeService.StoreGroup, new SubmitRequest(0, false, batch.ToArray()));
         Assert.True(reply.Status == OutcomeStatus.Ok, reply.Error);
+    }
+
+    // The value is the silo's id, so a fence is the silo's own.
+    private static async Task<OperationStatus> WriteAsSiloAsync(NodeService service, byte silo, OperationKind kind)
+    {
+        byte[] id = [0, 0, 0, 0, 0, 0, 0, silo];
+        WriteBatchBuilder batch = new(KeyValueLimits.Default);
+        batch.Begin(new ClientId(new UInt128(silo, 1)));
+        Assert.True(batch.TryAdd(new WriteOperation { Kind = kind, Sequence = 1, Key = "fenced"u8.ToArray(), Value = id }));
+        SubmitReply reply = await service.SubmitAsync(NodeService.StoreGroup, new SubmitRequest(0, false, batch.ToArray()));
+        ResultBatchReader reader = new(reply.Result);
+        Assert.True(reader.TryRead(out OperationResult result), reply.Error);
+        return result.Status;
     }
 
     private static async Task<string> GetAsync(NodeService service, string key)

@@ -63,6 +63,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         [
             "--application", "--plant", "--minutes", "60", "--seed", "1", "--clients", "2",
             "--without", "kill", "killall", "pause", "restart", "diskfull", "lostdisk", "cut", "cutoneway", "transfer", "shards",
+            "clockjump", "diskhang",
         ]);
         foreach (string text in (string[])["VIOLATION: indexes", "VIOLATION: reminders", "all have stopped\n"])
             await UntilAsync(chaos, text, () => chaos.Output.Contains(text, StringComparison.Ordinal));
@@ -75,6 +76,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         [
             "states: .* was acknowledged at", "indexes: .* (0 entries under|belongs to)", "reminders: .* is not stored",
             "events: .* lacks the acknowledged", "transfers: the payee .* has booked", "deactivations: .* is not stored",
+            "evictions: .* had seen it dead",
         ];
         Assert.All(findings, finding => Assert.Matches($"VIOLATION: {finding}", chaos.Output));
     }

@@ -17,6 +17,9 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private string _lastFailure = "none";
 
+    /// <summary>Receives the failed requests.</summary>
+    public Partitions Partitions { get; } = new();
+
     /// <summary>Sends a request once.</summary>
     /// <returns>Whether it was acknowledged. Otherwise it may have taken effect, or may still do so.</returns>
     public async Task<bool> TryAsync(string path) => await SendAsync(path, null, Timeout) is not null;
@@ -57,10 +60,12 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
 
     private async Task<string?> SendAsync(string path, object? body, TimeSpan timeout)
     {
-        (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(hosts[Random.Shared.Next(hosts.Count)], path), body, timeout);
+        int host = Random.Shared.Next(hosts.Count);
+        (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(hosts[host], path), body, timeout);
         if (status == HttpStatusCode.OK) return text;
         if (status is not (null or HttpStatusCode.ServiceUnavailable)) throw new InvalidOperationException($"{path}: {status} {text}");
         _lastFailure = text;
+        Partitions.AddError(host);
         string cause = text.Split(':')[0];
         if (log.Count($"request failed ({cause})") == 1) log.Say($"the first request with this failure: {path}: {text.Split('\n')[0]}");
         return null;

@@ -43,7 +43,7 @@ internal sealed class Reminders(Api api, int clients, Log log) : Workload("remin
     /// <inheritdoc/>
     public override async Task CheckAsync()
     {
-        long since = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        long since = Environment.TickCount64;
         Dictionary<string, long> ticks = await ReadAsync();
         Report(CheckStored(_mustExist, ticks));
         if (Problems > 0) return;

@@ -41,4 +41,10 @@ internal enum FaultKind
 
     /// <summary><c>kill -9</c> of a process of the application, and its start with an empty data directory.</summary>
     LostDisk,
+
+    /// <summary>The wall clock of a process of the application jumps forwards or backwards, and is corrected later.</summary>
+    ClockJump,
+
+    /// <summary>The reads and writes of a process of the application wait, for a while.</summary>
+    DiskHang,
 }

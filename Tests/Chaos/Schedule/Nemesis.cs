@@ -10,15 +10,25 @@ namespace Quorleans.Chaos;
 internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, ApplicationLoad? application = null)
 {
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1), WholeTimeout = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan ClockCache = TimeSpan.FromSeconds(2);
     private volatile bool _forbidsCuts;
-    private int _cuts;
+    private int _cuts, _jumps;
 
     /// <summary>When a disk was last full, as <see cref="Environment.TickCount64"/>.</summary>
     public long LastDiskFull { get; private set; } = long.MinValue / 2;
 
     /// <summary>Carries out a fault.</summary>
     /// <returns>Whether it was possible.</returns>
-    public Task<bool> DoAsync(Step step, CancellationToken stop) => step.Kind switch
+    public async Task<bool> DoAsync(Step step, CancellationToken stop)
+    {
+        Partitions? partitions = application?.Api.Partitions;
+        Partitions.Fault fault = new(partitions?.Now ?? default);
+        bool isDone = await InjectAsync(step, fault, stop);
+        if (isDone) partitions?.Add(fault);
+        return isDone;
+    }
+
+    private Task<bool> InjectAsync(Step step, Partitions.Fault fault, CancellationToken stop) => step.Kind switch
     {
         FaultKind.Kill => OnANodeAsync(step, KillAsync, stop),
         FaultKind.Pause => OnANodeAsync(step, PauseAsync, stop),
@@ -27,8 +37,10 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, A
         FaultKind.KillAll => KillAllAsync(step, stop),
         FaultKind.StopAll => StopAllAsync(step, stop),
         FaultKind.LostDisk => LoseDiskAsync(step, stop),
-        FaultKind.Cut => CutAsync(step, both: true, stop),
-        FaultKind.CutOneWay => CutAsync(step, both: false, stop),
+        FaultKind.ClockJump => OnAMachineAsync(step, JumpAsync, stop),
+        FaultKind.DiskHang => OnAMachineAsync(step, HangAsync, stop),
+        FaultKind.Cut => CutAsync(step, both: true, fault, stop),
+        FaultKind.CutOneWay => CutAsync(step, both: false, fault, stop),
         _ => throw new ArgumentOutOfRangeException(nameof(step)),
     };
 
@@ -54,6 +66,32 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, A
         }
 
         return false;
+    }
+
+    // A stop of all holds every node for a while.
+    private async Task<bool> OnAMachineAsync(Step step, Func<ChaosNode, Step, CancellationToken, Task> act, CancellationToken stop) =>
+        world.Machines!.Permits(step.Kind) && await WaitAsync(() => OnANodeAsync(step, act, stop), stop);
+
+    // By ten seconds to eleven days.
+    private async Task JumpAsync(ChaosNode node, Step step, CancellationToken stop)
+    {
+        long seconds = (long)Math.Pow(10, 1 + (step.First % 501 / 100.0)) * (++_jumps % 2 == 0 ? -1 : 1);
+        TimeSpan time = step.For(5, 30);
+        log.Say($"the clock of {node.Name} jumps by {seconds:+0;-0} s, for {time.TotalSeconds:F1} s");
+        world.Machines!.SetClock(node.Name, seconds);
+        await Pause.ForAsync(time, stop);
+        world.Machines.SetClock(node.Name, 0);
+        // The next wrong clock must not overlap this one, which the process still has in its cache.
+        await Pause.ForAsync(ClockCache, CancellationToken.None);
+    }
+
+    private async Task HangAsync(ChaosNode node, Step step, CancellationToken stop)
+    {
+        TimeSpan time = step.For(3, 30);
+        log.Say($"the disk of {node.Name} hangs, for {time.TotalSeconds:F1} s");
+        world.Machines!.SetHanging(node.Name, true);
+        await Pause.ForAsync(time, stop);
+        world.Machines.SetHanging(node.Name, false);
     }
 
     private async Task KillAsync(ChaosNode node, Step step, CancellationToken stop)
@@ -179,7 +217,7 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, A
         return holds;
     }
 
-    private async Task<bool> CutAsync(Step step, bool both, CancellationToken stop)
+    private async Task<bool> CutAsync(Step step, bool both, Partitions.Fault fault, CancellationToken stop)
     {
         if (world.Network is not { } network) return false;
         int count = world.Nodes.Count;
@@ -207,6 +245,7 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, A
                 if (both || !outwards) Cut(other, one);
             }
 
+            if (both && others.Length == count - 1) fault.IsolatedHost = one;
             await Pause.ForAsync(time, stop);
             return true;
         }

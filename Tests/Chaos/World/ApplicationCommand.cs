@@ -11,10 +11,11 @@ internal static class ApplicationCommand
     /// <summary>The command of one process.</summary>
     /// <param name="own">Its place, with a data directory.</param>
     /// <param name="all">The places of all nodes.</param>
-    /// <param name="plants">Whether the application breaks its promises on purpose.</param>
-    public static string[] Of(NodePlace own, NodePlace[] all, bool plants) =>
+    /// <param name="options">The run's options.</param>
+    public static string[] Of(NodePlace own, NodePlace[] all, ChaosOptions options) =>
     [
-        Programs.ChaosApplication, "--contentRoot", Path.GetDirectoryName(Programs.ChaosApplication)!, $"--Plant={plants}",
+        Programs.ChaosApplication, "--contentRoot", Path.GetDirectoryName(Programs.ChaosApplication)!, $"--Plant={options.Plants}",
+        $"--FastDetection={options.DetectsFast}",
         // The name of the cluster in the configuration file, through which the operator connects.
         "--Orleans:ServiceId=test",
         .. all.Select(static (place, i) => $"--Orleans:Quorleans:Nodes:{i}={place.Address}:{place.FirstPort + 3}"),

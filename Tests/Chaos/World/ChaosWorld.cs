@@ -42,6 +42,9 @@ internal sealed class ChaosWorld : IAsyncDisposable
     /// <summary>The network; null where it cannot be cut.</summary>
     public Network? Network { get; }
 
+    /// <summary>The clocks and disks of an application; null for the server.</summary>
+    public Machines? Machines { get; private init; }
+
     /// <summary>The nodes.</summary>
     public IReadOnlyList<ChaosNode> Nodes => _nodes;
 
@@ -74,7 +77,9 @@ internal sealed class ChaosWorld : IAsyncDisposable
             if (options.IsApplication)
             {
                 places = [.. places.Select(place => place with { Data = place.Data ?? Path.Combine(folder, place.Name) })];
-                return new ChaosWorld(folder, log, network, disk, BuildApplication(options, folder, places), places);
+                Machines machines = new(options, folder, log);
+                ClusterProcesses application = BuildApplication(options, folder, places, machines);
+                return new ChaosWorld(folder, log, network, disk, application, places) { Machines = machines };
             }
 
             ClusterProcesses cluster = new(folder, places)
@@ -98,7 +103,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
     /// <summary>Starts all nodes and waits until they serve.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await Cluster.BeginAsync([.. Cluster.Nodes]);
+        foreach (ChaosNode node in _nodes) await BeginAsync(node);
         foreach (string node in Cluster.Nodes) await Cluster.WaitReadyAsync(node, cancellationToken);
         foreach (ChaosNode node in _nodes) node.ShallRun = true;
         _supervision = Task.Run(SuperviseAsync, CancellationToken.None);
@@ -122,7 +127,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
     /// <summary>Starts a node's process and waits for a while until it is ready. If the start fails because of other faults, the supervisor tries again.</summary>
     public async Task StartAsync(ChaosNode node)
     {
-        if (!Cluster.Has(node.Name)) await Cluster.BeginAsync(node.Name);
+        if (!Cluster.Has(node.Name)) await BeginAsync(node);
         node.ShallRun = true;
         await Poll.UntilAsync(async () => _stop.IsCancellationRequested || Cluster[node.Name].HasExited || (await Cluster.AskReadyAsync(node.Name)).IsReady, Look, ReadyTimeout, CancellationToken.None);
     }
@@ -188,25 +193,33 @@ internal sealed class ChaosWorld : IAsyncDisposable
         await _stop.CancelAsync();
         await _supervision;
         await Cluster.DisposeAsync();
+        foreach (ChaosNode node in _nodes) Machines?.Replace(node.Name, null);
         _disk?.Dispose();
         Network?.Dispose();
         _stop.Dispose();
     }
 
-    private static ClusterProcesses BuildApplication(ChaosOptions options, string folder, NodePlace[] places)
+    private static ClusterProcesses BuildApplication(ChaosOptions options, string folder, NodePlace[] places, Machines machines)
     {
         Dictionary<string, string> environment = options.HeapMebibytes is { } heap ? new(ProcessUse.HeapLimit((long)heap << 20)) : [];
         ClusterProcesses cluster = new(folder, places)
         {
             Timeout = TimeSpan.FromMinutes(5),
-            Command = place => ApplicationCommand.Of(place, places, options.Plants),
-            Environment = _ => environment,
+            Command = place => ApplicationCommand.Of(place, places, options),
+            Environment = node => environment.Concat(machines.EnvironmentOf(node, places.First(place => place.Name == node).Data!))
+                .ToDictionary(),
         };
         cluster.UseSecret();
         environment["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));
         // The secret does not cover the application's own pages.
         cluster.HasTls = false;
         return cluster;
+    }
+
+    private async Task BeginAsync(ChaosNode node)
+    {
+        await Cluster.BeginAsync(node.Name);
+        Machines?.Replace(node.Name, Cluster[node.Name].Id);
     }
 
     private async Task SuperviseAsync()
@@ -255,7 +268,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
                 break;
         }
 
-        await Cluster.BeginAsync(node.Name);
+        await BeginAsync(node);
     }
 
     // Orleans' default handler aborts the process of an evicted silo.

@@ -22,6 +22,7 @@ public sealed class EarlierDataTests
     [InlineData("version-3", 3)]
     [InlineData("version-4", 4)]
     [InlineData("version-5", 5)]
+    [InlineData("version-6", 6)]
     public async Task ACluster_OpensTheDataOfAnEarlierProgram_AndRaisesItsVersion(string fixture, int version)
     {
         string data = Path.Combine(Fixtures(), fixture);
@@ -147,6 +148,8 @@ public sealed class EarlierDataTests
         string[] leased = ["{bank}leased", "{ann}leased"];
         foreach (string key in leased) await clerk.ExecuteAsync(Do.Grant(Encoding.UTF8.GetBytes(key), Lease, TimeSpan.FromDays(3650)));
         await clerk.TransactAsync(Txn.Of([.. leased.Select(static key => Do.Put(key, "100", Lease)), Do.Increment("{bank}leased")]));
+        // Since version 6: a fence, which moves with its shard.
+        await clerk.ExecuteAsync(new TransactionStep(OperationKind.Fence, "session"u8.ToArray(), "evicted!"u8.ToArray()));
         await controller.MoveAsync(ShardFunction.Default.Of("session"u8), 2);
         await Eventually.Holds("the shard has moved", async () =>
             (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),
