@@ -120,7 +120,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         if (needed == ClusterFormats.First || needed > ClusterFormats.Newest) return refusal;
         if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return refusal;
         if (!state.IsLeader) return new Outcome(OutcomeStatus.NotLeader, default, state.Leader, state.Time, null);
-        // A silo's operations wait for its fence, so it must not be retried for as long as the leader has writes. The silo repeats it later.
+        // A silo's operations wait for its fence, so a busy leader must refuse it at once. The silo repeats it later.
         bool mayLag = state.Applied < state.Last && !HasFence(payload.Span);
         bool mayBeOver = mayLag || ((IStateMachine)machine).Validate(payload, isQuery: false) is null;
         return mayBeOver ? new Outcome(OutcomeStatus.Busy, default, null, state.Time, refusal.Error, VersionRetryMs) : refusal;

@@ -171,7 +171,8 @@ internal sealed class ClerkMembershipTable : IMembershipTable
     // RaftMembershipTable does. The other silos detect that this one has ended.
     private bool IsFarewell(Exception cause, CancellationToken cancellationToken) =>
         _isLeaving?.Invoke() == true && !cancellationToken.IsCancellationRequested
-        && cause is OperationCanceledException or ClerkException { Error: ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.Evicted }
+        && cause is OperationCanceledException
+            or ClerkException { Error: ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.Evicted }
         && (_isCutOff = true);
 
     private CancellationTokenSource Limit(CancellationToken cancellationToken)

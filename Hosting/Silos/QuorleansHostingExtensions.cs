@@ -193,7 +193,10 @@ public static class QuorleansHostingExtensions
             provider.GetRequiredService<SiloPlan>() is { Connection: { } connection, Configuration: var own }
                 ? new ClerkConnection(
                     connection, TimeProvider.System, provider.GetService<ILoggerFactory>(), (own.Secret, own.TlsMode),
-                    ConnectionClerkOptions.Combine(connection.Clerk, provider, isOnlyStore: true)) { Owner = provider.GetService<ClerkOwner>() }
+                    ConnectionClerkOptions.Combine(connection.Clerk, provider, isOnlyStore: true))
+                {
+                    Owner = provider.GetService<ClerkOwner>(),
+                }
                 : null!);
     }
 

@@ -219,8 +219,9 @@ public static class OperationTable
         OperationKind.RenewLease => new(keys.TryKeepLease(operation.Number, 0) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         OperationKind.RevokeLease => new(keys.TryEndLease(operation.Number) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         OperationKind.Get => Get(keys, operation),
-        OperationKind.None or OperationKind.Scan or OperationKind.Transaction or OperationKind.ReadTransaction or OperationKind.PassTime or OperationKind.CommitStep
-            or OperationKind.Fence => throw new ArgumentException($"{operation.Kind} is no operation on one key."),
+        OperationKind.None or OperationKind.Scan or OperationKind.Transaction or OperationKind.ReadTransaction
+            or OperationKind.PassTime or OperationKind.CommitStep or OperationKind.Fence =>
+            throw new ArgumentException($"{operation.Kind} is no operation on one key."),
     };
 #pragma warning restore CS8524
 

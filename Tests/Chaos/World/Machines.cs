@@ -70,7 +70,7 @@ internal sealed class Machines
         };
     }
 
-    /// <summary>Records a node's new process, or null after its last one, and removes what libfaketime has left of the one before.</summary>
+    /// <summary>Records a node's new process, or null at the end. Removes libfaketime's shared memory of the one before.</summary>
     public void Replace(string node, int? process)
     {
         if (_clockLibrary is null) return;
