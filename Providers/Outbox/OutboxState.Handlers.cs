@@ -107,13 +107,13 @@ internal sealed partial class OutboxState<T>
         operation.IsHeld = true;
         await Ended(operation.Task.WaitAsync(_factory.LongestHold, _factory.Time, operation.Cancellation));
         if (!_waiting.Remove(operation)) return;
+        Withdraw(operation);
         if (operation.Cancellation.IsCancellationRequested)
         {
             operation.SetCanceled(operation.Cancellation);
             return;
         }
 
-        if (_mailbox.HasEventsOf(operation.Use)) _invalid ??= "a write with events has waited too long for an event handler";
         operation.SetException(new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen,
             $"Cannot use {_key}: an event handler has changed the state, and has not written it for "
             + $"{_factory.LongestHold.TotalSeconds:F0} s. Move the handler's slow work, and any lock, before its changes."));
@@ -132,7 +132,7 @@ internal sealed partial class OutboxState<T>
     private void RollBack(HandlerRun run, bool hasYielded)
     {
         _mailbox.RemoveEventsOf(run.Use);
-        if (_mailbox.Count == 0) _refused = null;
+        if (_mailbox.Count == 0 || _refused?.Caller == run.Use) _refused = null;
         if (run.HasChangedContent())
         {
             string? before = _invalid;

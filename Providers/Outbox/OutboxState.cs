@@ -30,7 +30,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     private string? _invalid;
 
     // A write with events that has failed. Its caller may have taken the change back, so only the same write may follow.
-    private (Kind Kind, StateImage? Content, int Events)? _refused;
+    private Refusal? _refused;
 
     public OutboxState(
         OutboxStateFactory factory, IGrainContext grain, StateStorageBridge<T> inner, QuorleansGrainStorage storage, string name)
@@ -262,6 +262,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     {
         Operation first = batch[0];
         bool isClear = first.Kind == Kind.Clear;
+        if (first.Cancellation.IsCancellationRequested) Withdraw(first);
         first.Cancellation.ThrowIfCancellationRequested();
         bool hasLostChanges = isClear
             ? first.Use.HasLostEvents || _mailbox.HasLostChanges(
@@ -277,7 +278,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
 
         // A clear drops the changes that other calls have made since its own call, so it must not send their events.
         int events = isClear ? _mailbox.CountThrough(first.LastEvent, first.Use) : _mailbox.Count;
-        if (_refused is var (kind, refused, count) && (kind != first.Kind || count != events || !StateImage.AreEqual(refused, before)))
+        if (_refused is var (kind, refused, count, _) && (kind != first.Kind || count != events || !StateImage.AreEqual(refused, before)))
             _invalid = "a write with events has failed, and the state was changed afterwards";
         ThrowIfInvalid();
 
@@ -290,6 +291,18 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
             PreparedWrite.Current = write;
             IStorage inner = _inner;
             await (isClear ? inner.ClearStateAsync(first.Cancellation) : inner.WriteStateAsync(first.Cancellation));
+        }
+        catch (Exception e) when (!write.IsStored)
+        {
+            if (isClear) _memory.Unpin();
+            mail?.Abort();
+            if (mail is { IsInDoubt: true }) _invalid ??= "the outcome of a write with events is unknown";
+
+            // An outage does not refuse the changes of calls that have left the write to a later one, such as a timer.
+            bool isOutage = FailureRound.KindOf(e) == FailureKind.Outage;
+            if (events > 0 && (!isOutage || batch.Exists(operation => _mailbox.HasEventsOf(operation.Use))))
+                _refused ??= new Refusal(first.Kind, before, events, batch.Count == 1 ? first.Use : null);
+            throw;
         }
         finally
         {
@@ -304,14 +317,13 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
                 foreach (Operation operation in batch) operation.Use.Saved();
                 if (isClear) Adopt(first, () => first.Cleared);
             }
-            else
-            {
-                if (isClear) _memory.Unpin();
-                mail?.Abort();
-                if (mail is { IsInDoubt: true }) _invalid ??= "the outcome of a write with events is unknown";
-                if (events > 0) _refused = (first.Kind, before, events);
-            }
         }
+    }
+
+    // The caller of an operation that never began may take its change back.
+    private void Withdraw(Operation operation)
+    {
+        if (_mailbox.HasEventsOf(operation.Use)) _invalid ??= "a write with events was cancelled, or has waited too long for a handler";
     }
 
     private void ThrowIfInvalid()
@@ -320,6 +332,9 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         throw new InconsistentStateException(
             $"Cannot write {_key}: {_invalid}. Read the state again, and repeat the change.", storedEtag: null, _inner.Etag);
     }
+
+    /// <summary>A failed write: its content, the number of its events, and its caller if it had only one.</summary>
+    private sealed record Refusal(Kind Kind, StateImage? Content, int Events, StateUse? Caller);
 
     /// <summary>A read, a write or a clear that a call waits for.</summary>
     private sealed class Operation(Kind kind, StateUse use, CancellationToken cancellation)

@@ -122,7 +122,17 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
             : StreamTracing.IsObserved ? StreamTracing.SendAsync(Name, streamId, all.Count, SendAsync)
             : SendAsync();
 
-        Task SendAsync() => AppendAsync(Encode(streamId, all, requestContext));
+        Task SendAsync()
+        {
+            try
+            {
+                return AppendAsync(Encode(streamId, all, requestContext));
+            }
+            catch (QuorleansStorageException e)
+            {
+                return Task.FromException(e);
+            }
+        }
     }
 
     /// <summary>Whether this provider has the same queues as one of another silo, in the silos' own store.</summary>

@@ -114,7 +114,7 @@ public sealed partial class StreamsCommandTests
         Exception refusal = (await Assert.ThrowsAnyAsync<Exception>(() => Ann(cluster).Send(-1, 1))).GetBaseException();
         Assert.Equal(ClerkError.DiskFull, Assert.IsType<QuorleansStorageException>(refusal).Error);
 
-        // Each failure of the handler's write makes the inbox read the state, which drops the refused event, too.
+        // The handler's write must not send the refused event, so the inbox ends the activation.
         await SwitchReaderAsync(cluster, isOn: true);
         await Eventually.Holds("the event is repeated", async () => await Ann(cluster).CountCalls() >= 4);
         await HasAsync(cluster, 1);

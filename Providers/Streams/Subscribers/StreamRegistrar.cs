@@ -73,7 +73,7 @@ internal sealed partial class StreamRegistrar
             }
         }
 
-        _ = _registrations.Update();
+        _ = _registrations.Update(() => _cache.IsStopping);
         if (_steps.Count == 0 || (!hasChanged && _time.GetElapsedTime(_retriedAt) < ShortestPause)) return;
         _retriedAt = _time.GetTimestamp();
         foreach (Step step in _steps.Values.Where(step => hasChanged || _time.GetElapsedTime(step.EndedAt) >= step.Pause).ToList())

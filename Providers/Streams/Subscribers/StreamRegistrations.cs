@@ -58,12 +58,13 @@ internal sealed class StreamRegistrations(
     }
 
     /// <summary>Begins to release quiet streams, if that is due.</summary>
+    /// <param name="isStopping">Whether the agent is shutting down. Its successor on this silo has the same id.</param>
     /// <returns>The end of that work. It never fails.</returns>
-    public Task Update()
+    public Task Update(Func<bool> isStopping)
     {
         if (!_pass.IsCompleted || time.GetElapsedTime(_passedAt) < QuietTime / 4) return _pass;
         _passedAt = time.GetTimestamp();
-        return _pass = PassAsync();
+        return _pass = PassAsync(isStopping);
     }
 
     private Entry Touch(QualifiedStreamId stream)
@@ -76,11 +77,11 @@ internal sealed class StreamRegistrations(
     private bool IsDue(QualifiedStreamId stream, Entry entry) => !entry.IsRegistering && time.GetElapsedTime(entry.UsedAt) >= QuietTime
         && (!streams.Contains(stream) || (!entry.HasSubscribers && (entry.IsStored || _entries.Count > MostStreams)));
 
-    private async Task PassAsync()
+    private async Task PassAsync(Func<bool> isStopping)
     {
         KeyValuePair<QualifiedStreamId, Entry>[] due =
             [.. _entries.Where(one => IsDue(one.Key, one.Value)).OrderBy(one => one.Value.UsedAt)];
-        foreach (KeyValuePair<QualifiedStreamId, Entry>[] some in due.Chunk(ReleasesAtOnce))
+        foreach (KeyValuePair<QualifiedStreamId, Entry>[] some in due.Chunk(ReleasesAtOnce).TakeWhile(_ => !isStopping()))
         {
             // After a failure the store is probably unavailable, and the next pass tries again.
             bool[] results = await Task.WhenAll(

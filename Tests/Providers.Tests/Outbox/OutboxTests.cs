@@ -276,6 +276,33 @@ public sealed class OutboxTests(MailCluster cluster)
     }
 
     [Fact]
+    public Task CancelledWrite_WithEvents_RefusesFurtherWrites() => RunAsync(async grain =>
+    {
+        grain.Add(grain.Purse, 1);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => grain.Purse.WriteStateAsync(new CancellationToken(canceled: true)));
+        await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+    });
+
+    [Fact]
+    public async Task Outage_OfALaterCallsWrite_KeepsTheChangesAndEventsOfEarlierCalls()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await cluster.WithoutReaderAsync(async () =>
+        {
+            await RunAsync(static grain => grain.SendAsync(grain.Purse, 1));
+            await RunAsync(static grain =>
+            {
+                grain.Add(grain.Purse, 2);
+                return Task.CompletedTask;
+            });
+            cluster.Lossy.IsFull = true;
+            await RunAsync(static grain => FailureAsync(grain.Purse.WriteStateAsync));
+        });
+        await RunAsync(static grain => grain.SendAsync(grain.Purse, 3));
+        await stream.AreAsync(1, 2, 3);
+    }
+
+    [Fact]
     public async Task Events_ThatExceedOneTransaction_CommitWithTheState_InOrder()
     {
         Deliveries stream = await cluster.ListenAsync(_name);

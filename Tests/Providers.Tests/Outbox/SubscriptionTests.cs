@@ -64,10 +64,10 @@ public sealed class SubscriptionTests(MailCluster cluster)
         }
 
         registrations.AddSubscriber(Id(0));
-        await registrations.Update();
+        await registrations.Update(static () => false);
         Assert.Equal(StreamRegistrations.MostStreams + 10, streams.Count);
         time.Advance(StreamRegistrations.QuietTime);
-        await registrations.Update();
+        await registrations.Update(static () => false);
         Assert.Equal(Enumerable.Range(2, 10), Enumerable.Range(0, 100).Where(i => !streams.Contains(Id(i))));
         Assert.Equal(StreamRegistrations.MostStreams, streams.Count);
 
