@@ -17,7 +17,7 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     private readonly OutboxOrder _order = OutboxOrder.Of(grain, key);
     private readonly List<OutboxEvent> _events = [];
     private KeyValueLimits? _limits;
-    private long _bytes;
+    private long _bytes, _confirmed;
 
     /// <summary>The number of unsaved events.</summary>
     public int Count => _events.Count;
@@ -95,10 +95,11 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>Whether the change that belongs to an event may be missing in the state.</summary>
     /// <param name="clearing">The calls that clear the state, whose changes do not matter.</param>
     public bool HasLostChanges(IEnumerable<StateUse> clearing) =>
-        Count > 0 && _events.Select(static one => one.Caller).Except(clearing).Any(static caller => caller?.HasLostChanges() == true);
+        Count > 0 && _events.Where(one => one.Number > _confirmed).Select(static one => one.Caller).Except(clearing)
+            .Any(static caller => caller?.HasLostChanges() == true);
 
     /// <summary>Records that the state's new object has the changes of all events.</summary>
-    public void ForgetCallers() => _events.ForEach(static one => one.Caller = null);
+    public void ConfirmChanges() => _confirmed = Added;
 
     /// <summary>The events, for a migration of the activation.</summary>
     public (string Provider, byte[] Record)[] Export() => [.. _events.Select(static one => (one.Provider.Name, one.Record.Value))];
@@ -130,6 +131,6 @@ internal sealed record OutboxEvent(StreamAdapter Provider, StreamRecord Record)
     /// <summary>Its place among all events of the activation's state.</summary>
     public long Number { get; set; }
 
-    /// <summary>The call that has added it; null if its change is surely in the state's current object.</summary>
-    public StateUse? Caller { get; set; }
+    /// <summary>The call that has added it; null if it has come with a migration.</summary>
+    public StateUse? Caller { get; init; }
 }

@@ -141,7 +141,7 @@ internal sealed partial class OutboxState<T>
             {
                 // The image has the changes of all unsaved events.
                 _invalid = before;
-                _mailbox.ForgetCallers();
+                _mailbox.ConfirmChanges();
             }
         }
 

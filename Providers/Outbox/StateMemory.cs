@@ -49,8 +49,8 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
     {
         T old = _pinned!.Value!;
         _pinned = null;
-        if (!Copy.IsUsedBeside(caller)) Copy = new();
-        else Retire(old, last => !StateImage.AreEqual(last, kept()));
+        if (Copy.IsUsedBeside(caller)) Retire(old, last => !StateImage.AreEqual(last, kept()));
+        Copy = new();
     }
 
     /// <summary>Goes back to an earlier content.</summary>
@@ -61,6 +61,7 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
         T old = Value;
         Value = storage.Deserialize<T>(image.Content);
         Retire(old, _ => mayDropChanges);
+        Copy = Copy.Restore();
     }
 
     private void Retire(T old, Func<StateImage?, bool> dropsChanges)
@@ -68,7 +69,6 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
         StateImage? last = ImageOf(old);
         Copy.HadUnsavedChanges = dropsChanges(last);
         Copy.WasChangedSince = () => !StateImage.AreEqual(last, ImageOf(old));
-        Copy = new();
     }
 
     private StateImage? ImageOf(T value)

@@ -37,13 +37,27 @@ internal sealed class StateUse(GrainCall? call)
 internal sealed class StateCopy
 {
     private StateUse? _first;
-    private bool _hasSeveralUsers;
+    private StateCopy? _restored;
+    private bool _hasSeveralUsers, _hadUnsavedChanges;
 
-    /// <summary>Whether the replacement has dropped changes.</summary>
-    public bool HadUnsavedChanges { get; set; }
+    /// <summary>Whether the replacement has dropped changes, or a later one those that a rollback had kept.</summary>
+    public bool HadUnsavedChanges
+    {
+        get
+        {
+            for (StateCopy? copy = this; copy is not null; copy = copy._restored)
+                if (copy._hadUnsavedChanges) return true;
+            return false;
+        }
+
+        set => _hadUnsavedChanges = value;
+    }
 
     /// <summary>After the replacement: whether a call has changed the old object through a reference that it kept.</summary>
     public Func<bool>? WasChangedSince { get; set; }
+
+    /// <summary>Begins the life of the object that a rollback makes. It has the unsaved changes of this one's users.</summary>
+    public StateCopy Restore() => _restored = new StateCopy { _hasSeveralUsers = true };
 
     /// <summary>Records a user of the object.</summary>
     public void Add(StateUse use) => _hasSeveralUsers |= (_first ??= use) != use;

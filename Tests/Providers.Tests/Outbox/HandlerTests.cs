@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
+using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Outbox;
 using Quorleans.Tests.Shared;
@@ -73,6 +74,35 @@ public sealed class HandlerTests(MailCluster cluster)
         Assert.Empty(await cluster.StoredAsync(_name));
         _resumes.SetResult();
         await HasAsync(1);
+    }
+
+    [Fact]
+    public async Task Write_Fails_IfAReadDropsItsChange_ThatTheRollbackOfAHandlerHadKept()
+    {
+        Task paused = cluster.RunAsync(_name, async grain =>
+        {
+            grain.Purse.State.Coins.Add(7);
+            await PauseAsync();
+            await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+        }, interleaves: true);
+        await _waits.Task;
+
+        // The first attempt fails. The second one reads the state, before any other call has accessed the restored object.
+        int calls = 0;
+        await SendAsync(async (grain, coin) =>
+        {
+            if (++calls == 1)
+            {
+                grain.Purse.State.Coins.Add(coin);
+                throw new InvalidDataException("Once.");
+            }
+
+            await grain.Purse.ReadStateAsync();
+            await AddAsync(grain, coin);
+        });
+        await HasAsync(1);
+        _resumes.SetResult();
+        await paused;
     }
 
     [Fact]
