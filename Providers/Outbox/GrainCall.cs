@@ -4,7 +4,7 @@ namespace Quorleans.Providers.Outbox;
 internal sealed class GrainCall
 {
     private static readonly AsyncLocal<GrainCall?> Ambient = new();
-    private readonly List<(object State, StateUse Use)> _uses = [];
+    private readonly List<(StateUsers State, StateUse Use)> _uses = [];
 
     /// <summary>The running call; null during activation and deactivation, which interleave with nothing.</summary>
     public static GrainCall? Current
@@ -14,19 +14,27 @@ internal sealed class GrainCall
     }
 
     /// <summary>Whether the call has returned. A task that it has started may still use a state.</summary>
-    public bool HasEnded { get; set; }
+    public bool HasEnded { get; private set; }
 
     /// <summary>Runs an incoming call, with an identity if its grain has an <see cref="OutboxState{T}"/>.</summary>
     public static Task InvokeAsync(IIncomingGrainCallContext context) =>
         context.TargetContext?.GetComponent<OutboxOrder>() is null ? context.Invoke() : RunAsync(context);
 
     /// <summary>The call's use of a state.</summary>
-    public StateUse UseOf(object state)
+    public StateUse UseOf(StateUsers state)
     {
-        foreach ((object known, StateUse use) in _uses)
+        foreach ((StateUsers known, StateUse use) in _uses)
             if (known == state) return use;
         _uses.Add((state, new StateUse(this)));
+        if (!HasEnded) state.Running++;
         return _uses[^1].Use;
+    }
+
+    /// <summary>Records that the call has returned.</summary>
+    public void End()
+    {
+        HasEnded = true;
+        foreach ((StateUsers state, _) in _uses) state.Running--;
     }
 
     private static async Task RunAsync(IIncomingGrainCallContext context)
@@ -38,7 +46,14 @@ internal sealed class GrainCall
         }
         finally
         {
-            call.HasEnded = true;
+            call.End();
         }
     }
+}
+
+/// <summary>The calls that use one state.</summary>
+internal sealed class StateUsers
+{
+    /// <summary>The calls that have accessed the state, and have not returned.</summary>
+    public int Running { get; set; }
 }

@@ -51,14 +51,14 @@ internal sealed partial class OutboxState<T>
         }
 
         GrainCall call = GrainCall.Current = new();
-        HandlerRun run = _handler = new HandlerRun(call.UseOf(this), mark, _stored ?? _memory.Image(), _memory.Image);
-        RequestContext.Set(HandlerRun.ChainKey, run.Id);
-        int? turn = Task.CurrentId;
+        HandlerChanges changes = new(_stored ?? _memory.Image(), _memory.Image);
+        HandlerRun run = _handler = new HandlerRun(handler, call.UseOf(_users), mark, changes, HasOtherUsers, _factory.Time);
+        run.Begin();
         try
         {
             await handler(item);
             await Ended(run.LastOperation);
-            if (run.Mark is not null || run.HasUnsavedEvents || (run.HasAccessed && run.HasChangedContent()))
+            if (run.Mark is not null || run.HasUnsavedEvents || (run.HasAccessed && changes.Exist()))
             {
                 Operation write = Enqueue(Kind.Write, CancellationToken.None);
                 write.IsOptional = run.Mark is not null;
@@ -71,18 +71,24 @@ internal sealed partial class OutboxState<T>
         {
             await Ended(run.LastOperation);
             if (run.Mark is null) OutboxLog.LogFailedAfterWrite(_factory.Logger, e, subscription.Stream, _grain.GrainId);
-            RollBack(run, hasYielded: turn is null || turn != Task.CurrentId);
+            RollBack(run);
             throw;
         }
         finally
         {
-            (_handler, call.HasEnded) = (null, true);
+            if (run.IsDependent) _factory.AddDependent(_grain.GrainId.Type, handler);
+            _handler = null;
+            run.End();
+            call.End();
             Schedule();
         }
     }
 
     private static ConfiguredTaskAwaitable Ended(Task task) =>
         task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    // The handler is a user itself.
+    private bool HasOtherUsers() => _users.Running > 1;
 
     /// <summary>Chooses the operation that runs next; null if all must wait for the handler.</summary>
     /// <param name="isHandlers">Whether the operation stores the handler's effect.</param>
@@ -91,57 +97,74 @@ internal sealed partial class OutboxState<T>
         isHandlers = false;
         if (_handler is not { } handler) return _waiting[0];
         Operation? own = _waiting.Find(operation => operation.Use == handler.Use);
-        if (own is null && !handler.MayHaveChanges()) return _waiting[0];
+        if (own is null && !handler.HasUnsavedEffect) return _waiting[0];
+        if (own is null)
+        {
+            bool isDependent = _factory.IsDependent(_grain.GrainId.Type, handler.Handler);
+            own = _waiting.Find(operation => operation.Kind != Kind.Read && (isDependent || operation.Commits == handler));
+            if (own is not null) handler.LastOperation = own.Task;
+        }
 
-        // The handler waits for the calls that it has made, so they cannot wait for it.
-        if (own is null && (own = _waiting.Find(operation => operation.Chain == handler.Id)) is not null) handler.LastOperation = own.Task;
         isHandlers = own is not null;
         if (own is not null) return own;
-        for (int i = _waiting.Count - 1; i >= 0 && !_waiting[i].IsHeld; i--) _ = HoldAsync(_waiting[i]);
+        foreach (Operation operation in _waiting.FindAll(static operation => !operation.IsHeld)) _ = HoldAsync(operation, handler);
         return null;
     }
 
-    // The handler may be waiting for the operation's caller, for example for its lock.
-    private async Task HoldAsync(Operation operation)
+    // The handler may be waiting for the operation's caller: for a call that it has made, for a lock, or for a timer's write.
+    private async Task HoldAsync(Operation operation, HandlerRun handler)
     {
+        (bool isChained, bool isRepeated) = (operation.Chain == handler.Id, handler.HasUnblocked);
         operation.IsHeld = true;
-        await Ended(operation.Task.WaitAsync(_factory.LongestHold, _factory.Time, operation.Cancellation));
-        if (!_waiting.Remove(operation)) return;
-        Withdraw(operation);
-        if (operation.Cancellation.IsCancellationRequested)
+        await Ended(operation.Task.WaitAsync(_factory.LongestHold / (isChained ? 10 : 1), _factory.Time, operation.Cancellation));
+        operation.IsHeld = false;
+        if (!_waiting.Contains(operation)) return;
+        if (_handler == handler && handler.HasUnsavedEffect && !operation.Cancellation.IsCancellationRequested)
         {
+            handler.Unblock();
+            if (!isChained && !isRepeated)
+            {
+                Withdraw(operation);
+                operation.SetException(new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen,
+                    $"Cannot use {_key}: an event handler has changed the state, and has not written it for "
+                    + $"{_factory.LongestHold.TotalSeconds:F0} s. Move the handler's slow work, and any lock, before its changes."));
+            }
+            else if (operation.Kind == Kind.Read) operation.SetResult();
+            else operation.Commits = handler;
+        }
+        else if (operation.Cancellation.IsCancellationRequested)
+        {
+            Withdraw(operation);
             operation.SetCanceled(operation.Cancellation);
-            return;
         }
 
-        operation.SetException(new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen,
-            $"Cannot use {_key}: an event handler has changed the state, and has not written it for "
-            + $"{_factory.LongestHold.TotalSeconds:F0} s. Move the handler's slow work, and any lock, before its changes."));
+        if (operation.Task.IsCompleted) _waiting.Remove(operation);
+        Schedule();
     }
 
     // A handler that has changed nothing must not create the state, or bring a cleared one back.
     private async Task<bool> TryIgnoreAsync(HandlerRun handler)
     {
-        if (_inner.RecordExists || handler.HasUnsavedEvents || handler.HasChangedContent()) return false;
-        HandlerRun.Accesses moment = handler.Now;
+        if (_inner.RecordExists || handler.HasUnsavedEffect) return false;
         await handler.Mark!.StoreAloneAsync();
-        handler.Stored(handler.Image, moment);
+        handler.Stored();
         return true;
     }
 
-    private void RollBack(HandlerRun run, bool hasYielded)
+    private void RollBack(HandlerRun run)
     {
         _mailbox.RemoveEventsOf(run.Use);
         if (_mailbox.Count == 0 || _refused?.Caller == run.Use) _refused = null;
-        if (run.HasChangedContent())
+        if (run.Changes.Exist())
         {
-            string? before = _invalid;
-            _invalid ??= "an event handler has failed after it had changed the state, and other calls have used the state meanwhile";
-            if (run.Image is { } image && TryRestore(image, hasYielded) && !run.IsShared)
+            if (TryRestore(run.Changes.Clean) && !run.Changes.IsMixed)
             {
-                // The image has the changes of all unsaved events.
-                _invalid = before;
                 _mailbox.ConfirmChanges();
+            }
+            else if (_invalid is null)
+            {
+                _invalid = "an event handler has failed, and its changes cannot be told from those of other calls";
+                OutboxLog.LogMixed(_factory.Logger, _grain.GrainId);
             }
         }
 
@@ -151,12 +174,12 @@ internal sealed partial class OutboxState<T>
         if (!EndIfInvalid() && run.IsRefused) End("the write of an event handler was refused");
     }
 
-    private bool TryRestore(StateImage image, bool hasYielded)
+    private bool TryRestore(StateImage? image)
     {
         try
         {
-            if (_mailbox.HasLostChanges([])) return false;
-            _memory.Restore(image, mayDropChanges: hasYielded);
+            if (image is null || _mailbox.HasLostChanges([])) return false;
+            _memory.Restore(image);
             return true;
         }
         catch (Exception)

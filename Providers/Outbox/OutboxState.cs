@@ -14,7 +14,7 @@ namespace Quorleans.Providers.Outbox;
 /// </remarks>
 internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleObserver, IGrainMigrationParticipant
 {
-    private const string LostChanges = "another call has replaced the state in memory, by a read, a clear or a failed event handler";
+    private const string LostChanges = "a read, a clear or a failed event handler has replaced the object that was changed";
     private readonly OutboxStateFactory _factory;
     private readonly IGrainContext _grain;
     private readonly StateStorageBridge<T> _inner;
@@ -22,6 +22,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     private readonly StateKey _key;
     private readonly StateMemory<T> _memory;
     private readonly Mailbox _mailbox;
+    private readonly StateUsers _users = new();
     private readonly List<Operation> _waiting = [];
     private List<Operation>? _running;
     private bool _isScheduled;
@@ -118,7 +119,8 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     /// <summary>Moves the unsaved events with the unsaved changes. If the two may differ, the new activation reads the store.</summary>
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
-        if (_invalid is not null || _refused is not null || _running is not null || _mailbox.HasLostChanges([])) return;
+        if (_invalid is not null || _refused is not null || _running is not null) return;
+        if (_mailbox.HasLostChanges([]) || _memory.HasStaleChanges) return;
         if (_mailbox.Count > 0)
         {
             // A silo of an earlier version ignores the events. This ETag keeps it from storing the changes alone.
@@ -149,7 +151,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
 
     private StateUse Access()
     {
-        StateUse use = GrainCall.Current?.UseOf(this) ?? new StateUse(null);
+        StateUse use = GrainCall.Current?.UseOf(_users) ?? new StateUse(null);
         use.Access(_memory.Copy);
         _handler?.Access(use);
         _stored = null;
@@ -164,7 +166,6 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         if (_handler is { } handler)
         {
             if (operation.Use == handler.Use) handler.LastOperation = operation.Task;
-            else if (kind == Kind.Write) handler.AcceptChanges();
             if (RequestContext.Get(HandlerRun.ChainKey) is Guid chain) operation.Chain = chain;
         }
 
@@ -252,7 +253,8 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     {
         _memory.Adopt(operation.Use, kept);
         operation.Use.Reset();
-        _handler?.TakeImage();
+        _handler?.Changes.Restart(_memory.Image());
+        _handler?.Changes.OthersRun();
         _stored = null;
     }
 
@@ -268,13 +270,13 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
             ? first.Use.HasLostEvents || _mailbox.HasLostChanges(
                 _waiting.Prepend(first).TakeWhile(static next => next.Kind == Kind.Clear).Select(static next => next.Use))
             : _mailbox.HasLostChanges([]) || batch.Exists(static write => write.Use.HasLostChanges());
-        if (hasLostChanges) _invalid ??= LostChanges;
+        if (hasLostChanges || _memory.HasStaleChanges) _invalid ??= LostChanges;
         ThrowIfInvalid();
         if (batch is [{ IsOptional: true }] && await TryIgnoreAsync(handler!)) return;
 
         PreparedWrite write = isClear ? new PreparedWrite() : _storage.Prepare(_key, _memory.Value);
         StateImage? content = isClear ? null : write.Error is null ? new(write.Content) : null;
-        StateImage? before = isClear && _mailbox.Count > 0 ? _memory.Image() : content;
+        StateImage? before = isClear && (_mailbox.Count > 0 || handler is not null) ? _memory.Image() : content;
 
         // A clear drops the changes that other calls have made since its own call, so it must not send their events.
         int events = isClear ? _mailbox.CountThrough(first.LastEvent, first.Use) : _mailbox.Count;
@@ -282,7 +284,9 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
             _invalid = "a write with events has failed, and the state was changed afterwards";
         ThrowIfInvalid();
 
-        HandlerRun.Accesses moment = handler?.Now ?? default;
+        Action? takeBack = handler?.Changes.BeginWrite(before);
+        handler?.HasAccessed = false;
+        if (HasOtherUsers()) handler?.Changes.OthersRun();
         Mail? mail = write.Mail = _mailbox.Collect(events, handler?.Mark);
         if (_inbox is not null && content?.Content.Length <= MostKeptBytes) _stored = content;
         if (isClear) _memory.Pin();
@@ -295,6 +299,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         catch (Exception e) when (!write.IsStored)
         {
             if (isClear) _memory.Unpin();
+            takeBack?.Invoke();
             mail?.Abort();
             if (mail is { IsInDoubt: true }) _invalid ??= "the outcome of a write with events is unknown";
 
@@ -313,7 +318,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
                 _mailbox.Remove(events);
                 handler?.Mark?.Complete();
                 handler?.HasUnsavedEvents = _mailbox.HasEventsOf(handler.Use);
-                handler?.Stored(content, moment);
+                handler?.Stored();
                 foreach (Operation operation in batch) operation.Use.Saved();
                 if (isClear) Adopt(first, () => first.Cleared);
             }
@@ -347,7 +352,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         public CancellationToken Cancellation => cancellation;
 
         /// <summary>The caller's context, which has its trace.</summary>
-        public ExecutionContext? Context { get; } = ExecutionContext.Capture();
+        public ExecutionContext? Context { get; } = HandlerRun.CaptureOutside();
 
         /// <summary>The content that the caller of a clear wants to remove.</summary>
         public StateImage? Cleared { get; set; }
@@ -361,7 +366,10 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         /// <summary>Whether the inbox has added it, after a handler without a write.</summary>
         public bool IsOptional { get; set; }
 
-        /// <summary>Whether it has had to wait for a handler.</summary>
+        /// <summary>Whether it waits for a handler.</summary>
         public bool IsHeld { get; set; }
+
+        /// <summary>The handler that probably waits for it, and whose effect it therefore stores.</summary>
+        public HandlerRun? Commits { get; set; }
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -16,6 +17,11 @@ internal sealed class OutboxStateFactory(IPersistentStateFactory inner, IService
 {
     private static readonly MethodInfo WrapAny =
         typeof(OutboxStateFactory).GetMethod(nameof(WrapObject), BindingFlags.Instance | BindingFlags.NonPublic)!;
+
+    /// <summary>
+    /// The handlers that have changed their state, and then waited for another call's write. Writes do not wait for them.
+    /// </summary>
+    public ConcurrentDictionary<(GrainType Class, MethodInfo Handler), bool> Dependent { get; } = [];
 
     /// <summary>The log of all states.</summary>
     public ILogger Logger { get; } = services.GetRequiredService<ILogger<OutboxStateFactory>>();
@@ -58,6 +64,15 @@ internal sealed class OutboxStateFactory(IPersistentStateFactory inner, IService
             var (storage, name) => $"The state '{name}' is stored by {storage.GetType().Name}, which cannot commit events with it. "
                 + "Outbox and inbox need a provider from UseQuorleans or AddQuorleansGrainStorage.",
         });
+
+    /// <summary>Whether a handler is in <see cref="Dependent"/>.</summary>
+    public bool IsDependent(GrainType type, Delegate handler) => !Dependent.IsEmpty && Dependent.ContainsKey((type, handler.Method));
+
+    /// <summary>Adds a handler to <see cref="Dependent"/>, with a warning.</summary>
+    public void AddDependent(GrainType type, Delegate handler)
+    {
+        if (Dependent.TryAdd((type, handler.Method), true)) OutboxLog.LogDependent(Logger, handler.Method.Name, type);
+    }
 
     /// <inheritdoc/>
     public IPersistentState<T> Create<T>(IGrainContext context, IPersistentStateConfiguration config) =>

@@ -9,6 +9,10 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
 {
     // The provider replaces Orleans' object on another thread, so the grain keeps the old one until the operation has ended.
     private StrongBox<T>? _pinned;
+    private Func<bool>? _wasFirstChanged;
+
+    /// <summary>Whether the grain has changed the object from before a rollback, through a reference in one of its fields.</summary>
+    public bool HasStaleChanges => _wasFirstChanged?.Invoke() == true;
 
     /// <summary>The life of the current object.</summary>
     public StateCopy Copy { get; private set; } = new();
@@ -30,7 +34,7 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
     }
 
     /// <summary>Serializes the object.</summary>
-    public StateImage? Image() => ImageOf(Value);
+    public StateImage? Image() => ImageOf(null);
 
     /// <summary>Begins a read or a clear.</summary>
     public void Pin() => _pinned = new(inner.State!);
@@ -48,34 +52,34 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
     public void Adopt(StateUse caller, Func<StateImage?> kept)
     {
         T old = _pinned!.Value!;
-        _pinned = null;
+        (_pinned, _wasFirstChanged) = (null, null);
         if (Copy.IsUsedBeside(caller)) Retire(old, last => !StateImage.AreEqual(last, kept()));
         Copy = new();
     }
 
-    /// <summary>Goes back to an earlier content.</summary>
-    /// <param name="image">The content.</param>
-    /// <param name="mayDropChanges">Whether another call may have changed the object since, through a reference that it kept.</param>
-    public void Restore(StateImage image, bool mayDropChanges)
+    /// <summary>Goes back to an earlier content, which has all changes of other calls.</summary>
+    public void Restore(StateImage image)
     {
         T old = Value;
         Value = storage.Deserialize<T>(image.Content);
-        Retire(old, _ => mayDropChanges);
+        Retire(old, static _ => false);
+        _wasFirstChanged ??= Copy.WasChangedSince;
         Copy = Copy.Restore();
     }
 
     private void Retire(T old, Func<StateImage?, bool> dropsChanges)
     {
-        StateImage? last = ImageOf(old);
+        StrongBox<T> retired = new(old);
+        StateImage? last = ImageOf(retired);
         Copy.HadUnsavedChanges = dropsChanges(last);
-        Copy.WasChangedSince = () => !StateImage.AreEqual(last, ImageOf(old));
+        Copy.WasChangedSince = () => !StateImage.AreEqual(last, ImageOf(retired));
     }
 
-    private StateImage? ImageOf(T value)
+    private StateImage? ImageOf(StrongBox<T>? retired)
     {
         try
         {
-            return new StateImage(storage.Serialize(key, value));
+            return new StateImage(storage.Serialize(key, retired is null ? Value : retired.Value));
         }
         catch (Exception)
         {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
@@ -9,10 +10,19 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>Handlers beside other calls, in the cases that Tests/GrainPrograms does not generate.</summary>
 [Collection(nameof(SharedMail))]
-public sealed class HandlerTests(MailCluster cluster)
+public sealed class HandlerTests(MailCluster cluster) : IDisposable
 {
     private readonly string _name = Guid.NewGuid().ToString("N");
     private readonly TaskCompletionSource _waits = new(TaskCreationOptions.RunContinuationsAsynchronously), _resumes = new();
+
+    private OutboxStateFactory Factory => cluster.Services.GetRequiredService<OutboxStateFactory>();
+
+    // All tests have the same method as their handler.
+    public void Dispose()
+    {
+        Factory.Dependent.Clear();
+        Factory.Time = TimeProvider.System;
+    }
 
     [Theory]
     [InlineData(false)]
@@ -52,9 +62,8 @@ public sealed class HandlerTests(MailCluster cluster)
     [Fact]
     public async Task Write_ThatWaitsTooLongForAHandlerWithChanges_FailsWithTheRemedy()
     {
-        OutboxStateFactory factory = cluster.Services.GetRequiredService<OutboxStateFactory>();
         FakeTimeProvider time = new();
-        factory.Time = time;
+        Factory.Time = time;
         await SendAsync((grain, coin) =>
         {
             grain.Purse.State.Coins.Add(coin);
@@ -64,15 +73,79 @@ public sealed class HandlerTests(MailCluster cluster)
         Task write = cluster.RunAsync(_name, static grain => grain.Purse.WriteStateAsync(), interleaves: true);
         await Eventually.Holds("the write ends", () =>
         {
-            time.Advance(factory.LongestHold);
+            time.Advance(Factory.LongestHold);
             return write.IsCompleted;
         });
-        factory.Time = TimeProvider.System;
         QuorleansStorageException refusal = await Assert.ThrowsAsync<QuorleansStorageException>(() => write);
         Assert.Equal((ClerkError.Busy, OperationOutcome.DidNotHappen), (refusal.Error, refusal.Outcome));
         Assert.Contains("before its changes", refusal.Message, StringComparison.Ordinal);
         Assert.Empty(await cluster.StoredAsync(_name));
         _resumes.SetResult();
+        await HasAsync(1);
+    }
+
+    [Fact]
+    public async Task Handler_ThatWaitsForAnotherCallsWrite_IsCommittedByIt_AndLaterAtOnce()
+    {
+        FakeTimeProvider time = new();
+        Factory.Time = time;
+        TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously), flushed = new();
+        await SendAsync((grain, coin) =>
+        {
+            grain.Purse.State.Coins.Add(coin);
+            (coin == 1 ? _waits : changed).SetResult();
+            return coin == 1 ? flushed.Task : _resumes.Task;
+        });
+        await _waits.Task;
+        await Assert.ThrowsAsync<QuorleansStorageException>(() => FlushAsync(expires: true));
+        await FlushAsync(expires: true);
+        flushed.SetResult();
+        await cluster.Stream(_name).OnNextAsync(2);
+        await changed.Task;
+        await FlushAsync(expires: false);
+        _resumes.SetResult();
+        await HasAsync(1, 2);
+        Assert.Contains(9112, cluster.Log.All);
+
+        Task FlushAsync(bool expires) => cluster.RunAsync(_name, async grain =>
+        {
+            Task write = grain.Purse.WriteStateAsync();
+            await Task.Yield();
+            if (expires) time.Advance(Factory.LongestHold);
+            await write;
+        }, interleaves: true);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task FailedHandler_KeepsTheUnsavedChangesOfCallsThatHaveInterleaved(bool handlerChanges)
+    {
+        int calls = 0;
+        await cluster.RunAsync(_name, static grain => Task.FromResult(grain.Purse.State.Coins = [6]));
+        await SendAsync(async (grain, coin) =>
+        {
+            Purse purse = grain.Purse.State;
+            if (++calls == 1) await PauseAsync();
+            if (handlerChanges || calls > 1) purse.Coins.Add(coin);
+            if (calls == 1) throw new InvalidDataException("Once.");
+        });
+        await _waits.Task;
+        await cluster.RunAsync(_name, static grain => Task.FromResult(grain.Purse.State.Coins = [6, 7]), interleaves: true);
+        _resumes.SetResult();
+        await HasAsync(6, 7, 1);
+    }
+
+    [Fact]
+    public async Task Grain_ThatKeepsTheObjectInAField_LosesNoEventAfterARollback()
+    {
+        ConditionalWeakTable<MailGrain, Purse> fields = [];
+        int calls = 0;
+        await SendAsync((grain, coin) =>
+        {
+            fields.GetValue(grain, static own => own.Purse.State).Coins.Add(coin);
+            return ++calls == 1 ? throw new InvalidDataException("Once.") : grain.Purse.WriteStateAsync();
+        });
         await HasAsync(1);
     }
 
