@@ -1,10 +1,15 @@
 namespace Quorleans.Tests.Shared;
 
-/// <summary>How many seeds and random samples the costly tests try: all of them if <c>QUORLEANS_THOROUGH</c> is set, as in CI, and otherwise a sixth.</summary>
+/// <summary>How much the costly tests try. With <c>QUORLEANS_THOROUGH=slow</c>, as in CI, all run, but with a sixth of their seeds.</summary>
 internal static class Depth
 {
-    /// <summary>Whether the tests try all of them.</summary>
-    public static bool IsThorough { get; } = !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("QUORLEANS_THOROUGH"));
+    private static readonly string Setting = Environment.GetEnvironmentVariable("QUORLEANS_THOROUGH") ?? "";
+
+    /// <summary>Whether the slow tests with real processes run.</summary>
+    public static bool RunsSlowTests => Setting != "";
+
+    /// <summary>Whether the random tests try all their seeds.</summary>
+    public static bool IsThorough => Setting is not ("" or "slow");
 
     /// <summary>Returns the number for this run.</summary>
     /// <param name="thorough">The number for a thorough run.</param>

@@ -9,6 +9,6 @@ internal sealed class SlowFactAttribute : FactAttribute
     public SlowFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber)
     {
-        if (!Depth.IsThorough) Skip = "This slow test runs only if QUORLEANS_THOROUGH is set.";
+        if (!Depth.RunsSlowTests) Skip = "This slow test runs only if QUORLEANS_THOROUGH is set.";
     }
 }
