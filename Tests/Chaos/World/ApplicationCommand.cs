@@ -11,11 +11,12 @@ internal static class ApplicationCommand
     /// <summary>The command of one process.</summary>
     /// <param name="own">Its place, with a data directory.</param>
     /// <param name="all">The places of all nodes.</param>
-    /// <param name="options">The run's options.</param>
-    public static string[] Of(NodePlace own, NodePlace[] all, ChaosOptions options) =>
+    /// <param name="plants">Whether the application has its planted faults.</param>
+    /// <param name="detectsFast">Whether it calls <c>UseQuorleansFailureDetection</c>.</param>
+    public static string[] Of(NodePlace own, NodePlace[] all, bool plants, bool detectsFast = false) =>
     [
-        Programs.ChaosApplication, "--contentRoot", Path.GetDirectoryName(Programs.ChaosApplication)!, $"--Plant={options.Plants}",
-        $"--FastDetection={options.DetectsFast}",
+        Programs.ChaosApplication, "--contentRoot", Path.GetDirectoryName(Programs.ChaosApplication)!, $"--Plant={plants}",
+        $"--FastDetection={detectsFast}",
         // The name of the cluster in the configuration file, through which the operator connects.
         "--Orleans:ServiceId=test",
         .. all.Select(static (place, i) => $"--Orleans:Quorleans:Nodes:{i}={place.Address}:{place.FirstPort + 3}"),

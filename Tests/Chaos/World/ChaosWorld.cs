@@ -205,7 +205,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
         ClusterProcesses cluster = new(folder, places)
         {
             Timeout = TimeSpan.FromMinutes(5),
-            Command = place => ApplicationCommand.Of(place, places, options),
+            Command = place => ApplicationCommand.Of(place, places, options.Plants, options.DetectsFast),
             Environment = node => environment.Concat(machines.EnvironmentOf(node, places.First(place => place.Name == node).Data!))
                 .ToDictionary(),
         };
