@@ -24,17 +24,20 @@ internal sealed record EarlierProgram(string Silo, string Client)
         return program;
     }
 
-    /// <summary>Builds today's Tests/ChaosApplication with an earlier commit's Quorleans and no outbox, unless it exists.</summary>
+    /// <summary>Builds today's Tests/ChaosApplication with an earlier commit's Quorleans, unless it exists.</summary>
     /// <returns>Its executable.</returns>
     public static async Task<string> BuildApplicationAsync(string commit, string folder)
     {
         string program = Path.Combine(folder, "application", "Quorleans.ChaosApplication");
         if (File.Exists(program)) return program;
-        string project = Directory.CreateDirectory(Path.Combine(await ExtractAsync(commit, folder), "Tests", "Upgraded")).FullName;
+        string source = await ExtractAsync(commit, folder);
+        string project = Directory.CreateDirectory(Path.Combine(source, "Tests", "Upgraded")).FullName;
+        bool hasOutbox = Directory.Exists(Path.Combine(source, "Providers", "Outbox"));
         foreach (FileInfo file in new DirectoryInfo(Path.Combine(Repository, "Tests", "ChaosApplication")).EnumerateFiles())
         {
-            if (file.Name == "Transfers.cs") continue;
-            string text = (await File.ReadAllTextAsync(file.FullName)).Replace("routes.MapTransfers();", "", StringComparison.Ordinal);
+            if (!hasOutbox && file.Name == "Transfers.cs") continue;
+            string text = await File.ReadAllTextAsync(file.FullName);
+            if (!hasOutbox) text = text.Replace("routes.MapTransfers();", "", StringComparison.Ordinal);
             await File.WriteAllTextAsync(Path.Combine(project, file.Name), text);
         }
 
