@@ -66,7 +66,7 @@ internal static class StreamTracing
         KeyValuePair<string, object?>[] tags =
         [
             new("messaging.system", "quorleans"), new("messaging.operation.name", operation), new("messaging.operation.type", operation),
-            new("messaging.destination.name", destination), new("quorleans.stream.provider", provider),
+            new("messaging.destination.name", destination), new("messaging.quorleans.provider", provider),
         ];
         return Source.StartActivity(
             $"{operation} {destination}", kind, parent, tags, parent == default ? null : [new ActivityLink(parent)]);
