@@ -12,13 +12,9 @@ namespace Quorleans.Providers.Outbox;
 /// </remarks>
 internal sealed partial class OutboxState<T>
 {
-    private const int MostKeptBytes = 1 << 20;
     private Inbox? _inbox;
     private HandlerRun? _handler;
     private Task _lastEvent = Task.CompletedTask;
-
-    // The content of the last write, until a call accesses the state. It saves the next handler a serialization.
-    private StateImage? _stored;
 
     /// <summary>Prepares the handling of a stream's events.</summary>
     /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
@@ -51,7 +47,7 @@ internal sealed partial class OutboxState<T>
         }
 
         GrainCall call = GrainCall.Current = new();
-        HandlerChanges changes = new(_stored ?? _memory.Image(), _memory.Image);
+        HandlerChanges changes = new(_memory.Image(), _memory.Image);
         HandlerRun run = _handler = new HandlerRun(handler, call.UseOf(_users), mark, changes, HasOtherUsers, _factory.Time);
         run.Begin();
         try
@@ -167,8 +163,6 @@ internal sealed partial class OutboxState<T>
                 OutboxLog.LogMixed(_factory.Logger, _grain.GrainId);
             }
         }
-
-        _stored = null;
 
         // The cause may be an unsaved change of an earlier call, which would fail every attempt.
         if (!EndIfInvalid() && run.IsRefused) End("the write of an event handler was refused");

@@ -154,7 +154,6 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         StateUse use = GrainCall.Current?.UseOf(_users) ?? new StateUse(null);
         use.Access(_memory.Copy);
         _handler?.Access(use);
-        _stored = null;
         return use;
     }
 
@@ -255,7 +254,6 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         operation.Use.Reset();
         _handler?.Changes.Restart(_memory.Image());
         _handler?.Changes.OthersRun();
-        _stored = null;
     }
 
     /// <param name="batch">One clear, or some writes.</param>
@@ -288,7 +286,6 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         handler?.HasAccessed = false;
         if (HasOtherUsers()) handler?.Changes.OthersRun();
         Mail? mail = write.Mail = _mailbox.Collect(events, handler?.Mark);
-        if (_inbox is not null && content?.Content.Length <= MostKeptBytes) _stored = content;
         if (isClear) _memory.Pin();
         try
         {

@@ -137,6 +137,26 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
     }
 
     [Fact]
+    public async Task FailedHandler_KeepsAChange_ThatWasMadeThroughAReferenceAfterTheLastWrite()
+    {
+        List<int> coins = [];
+        int calls = 0;
+        await SendAsync((grain, coin) =>
+        {
+            (coins = grain.Purse.State.Coins).Add(coin);
+            return ++calls == 2 ? throw new InvalidDataException("Once.") : grain.Purse.WriteStateAsync();
+        });
+        await HasAsync(1);
+        await cluster.RunAsync(_name, _ =>
+        {
+            coins.Add(7);
+            return Task.CompletedTask;
+        });
+        await cluster.Stream(_name).OnNextAsync(2);
+        await HasAsync(1, 7, 2);
+    }
+
+    [Fact]
     public async Task Grain_ThatKeepsTheObjectInAField_LosesNoEventAfterARollback()
     {
         ConditionalWeakTable<MailGrain, Purse> fields = [];
