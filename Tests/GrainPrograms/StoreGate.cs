@@ -6,6 +6,7 @@ namespace Quorleans.GrainPrograms;
 internal sealed class StoreGate(Model model)
 {
     private readonly List<(string Name, Action<Fate> Decide)> _held = [];
+    private Task _previous = Task.CompletedTask;
     private bool _holds;
     private int _running;
 
@@ -44,7 +45,7 @@ internal sealed class StoreGate(Model model)
             if (fate == Fate.Refuse) throw Error(ClerkError.DiskFull, OperationOutcome.DidNotHappen);
             if (fate == Fate.Late) RequestAsync($"late {name}", isRead, execute).Ignore();
             if (fate is Fate.Late or Fate.LoseRequest) throw Error(ClerkError.DeadlineExceeded, OperationOutcome.Unknown);
-            T result = await execute().ConfigureAwait(false);
+            T result = await InTurnAsync(execute).ConfigureAwait(false);
             if (fate == Fate.Delay)
             {
                 Task<Fate> response = WaitAsync($"response to {name}");
@@ -62,6 +63,17 @@ internal sealed class StoreGate(Model model)
     }
 
     private static ClerkException Error(ClerkError error, OperationOutcome outcome) => new(error, outcome, "The program says so.");
+
+    // Otherwise a read could show the grain a late write before the model has learned of it.
+    private Task<T> InTurnAsync<T>(Func<Task<T>> execute)
+    {
+        lock (_held)
+        {
+            Task<T> next = _previous.ContinueWith(_ => execute(), TaskScheduler.Default).Unwrap();
+            _previous = next;
+            return next;
+        }
+    }
 
     private Task<Fate> WaitAsync(string name)
     {
