@@ -4,7 +4,11 @@ namespace Quorleans.Providers.Outbox;
 /// <param name="call">The call; null if there is none.</param>
 internal sealed class StateUse(GrainCall? call)
 {
-    private StateCopy? _copy, _earlier;
+    private const int MostEarlier = 32;
+    private StateCopy? _copy;
+
+    // The call may still have a reference to each object that it has accessed.
+    private List<StateCopy>? _earlier;
     private bool _hasLostChanges;
 
     /// <summary>Whether a read has dropped events of the call.</summary>
@@ -14,14 +18,20 @@ internal sealed class StateUse(GrainCall? call)
     public void Access(StateCopy current)
     {
         if (_copy == current) return;
-        if (_copy is not null) (_hasLostChanges, _earlier) = (_hasLostChanges || _copy.HadUnsavedChanges, _copy);
+        if (_copy is not null)
+        {
+            _hasLostChanges |= _copy.HadUnsavedChanges;
+            (_earlier ??= []).Add(_copy);
+            if (_earlier.Count > MostEarlier) _earlier.RemoveAt(MostEarlier / 2);
+        }
+
         _copy = current;
         current.Add(this);
     }
 
     /// <summary>Whether changes of the call may be in an object that no write will store.</summary>
     public bool HasLostChanges() => HasLostEvents || _hasLostChanges || _copy?.HadUnsavedChanges == true
-        || _copy?.WasChangedSince?.Invoke() == true || _earlier?.WasChangedSince?.Invoke() == true;
+        || _copy?.WasChangedSince?.Invoke() == true || _earlier?.Exists(static copy => copy.WasChangedSince?.Invoke() == true) == true;
 
     /// <summary>Records a successful write. A background loop is then as good as new; a running call may still have the object.</summary>
     public void Saved()

@@ -91,6 +91,12 @@ internal sealed class Model(GrainProgram program)
         }
     }
 
+    /// <summary>Records that a request has failed. The script does not see that if the request was the inbox's.</summary>
+    public void NoteTrouble()
+    {
+        lock (_lock) _hadTrouble = true;
+    }
+
     public void Begin(Actor actor)
     {
         Note($"{actor} begins");

@@ -32,6 +32,7 @@ internal sealed class StoreGate(Model model)
             (string name, Action<Fate> decide) = _held[number %= _held.Count];
             _held.RemoveAt(number);
             model.Note($"{name}: {fate}");
+            if (fate is not (Fate.Pass or Fate.Delay)) model.NoteTrouble();
             decide(fate);
         }
     }

@@ -199,6 +199,20 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
     }
 
     [Fact]
+    public Task Write_Fails_IfItsCallHasChangedAnObjectFromSeveralReplacementsAgo() => cluster.RunAsync(_name, async grain =>
+    {
+        Purse first = grain.Purse.State;
+        for (int i = 0; i < 3; i++)
+        {
+            await cluster.RunAsync(_name, static same => same.Purse.ReadStateAsync(), interleaves: true);
+            await grain.Purse.WriteStateAsync();
+        }
+
+        first.Coins.Add(1);
+        await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
+    });
+
+    [Fact]
     public async Task Handler_ThatChangesTheStateAfterItsWrite_IsStoredWhole_AndReported()
     {
         await SendAsync(static async (grain, coin) =>
