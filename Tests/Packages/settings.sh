@@ -65,5 +65,5 @@ dotnet build -v q > log 2>&1 || fail "The application does not build."
 timeout 120 dotnet bin/Debug/net10.0/App.dll --environment Development > log 2>&1 && [ -d ../data ] ||
   fail "The application fails without JSON by reflection."
 ! grep -q '^fail:\|Reflection-based' log || fail "The application logs an error without JSON by reflection."
-! grep -h 'id="Microsoft\.Orleans' ../cache/quorleans*/*/*.nuspec | grep -v ', 11\.0\.0-0)"' > log || fail "A package allows Orleans 11."
+! grep -h 'id="Microsoft\.Orleans' ../cache/quorleans*/*/*.nuspec | grep -v ', 11\.0\.0)"' > log || fail "A package allows Orleans 11."
 echo "A build leaves the store alone, and the application runs without JSON by reflection."
