@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# guides.sh PACKAGES   Runs the first job of docs/mapreduce.md and the sample cluster of docs/cluster.md, with the commands of these pages.
+# guides.sh PACKAGES   Runs the example of docs/outbox.md, the first job of docs/mapreduce.md and the sample cluster of docs/cluster.md.
 # PACKAGES is made by `dotnet pack -c Release -o PACKAGES`. The cluster needs the ports of Samples/cluster/cluster.json.
 set -euo pipefail
 packages=$(cd "$1" && pwd)
@@ -13,6 +13,23 @@ export PATH=$folder/home/.dotnet/tools:$PATH
 # block PAGE TEXT prints the transcript that contains TEXT.
 block() { awk -v text="$2" '/^```/ { if (index(lines, text)) { printf "%s", lines; exit } lines = ""; next } { lines = lines $0 "\n" }' "$root/docs/$1"; }
 commands() { block "$@" | sed -n 's/^\$ //p'; }
+
+(
+  export NUGET_PACKAGES=$folder/cache
+  mkdir "$folder/Till" && cd "$folder/Till"
+  dotnet new console >/dev/null
+  dotnet new nugetconfig >/dev/null
+  dotnet nuget add source "$packages" --configfile nuget.config >/dev/null
+  dotnet add package Quorleans >/dev/null
+  block outbox.md 'class TillGrain' > Program.cs
+  dotnet build -v q -clp:NoSummary -o program
+  port=$((20000 + RANDOM % 5000))
+  program/Till --Orleans:Endpoints:SiloPort=$port --Orleans:Endpoints:GatewayPort=$((port + 1)) > output & pid=$!
+  trap 'kill -9 "$pid" 2>/dev/null || true' EXIT
+  for _ in $(seq 1200); do grep -qs '^The till has' output && break; kill -0 "$pid" 2>/dev/null || break; sleep 0.1; done
+  grep -qx 'The till has 20.' output || { echo "The till should have 20."; cat output; exit 1; }
+)
+echo "The example of the outbox works."
 
 (
   # The tool and the template are installed into a home of their own.
