@@ -153,7 +153,7 @@ internal sealed partial class OutboxState<T>
         if (_mailbox.Count == 0 || _refused?.Caller == run.Use) _refused = null;
         if (run.Changes.Exist())
         {
-            if (TryRestore(run.Changes.Clean) && !run.Changes.IsMixed)
+            if (TryRestore(run.Changes) && !run.Changes.IsMixed)
             {
                 _mailbox.ConfirmChanges();
             }
@@ -168,12 +168,12 @@ internal sealed partial class OutboxState<T>
         if (!EndIfInvalid() && run.IsRefused) End("the write of an event handler was refused");
     }
 
-    private bool TryRestore(StateImage? image)
+    private bool TryRestore(HandlerChanges changes)
     {
         try
         {
-            if (image is null || _mailbox.HasLostChanges([])) return false;
-            _memory.Restore(image);
+            if (changes.Clean is not { } image || _mailbox.HasLostChanges([])) return false;
+            _memory.Restore(image, changes.IsMixed);
             return true;
         }
         catch (Exception)

@@ -57,12 +57,14 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
         Copy = new();
     }
 
-    /// <summary>Goes back to an earlier content, which has all changes of other calls.</summary>
-    public void Restore(StateImage image)
+    /// <summary>Goes back to an earlier content.</summary>
+    /// <param name="image">The content.</param>
+    /// <param name="dropsChanges">Whether it lacks changes of other calls. Their writes must then fail, also after a read.</param>
+    public void Restore(StateImage image, bool dropsChanges)
     {
         T old = Value;
         Value = storage.Deserialize<T>(image.Content);
-        Retire(old, static _ => false);
+        Retire(old, _ => dropsChanges);
         _wasFirstChanged ??= Copy.WasChangedSince;
         Copy = Copy.Restore();
     }

@@ -157,6 +157,34 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
     }
 
     [Fact]
+    public async Task Write_Fails_IfARollbackHasDroppedItsChange_AlsoBehindARead()
+    {
+        int calls = 0;
+        await SendAsync(async (grain, coin) =>
+        {
+            grain.Purse.State.Coins.Add(coin);
+            if (++calls > 1) return;
+            await PauseAsync();
+            throw new InvalidDataException("Once.");
+        });
+        await _waits.Task;
+        Task read = Task.CompletedTask;
+        await cluster.RunAsync(_name, grain =>
+        {
+            read = grain.Purse.ReadStateAsync();
+            return Task.CompletedTask;
+        }, interleaves: true);
+        await cluster.RunAsync(_name, async grain =>
+        {
+            Task write = AddAsync(grain, 7);
+            _resumes.SetResult();
+            await read;
+            await Assert.ThrowsAsync<InconsistentStateException>(() => write);
+        }, interleaves: true);
+        await HasAsync(1);
+    }
+
+    [Fact]
     public async Task Grain_ThatKeepsTheObjectInAField_LosesNoEventAfterARollback()
     {
         ConditionalWeakTable<MailGrain, Purse> fields = [];
