@@ -1,8 +1,8 @@
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// A clock with timers that are never early. The runtime's timers count by a coarse clock and may fire some milliseconds too soon. Orleans' periodic work then waits for
-/// the rest in several short steps, each of which wakes two threads.
+/// A clock with timers that are never early. The runtime's timers count by a coarse clock and may fire some milliseconds too soon.
+/// Orleans' periodic work then waits for the rest in several short steps, each of which wakes two threads.
 /// </summary>
 /// <param name="timers">Has the time, and creates the timers.</param>
 internal sealed class LateTimers(TimeProvider timers) : TimeProvider

@@ -90,7 +90,7 @@ internal sealed class HandlerRun(
         else changes.OthersRun();
     }
 
-    /// <summary>Records that an operation of another call waits no longer.</summary>
+    /// <summary>Records that another call's operation has reached the time limit of its wait for this handler.</summary>
     public void Unblock() => _unblockedAt = time.GetTimestamp();
 
     /// <summary>Records a write that has stored the handler's changes.</summary>

@@ -1,6 +1,8 @@
 namespace Quorleans.Tests.Shared;
 
-/// <summary>How much the costly tests try. With <c>QUORLEANS_THOROUGH=slow</c>, as in CI, all run, but with a sixth of their seeds.</summary>
+/// <summary>
+/// How much the costly tests try. With <c>QUORLEANS_THOROUGH=slow</c>, as in CI, all run, but with a sixth of their seeds.
+/// </summary>
 internal static class Depth
 {
     private static readonly string Setting = Environment.GetEnvironmentVariable("QUORLEANS_THOROUGH") ?? "";
