@@ -214,13 +214,16 @@ internal sealed class Run
         // A failing event holds the queues' positions, so no mark is old. The small crowd has none, so that old marks can be folded.
         bool isLarge = count > 100;
         if (isLarge) await UntilAsync("the subscriptions begin", () => _control.IsCompleted);
-        foreach ((int i, int stream) in streams.Index())
+        Input[] inputs = [.. streams.Select((_, i) => Next(fails: isLarge && i < 32))];
+        foreach ((int stream, Input input) in streams.Zip(inputs))
         {
-            await SendAsync(stream, Next(fails: isLarge && i < 32));
+            await SendAsync(stream, input);
             if (!isLarge) await RestAsync();
         }
 
-        for (long clock = -1; isLarge && clock != Model.Clock; await Task.Delay(2000)) clock = Model.Clock;
+        // The grain never rests meanwhile, because the failing events are repeated.
+        foreach (Input input in inputs.Where(input => isLarge && !input.FailsUntilTheEnd))
+            await UntilAsync("the events behind the failing ones are handled", () => input.Attempts > 0);
     }
 
     private Task SendAsync(int stream, Input? input)

@@ -80,7 +80,7 @@ internal sealed class World : IAsyncDisposable
         silo.AddQuorleansStreams(Wide, static options => (options.ClerkKey, options.Queues) = (Gated, 256));
         silo.AddQuorleansStreams(Events, static options =>
         {
-            (options.ClerkKey, options.Queues, options.MaxDeliveryTime) = (Gated, 4, TimeSpan.FromMinutes(10));
+            (options.ClerkKey, options.Queues, options.MaxDeliveryTime) = (Gated, 4, TimeSpan.FromDays(1));
             (options.RetentionTime, options.RetentionBytesPerQueue) = (TimeSpan.FromMinutes(5), long.MaxValue / 2);
         }, static orleans =>
         {
