@@ -208,12 +208,18 @@ internal sealed class Run
     {
         int[] streams = [.. Enumerable.Range(0, count).Select(i => _streams + (2 * i))];
         _streams += 2 * count;
-        foreach (int stream in streams) Subscribe(stream);
+        List<Task> subscriptions = [];
+        foreach (int stream in streams)
+        {
+            Subscribe(stream);
+            subscriptions.Add(_control);
+        }
+
         Input Next(bool fails) => new([[new(Verb.Change), new(Verb.Write)]]) { FailsUntilTheEnd = fails };
 
         // A failing event holds the queues' positions, so no mark is old. The small crowd has none, so that old marks can be folded.
         bool isLarge = count > 100;
-        if (isLarge) await UntilAsync("the subscriptions begin", () => _control.IsCompleted);
+        foreach (Task next in subscriptions.Where(_ => isLarge)) await UntilAsync("a subscription begins", () => next.IsCompleted);
         Input[] inputs = [.. streams.Select((_, i) => Next(fails: isLarge && i < 32))];
         foreach ((int stream, Input input) in streams.Zip(inputs))
         {
@@ -355,7 +361,7 @@ internal sealed class Run
         if (Model.Violation is not null) return;
         await _control;
         await Task.WhenAll([.. _used.ToArray().Select(stream => SendAsync(stream, null))]);
-        await UntilAsync("all events are handled", () => _used.All(stream => _ended.ContainsKey(stream)));
+        foreach (int stream in _used) await UntilAsync($"the events of stream {stream} are handled", () => _ended.ContainsKey(stream));
         await RestAsync();
         await UntilAsync("the timers end", () => Volatile.Read(ref _open) == 0 && !Store.IsBusy);
         (string Provider, int Index)[] outputs;
