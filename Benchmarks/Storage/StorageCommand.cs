@@ -15,6 +15,7 @@ internal sealed class StorageCommand : Command
         ("restart", RestartPart.MeasureAsync), ("fits", RatesPart.MeasureFittingAsync), ("cold", RatesPart.MeasureColdAsync),
         ("memory", KeyMemoryPart.MeasureAsync), ("postgres", PostgresPart.MeasureAsync), ("queue", QueuePart.MeasureAsync),
         ("json-disk", JsonDiskPart.MeasureAsync), ("json-puts", RatesPart.MeasureJsonAsync), ("move", MeasureMoveAsync),
+        ("recovery", RecoveryPart.MeasureAsync),
     ];
 
     private readonly Option<double> _gigabytes = Gigabytes();
@@ -79,6 +80,7 @@ internal sealed class StorageCommand : Command
                 Times = parsed.GetValue(_times),
             };
             if (!HasRoom(folder, Math.Max(only.Contains("restart") ? plan.LargeBytes : 0, 6 * plan.ColdBytes))) return 1;
+            if (only.Contains("recovery") && !HasRoom(folder, 4 * RecoveryPart.BytesOf(plan))) return 1;
             List<Mark> marks = [Mark.Beside("the in-memory store", baseline ?? "this program at cluster version 3")];
             foreach (var (name, measureAsync) in Parts.Where(part => only.Contains(part.Name)))
             {
