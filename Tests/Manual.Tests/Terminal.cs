@@ -93,7 +93,7 @@ internal sealed class Terminal : IAsyncDisposable
         {
             _cluster = new(new()
             {
-                DataDirectory = _data.Path, Nodes = _nodes, SiloPort = 0, GatewayPort = 0,
+                DataDirectory = _data.Path, Nodes = _nodes, SiloPort = 0, GatewayPort = 0, RestartEvictedNodes = false,
                 // The pages show a cluster without elections, which the pauses of a busy machine would cause.
                 ConfigureNode = node => _nodes == 1 ? node : node with { Raft = node.Raft with { ElectionTicks = 200 } },
             });
