@@ -41,8 +41,12 @@ for expected in 1 2 3; do
   wait "$pid" 2>/dev/null || true
 done
 echo "README's first screen works."
+# docs/start.md replaces one line before it publishes the program.
+cp Program.cs readme.txt
+LINE=$(grep '^builder.UseOrleans' "$root/docs/start.md") awk '/^builder.UseOrleans/ { $0 = ENVIRON["LINE"] } 1' readme.txt > Program.cs
 dotnet publish -c Release -o "$folder/published" -v q
-"$root/Tests/Packages/start.sh" "$folder/published" "$folder/tools/quorleans"
+"$root/Tests/Packages/start.sh" "$(dirname "$program")" "$folder/published" "$folder/tools/quorleans"
+cat readme.txt > Program.cs
 
 # The same program, but it goes on counting, and writes "added N" for each increment that was acknowledged.
 sed 's/^await host.WaitForShutdownAsync();$/while (true) try { Console.WriteLine($"added {await host.Services.GetRequiredService<IGrainFactory>().GetGrain<ICounter>("load").AddAsync()}"); } catch (Exception e) { Console.WriteLine($"unknown: {e.Message}"); await Task.Delay(100); }/' Program.cs > counting && mv counting Program.cs
