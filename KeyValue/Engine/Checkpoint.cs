@@ -33,10 +33,10 @@ internal sealed class Checkpoint : ICheckpoint
         {
             // A shard without keys needs none of its runs.
             Shard shard = state.DataOf(i);
-            bool continues = shard.Keys > 0 && _before is not null && shard.Stored == _before.Sets[i];
+            bool continues = shard.Keys > 0 && _before is not null && shard.Cache.Stored == _before.Sets[i];
             if (mayRewrite && IsMostlyChanged(shard)) continues = false;
-            if (!shard.IsPartial && shard.Stored?.Damage is not null) continues = false;
-            _parts[i] = new Part(shard, shard.BeginCheckpoint(), continues);
+            if (!shard.Cache.IsPartial && shard.Cache.Stored?.Damage is not null) continues = false;
+            _parts[i] = new Part(shard, shard.Cache.BeginCheckpoint(), continues);
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class Checkpoint : ICheckpoint
                     : merged;
             }
 
-            _parts[i].Shard.CompleteCheckpoint(sets[i]);
+            _parts[i].Shard.Cache.CompleteCheckpoint(sets[i]);
         }
 
         _files.Replace(new Catalog(_files, sets, _index) { MergedBytes = (current?.MergedBytes ?? 0) - (_before?.MergedBytes ?? 0) });
@@ -115,7 +115,7 @@ internal sealed class Checkpoint : ICheckpoint
     public void Abort()
     {
         Dispose();
-        foreach (Part part in _parts) part.Shard.AbortCheckpoint();
+        foreach (Part part in _parts) part.Shard.Cache.AbortCheckpoint();
         _backlogs.Dispose();
         _written?.Dispose();
         _before?.Dispose();
@@ -123,7 +123,7 @@ internal sealed class Checkpoint : ICheckpoint
 
     /// <summary>Whether a shard is all in memory, and a whole merge would follow a run with its changes at once.</summary>
     private static bool IsMostlyChanged(Shard shard) =>
-        !shard.IsPartial && 2 * shard.ChangedKeys >= shard.Keys && 2 * shard.ChangedBytes >= shard.Bytes;
+        !shard.Cache.IsPartial && 2 * shard.Items.ChangedKeys >= shard.Keys && 2 * shard.Cache.ChangedBytes >= shard.Bytes;
 
     /// <returns>The last key that was written; null if the shard needs no run.</returns>
     private byte[]? Write(int number, Shard shard, RunOutput output, CancellationToken cancellationToken)
@@ -150,14 +150,14 @@ internal sealed class Checkpoint : ICheckpoint
             cancellationToken.ThrowIfCancellationRequested();
 
             // A key that was added and removed since the last checkpoint needs its mark, too: a follower's checkpoint may lie between.
-            ref readonly Item item = ref shard.Peek(key);
+            ref readonly Item item = ref shard.Cache.Peek(key);
             if (!Unsafe.IsNullRef(in item))
             {
                 writer.Add(key, item.Value, item.Version);
                 continue;
             }
 
-            Invariant.Check(shard.IsKnown(key), "a changed key was evicted before it was written");
+            Invariant.Check(shard.Cache.IsKnown(key), "a changed key was evicted before it was written");
             writer.AddMark(key, shard.Revision);
         }
 
@@ -166,10 +166,10 @@ internal sealed class Checkpoint : ICheckpoint
 
     private static Slice WriteAll(Shard shard, RunFileWriter writer, CancellationToken cancellationToken)
     {
-        Invariant.Check(!shard.IsPartial, "a partial shard is missing in the catalog");
+        Invariant.Check(!shard.Cache.IsPartial, "a partial shard is missing in the catalog");
         using var scope = new CursorScope();
         Slice last = default;
-        for (ItemCursor cursor = shard.Seek([], inclusive: true, scope); !cursor.IsEnd; cursor.Move())
+        for (ItemCursor cursor = shard.Cache.Seek([], inclusive: true, scope); !cursor.IsEnd; cursor.Move())
         {
             cancellationToken.ThrowIfCancellationRequested();
             last = cursor.Key;

@@ -9,7 +9,7 @@ namespace Quorleans.KeyValue.Engine;
 internal readonly record struct ItemSums(long Keys, long Bytes, UInt128 Hash)
 {
     /// <summary>Reads a shard's sums. The time depends on the number of its sessions.</summary>
-    public static ItemSums Of(Shard shard) => new(shard.Keys, shard.Bytes, shard.SumItemHashes());
+    public static ItemSums Of(Shard shard) => new(shard.Keys, shard.Bytes, shard.Items.Digest);
 
     /// <inheritdoc/>
     public override string ToString() => $"{Keys} keys of {Bytes} bytes with the hash {Hash:x32}";

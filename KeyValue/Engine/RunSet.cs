@@ -74,11 +74,11 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
     }
 
     /// <inheritdoc/>
-    public override StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default, Shard? reader = null) =>
+    public override StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default, IRemovedKeys? reader = null) =>
         Start(range.Intersect(new KeyRange(inclusive ? key.ToArray() : After(key), default)), isReverse: false, reader);
 
     /// <inheritdoc/>
-    public override StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default, Shard? reader = null) =>
+    public override StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default, IRemovedKeys? reader = null) =>
         Start(range.Intersect(new KeyRange(default, bound.ToArray())), isReverse: true, reader);
 
     /// <inheritdoc/>
@@ -86,7 +86,7 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
 
     private static byte[] After(ReadOnlySpan<byte> key) => [.. key, 0];
 
-    private Cursor Start(KeyRange range, bool isReverse, Shard? reader)
+    private Cursor Start(KeyRange range, bool isReverse, IRemovedKeys? reader)
     {
         var cursor = new Cursor(files, this, range, isReverse, reader);
         try
@@ -101,7 +101,7 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
         }
     }
 
-    private sealed class Cursor(StoreFiles files, RunSet set, KeyRange range, bool isReverse, Shard? reader) : StoredCursor
+    private sealed class Cursor(StoreFiles files, RunSet set, KeyRange range, bool isReverse, IRemovedKeys? reader) : StoredCursor
     {
         // A jump costs more than skipping fewer entries.
         private const int LeastGapEntries = 8;

@@ -74,9 +74,9 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         {
             Shard shard = state.DataOf(i);
             cached += shard.CacheBytes;
-            unwritten += Math.Min(shard.CacheBytes, shard.UnwrittenBytes);
-            (changed, keys, live) = (changed + shard.ChangedBytes, keys + shard.ChangedKeys, live + shard.Bytes);
-            isPartial |= shard.IsPartial;
+            unwritten += Math.Min(shard.CacheBytes, shard.Cache.UnwrittenBytes);
+            (changed, keys, live) = (changed + shard.Cache.ChangedBytes, keys + shard.Items.ChangedKeys, live + shard.Bytes);
+            isPartial |= shard.Cache.IsPartial;
         }
 
         if (state.IsPartial && !isPartial) store.DropView();
@@ -147,7 +147,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         {
             RunSet set = catalog.Sets[i];
             if (best is { Shard: var other } && catalog.Sets[other].Runs.Length >= set.Runs.Length) continue;
-            if (store.State.DataOf(i).Stored == set && Plan(set, roomBytes, isSending) is { } plan) best = (i, plan);
+            if (store.State.DataOf(i).Cache.Stored == set && Plan(set, roomBytes, isSending) is { } plan) best = (i, plan);
         }
 
         if (best is not { } chosen) return null;
@@ -166,7 +166,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         for (int i = 0; i < current.Sets.Length; i++)
         {
             Shard shard = store.State.DataOf(i);
-            if (shard.Stored == current.Sets[i]) shard.Stored = before.Sets[i];
+            if (shard.Cache.Stored == current.Sets[i]) shard.Cache.Stored = before.Sets[i];
         }
 
         Replace(new Catalog(this, before.Sets, before.Index));
@@ -214,8 +214,8 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         for (int i = 0; i < state.Shards.Length; i++)
         {
             catalog.Sets[i].Sums = ItemSums.Of(state.DataOf(i));
-            state.DataOf(i).Open(catalog.Sets[i]);
-            state.IsPartial |= state.DataOf(i).IsPartial;
+            state.DataOf(i).Cache.Open(catalog.Sets[i], hasKeys: state.DataOf(i).Keys > 0);
+            state.IsPartial |= state.DataOf(i).Cache.IsPartial;
         }
     }
 
@@ -243,7 +243,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         RunSet[] sets = [.. current.Sets];
         sets[number] = new RunSet(this, runs, baseIndex, left?.Bytes ?? old.LiveBytes, old.HighestKey) { Sums = left ?? old.Sums };
         Shard shard = store.State.DataOf(number);
-        if (shard.Stored == old) shard.Stored = sets[number];
+        if (shard.Cache.Stored == old) shard.Cache.Stored = sets[number];
         Replace(new Catalog(this, sets, current.Index) { MergedBytes = current.MergedBytes + inputs.Sum(static run => run.Info.Length) });
         return true;
     }
@@ -283,7 +283,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         {
             RunSet set = catalog.Sets[i];
             long gain = DiskSpace.GainOf(set), length = set.Runs.Sum(static run => run.Info.Length);
-            if (gain <= most || store.State.DataOf(i).Stored != set || Array.Exists(set.Runs, CannotMerge)) continue;
+            if (gain <= most || store.State.DataOf(i).Cache.Stored != set || Array.Exists(set.Runs, CannotMerge)) continue;
             if (Math.Min(length, set.EstimateLiveLength()) > roomBytes || (length > engine.LongMergeBytes && engine.HasLongMerge)) continue;
             (best, most) = ((i, new MergePlan(0, set.Runs.Length, IsWhole: true)), gain);
         }

@@ -68,8 +68,8 @@ public sealed partial class KeyValueStateMachine
     private void TellShard(int shard)
     {
         if (_recorder is null) return;
-        _state.Shards[shard].Recorder = _recorder;
-        if (_state.Slots[shard].Import is { } import) import.Shard.Recorder = _recorder;
+        _state.Shards[shard].Items.Recorder = _recorder;
+        if (_state.Slots[shard].Import is { } import) import.Shard.Items.Recorder = _recorder;
         bool isServed = _state.Serves(shard);
         if (isServed == _toldServed[shard]) return;
         _toldServed[shard] = isServed;

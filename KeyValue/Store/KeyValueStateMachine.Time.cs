@@ -37,7 +37,7 @@ public sealed partial class KeyValueStateMachine
             if (_state.Shards[i].Expiry is null || !_state.Serves(i)) continue;
             int limit = Math.Max(1, RemovedByEntry / expiring);
             if (_state.Phases[i] != ShardPhase.Serving) _handoff.Record(i, entry.Time.Milliseconds, passed, limit, UsesFiles);
-            _state.Shards[i].PassTime(entry.Time.Milliseconds, passed, limit);
+            _state.Shards[i].KeySpace.PassTime(entry.Time.Milliseconds, passed, limit);
         }
 
         return default;

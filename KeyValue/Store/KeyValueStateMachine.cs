@@ -64,8 +64,8 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
                 if (!state.Serves(shard.Id.Value)) continue;
                 keys += shard.Keys;
                 bytes += shard.Bytes;
-                sessions += shard.SessionCount - shard.Fences;
-                results += shard.Results;
+                sessions += shard.Sessions.Count - shard.Sessions.Fences;
+                results += shard.Sessions.Results;
             }
 
             return new KeyValueStatistics(keys, bytes, sessions, results);
@@ -225,7 +225,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
     private void ReadTransaction(ReadOnlySpan<byte> key, ReadOnlySpan<byte> body, int room)
     {
         if (IsElsewhere(key, out int shard)) return;
-        CachedResult result = _state.Shards[shard].Read(body, _limits);
+        CachedResult result = new TransactionExecutor(_state.Shards[shard].KeySpace, _limits).Read(body);
         if (result.Body is null) _results.Add(result.Status, 0);
         else if (result.Status != OperationStatus.Busy && result.Body.Length > room) _results.Add(OperationStatus.Busy, 0);
         else _results.AddBody(result.Status, result.Version, result.Body);
@@ -235,13 +235,13 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
     {
         if (IsElsewhere(key, out int shard)) return;
 
-        if (_state.Shards[shard].FindLock(key) is { } held)
+        if (_state.Shards[shard].KeySpace.Locks.FindLock(key) is { } held)
         {
             _results.AddBody(OperationStatus.Busy, held);
             return;
         }
 
-        long version = _state.Shards[shard].Read(key, out ReadOnlySpan<byte> value);
+        long version = _state.Shards[shard].KeySpace.Read(key, out ReadOnlySpan<byte> value);
         if (version == 0) _results.Add(OperationStatus.NotFound, 0);
         else if (value.Length > room) _results.Add(OperationStatus.Busy, 0);
         else _results.AddValue(value, version);

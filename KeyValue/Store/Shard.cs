@@ -1,76 +1,207 @@
+using System.Runtime.CompilerServices;
+using Quorleans.Raft;
+using static Quorleans.KeyValue.Store.CachedResult;
+
 namespace Quorleans.KeyValue.Store;
 
 /// <summary>
-/// One shard: its data, sessions, revision counter, and a digest of these. Snapshots contain shards, and hand-offs move them between groups.
+/// One shard: its keys and its clients' sessions. It applies each write exactly once. Snapshots contain shards, and hand-offs move them
+/// between groups.
 /// </summary>
-internal sealed partial class Shard : IStoredKeys
+/// <remarks>
+/// Each part uses only those below it:
+/// <code>
+/// Shard                ClientSessions, CommitWaiters
+/// CommitParticipant    the steps of transactions over several shards
+/// TransactionExecutor  plans and runs a transaction
+/// KeySpace             operations on keys, expiry and leases
+/// ItemStore            versions and sums                  LockManager  the locks of prepared transactions
+/// ItemCache            the tree and the disk, with CheckpointProgress
+/// </code>
+/// Every write passes through the parts, and a scan clones all shards. So most parts are structs inside of their owners, which costs
+/// neither an allocation nor a pointer. Use them by reference: a change of a copy is lost.
+/// </remarks>
+/// <param name="keys">The keys.</param>
+/// <param name="sessions">The sessions.</param>
+internal sealed class Shard(KeySpace keys, ClientSessions sessions)
 {
-    private readonly CowTree<Item> _data;
-
-    /// <summary>
-    /// The revision at the last clone of the data. Values written after it are in buffers that no clone shares, and may be overwritten in place. Any
-    /// other buffer may be shared and is never written again.
-    /// </summary>
-    private long _sharedRevision;
-
-    /// <summary>
-    /// The revision at the last removal of a key, or at which this replica loaded the shard, if that is later. Not replicated. If two reads return
-    /// the same value, no key was removed between them.
-    /// </summary>
-    private long _removedAt;
-
-    private long? _clonedAt;
+    private ClientSessions _sessions = sessions;
+    private CommitWaiters? _waiters;
 
     /// <summary>Creates an empty shard.</summary>
-    public Shard(ShardId id)
-        : this(id, new CowTree<Item>(ItemPages.Tidy), new SessionTable())
+    /// <param name="id">The shard.</param>
+    /// <param name="revision">For another group's copy: its revision, from which later operations continue.</param>
+    public Shard(ShardId id, long revision = 0)
+        : this(new KeySpace(new ItemStore(id, new ItemCache(revision))), new ClientSessions())
     {
     }
 
-    private Shard(ShardId id, CowTree<Item> data, SessionTable sessions)
-    {
-        Id = id;
-        _data = data;
-        _sessions = sessions;
-    }
+    /// <summary>The keys as operations see them.</summary>
+    public KeySpace KeySpace { get; } = keys;
+
+    /// <summary>The items, including those that have expired.</summary>
+    public ref ItemStore Items => ref KeySpace.Items;
+
+    /// <summary>The items in memory and on disk.</summary>
+    public ItemCache Cache => Items.Cache;
+
+    /// <summary>The clients' sessions, and the fences.</summary>
+    public ref ClientSessions Sessions => ref _sessions;
+
+    /// <summary>The keys that expire; null if there are none.</summary>
+    public ExpiryTable? Expiry => KeySpace.Expiry;
+
+    /// <summary>Prepared transactions and decisions; null if there are none.</summary>
+    public TransactionTable? Transactions => KeySpace.Locks.Table;
 
     /// <summary>The shard's number.</summary>
-    public ShardId Id { get; }
+    public ShardId Id => Items.Id;
 
-    /// <summary>The number of the shard's writes, which gives the versions. It never decreases.</summary>
-    public long Revision { get; private set; }
+    /// <inheritdoc cref="ItemCache.Revision"/>
+    public long Revision => Cache.Revision;
 
-    /// <summary>The last revision that the live shard has, too. A capture commits transactions in its clone after it.</summary>
-    public long CommonRevision => _clonedAt ?? Revision;
+    /// <inheritdoc cref="ItemStore.Keys"/>
+    public int Keys => Items.Keys;
 
-    /// <summary>The number of keys with a value.</summary>
-    public int Keys { get; private set; }
+    /// <inheritdoc cref="ItemStore.Bytes"/>
+    public long Bytes => Items.Bytes;
 
-    /// <summary>The bytes of all keys and values.</summary>
-    public long Bytes { get; private set; }
-
-    /// <summary>The sum of <see cref="StrongHash"/> over all keys with value and version, all sessions and all their results.</summary>
-    public UInt128 Digest { get; private set; }
-
-    /// <summary>A hash of the digest, the shard's number and the revision. Equal shards have equal seals.</summary>
-    public UInt128 Seal => StrongHash.OfShard(Id.Value, Revision, Digest + (_expiry?.Digest ?? 0) + (Transactions?.Digest ?? 0));
+    /// <summary>A hash of the shard's number, its revision and its content. Equal shards have equal seals.</summary>
+    public UInt128 Seal =>
+        StrongHash.OfShard(Id.Value, Revision, Items.Digest + _sessions.Digest + (Expiry?.Digest ?? 0) + (Transactions?.Digest ?? 0));
 
     /// <summary>
     /// Whether a snapshot may omit the shard. A shard that ever had a key must be included, because its versions must not be reused.
     /// </summary>
-    public bool IsUntouched => Revision == 0 && Keys == 0 && _sessions.Count == 0 && _expiry is null && Transactions is null;
+    public bool IsUntouched => Revision == 0 && Keys == 0 && _sessions.Count == 0 && Expiry is null && Transactions is null;
+
+    /// <summary>An estimate of the shard's memory in bytes, in constant time. It is not replicated, and no result depends on it.</summary>
+    public long MemoryBytes => Cache.MemoryBytes + TableBytes;
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that stays in memory when the items are on disk.</summary>
+    public long ResidentBytes => TableBytes + (Expiry?.HeadBytes ?? 0);
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that checkpoints and evictions can free.</summary>
+    public long CacheBytes => Math.Max(0, Cache.MemoryBytes - (Expiry?.HeadBytes ?? 0));
+
+    private long TableBytes => _sessions.MemoryBytes + (Expiry?.MemoryBytes ?? 0) + (Transactions?.MemoryBytes ?? 0);
 
     /// <summary>Copies the shard for reading, in constant time. Later changes do not affect the copy.</summary>
-    public Shard Clone()
+    public Shard Clone() => new(KeySpace.Clone(), _sessions.Clone());
+
+    /// <summary>
+    /// Applies a write exactly once (dissertation §6.3, with a session for each client and shard). A completed write is not repeated: its
+    /// answer is returned again. An acknowledged write, one past its deadline, or one over a limit is refused.
+    /// </summary>
+    /// <param name="client">The sender.</param>
+    /// <param name="operation">The write.</param>
+    /// <param name="nowMs">The entry's log time.</param>
+    /// <param name="limits">The cluster's limits.</param>
+    /// <param name="version">The cluster version of the group that logged the write.</param>
+    /// <returns>Its status and version, and the results of a completed transaction.</returns>
+    public CachedResult Apply(ClientId client, in WriteOperationView operation, long nowMs, KeyValueLimits limits, int version)
     {
-        _sharedRevision = Revision;
-        return new Shard(Id, _data.Clone(), _sessions.Clone())
+        KeySpace.TimeMs = nowMs;
+        if (operation.Kind == OperationKind.PassTime)
         {
-            Revision = Revision, Bytes = Bytes, Digest = Digest, Results = Results, _sharedRevision = Revision, _removedAt = _removedAt, _expiry = _expiry?.Clone(), Transactions = Transactions?.Clone(),
-            _valueBytes = _valueBytes, _bodyBytes = _bodyBytes, Keys = Keys, IsPartial = IsPartial, Stored = IsPartial ? Stored : null,
-            _clonedAt = CommonRevision, Fences = Fences,
-        };
+            var reader = new PayloadReader(operation.Value);
+            KeySpace.PassTime(nowMs, TimePassed.Read(ref reader), (int)operation.Number);
+            return default;
+        }
+
+        if (operation.Kind == OperationKind.Fence)
+        {
+            // The operation is idempotent, so it needs no session of its sender, and no limit can refuse it.
+            _sessions.Fence(operation.Value);
+            return Done(OperationStatus.Ok, 0);
+        }
+
+        ref Session session = ref _sessions.FindForUpdate(client);
+        bool isNew = Unsafe.IsNullRef(in session);
+        if (!isNew)
+        {
+            if (operation.Sequence <= session.Floor) return Done(OperationStatus.Stale, 0);
+            if (operation.Floor > session.Floor) _sessions.RaiseFloor(client, ref session, operation.Floor);
+            if (session.TryGet(operation.Sequence, out CachedResult before)) return before;
+        }
+
+        long deadline = operation.DeadlineMs == 0 ? Session.NoDeadline : operation.DeadlineMs;
+        if (nowMs > deadline)
+        {
+            // The result would still be stored, so its absence proves that the operation was not executed.
+            bool wouldBeHere = deadline >= nowMs - limits.ResultRetentionMs;
+            return Done(wouldBeHere ? OperationStatus.DeadlinePassed : OperationStatus.Stale, 0);
+        }
+
+        TransactionExecutor executor = new(KeySpace, limits);
+        CommitParticipant participant = new(KeySpace, limits);
+        bool isLocked = false;
+        CommitStep step = default;
+        bool isStep = operation.Kind == OperationKind.CommitStep;
+        if (isStep)
+            Invariant.Check(CommitStep.Read(operation.Operation, out step) is null, "a committed step of a transaction is malformed");
+        // A write from before the fence has returned its result above. The steps after a decision only finish a transaction.
+        if (step.Phase <= CommitPhase.Decide && _sessions.IsFenced(client)) return Done(OperationStatus.Evicted, 0);
+        if (KeySpace.Locks.FindLock(operation, step, Expiry) is { } held
+            && !(step.Phase == CommitPhase.Decide && participant.IsAborted(step)))
+        {
+            if (step.Phase != CommitPhase.TryPrepare) return Done(OperationStatus.Busy, 0) with { Body = held };
+            isLocked = true;
+        }
+
+        bool isTransaction = operation.Kind == OperationKind.Transaction;
+        ReadOnlySpan<byte> body = operation.Value;
+        TransactionPlan plan = isLocked ? default
+            : isStep ? participant.Plan(step, ref body)
+            : isTransaction ? executor.Plan(operation.Value)
+            : OperationTable.Of(operation.Kind).ReturnsValue ? executor.Plan(operation.Operation)
+            : default;
+        if (isStep && Transactions?.HasRoomFor(step.Phase) == false) return Done(OperationStatus.Busy, 0);
+        if (isNew)
+        {
+            if (_sessions.Count - _sessions.Fences >= limits.MaxSessionsPerShard) return Done(OperationStatus.Busy, 0);
+            session = ref _sessions.Add(client, operation.Floor);
+        }
+        else if (session.Count >= limits.MaxSessionResults
+            || !executor.Fits(body, ref plan, limits.MaxSessionResultBytes - session.BodyBytes))
+        {
+            return Done(OperationStatus.Busy, 0);
+        }
+
+        CachedResult done = plan.Problem != OperationStatus.None ? Done(plan.Problem, 0)
+            : isLocked ? Done(OperationStatus.NotFound, 0)
+            : isStep ? TellWaiters(step, participant.Take(step, body, plan, client, version))
+            : isTransaction ? executor.Run(operation.Value, plan)
+            : Execute(operation, limits);
+        CachedResult result = done with { Sequence = operation.Sequence, DeadlineMs = deadline };
+        _sessions.AddResult(client, ref session, result);
+        return result;
     }
 
-    private static CachedResult Done(OperationStatus status, long version) => new(0, version, 0, status);
+    /// <inheritdoc cref="ClientSessions.Sweep"/>
+    public bool Sweep(ref ClientId after, long cutoffMs, ref int budget)
+    {
+        KeySpace.Locks.Sweep(cutoffMs);
+        return _sessions.Sweep(ref after, cutoffMs, ref budget);
+    }
+
+    /// <inheritdoc cref="CommitWaiters.Add"/>
+    public AwaitedCommit AwaitCommit(ReadOnlySpan<byte> id) => (_waiters ??= new CommitWaiters(Id)).Add(id);
+
+    /// <summary>Whether this shard can still deliver the results. A shard from a snapshot or from another group cannot.</summary>
+    public bool Delivers(AwaitedCommit commit) => _waiters?.Contains(commit) == true;
+
+    private CachedResult TellWaiters(in CommitStep step, CachedResult result)
+    {
+        _waiters?.OnStep(step, result, Transactions);
+        if (_waiters is { IsEmpty: true }) _waiters = null;
+        return result;
+    }
+
+    private CachedResult Execute(in WriteOperationView operation, KeyValueLimits limits)
+    {
+        OperationReply reply = KeySpace.Execute(operation.Operation, limits.MaxValueBytes);
+        bool returnsValue = reply.Status == OperationStatus.Ok && OperationTable.Of(operation.Kind).ReturnsValue;
+        return new CachedResult(0, reply.Version, 0, reply.Status, returnsValue ? reply.Value.ToArray() : null);
+    }
 }

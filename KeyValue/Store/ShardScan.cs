@@ -39,7 +39,7 @@ internal sealed class ShardScan(KeyValueLimits limits)
             if (!key.StartsWith(scan.Key) || (!scan.To.IsEmpty && key.SequenceCompareTo(scan.To) >= 0)) break;
             if (_locked is not null && key.SequenceCompareTo(_locked) >= 0) break;
 
-            if (_heap[0].Shard.IsOver(first))
+            if (_heap[0].Shard.KeySpace.IsOver(first))
             {
                 Advance();
                 continue;
@@ -104,7 +104,7 @@ internal sealed class ShardScan(KeyValueLimits limits)
                 (_locked, _lock) = (locked, transactions.Describe(holder, shard.Id));
             }
 
-            ItemCursor cursor = shard.Seek(start, inclusive, scope, range);
+            ItemCursor cursor = shard.Cache.Seek(start, inclusive, scope, range);
             if (!cursor.IsEnd) _heap[_count++] = new Source { Cursor = cursor, Shard = shard };
         }
 

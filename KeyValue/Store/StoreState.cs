@@ -23,7 +23,7 @@ internal sealed class StoreState
     /// <summary>The group's cluster version.</summary>
     public int Version = ClusterFormats.Newest;
 
-    /// <summary>False if no shard is partial (<see cref="Shard.IsPartial"/>). Not replicated.</summary>
+    /// <summary>False if no shard is partial (<see cref="ItemCache.IsPartial"/>). Not replicated.</summary>
     public bool IsPartial;
 
     /// <summary>The state's own reference to the files of its last checkpoint; null before the first one, and in a clone.</summary>

@@ -78,7 +78,7 @@ public sealed class FenceTests
     {
         TestStore store = new(KeyValueLimits.Default with { MaxSessionsPerShard = 1 }, One);
         store.Apply1(2, Fence(ulong.MaxValue, 0));
-        store.Apply1(2, Fence([.. Enumerable.Range(1, Shard.MaxFences - 1).Select(static silo => (ulong)silo)]));
+        store.Apply1(2, Fence([.. Enumerable.Range(1, ClientSessions.MaxFences - 1).Select(static silo => (ulong)silo)]));
         // A repeated fence displaces none.
         store.Apply1(2, Fence(1, 2, 3));
         Assert.Equal(OperationStatus.Evicted, store.Apply1(1, Put(1, "k", "v")).Status);

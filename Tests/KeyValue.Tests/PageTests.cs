@@ -71,8 +71,8 @@ public sealed class PageTests
         {
             string before = Value(i);
             string now = i % 4 == 0 ? "!!!!!" : i % 2 == 0 ? before + "!!!!!" : before;
-            Assert.Equal(now, Text(copy.Peek(Bytes(Key(i))).Value));
-            Assert.Equal(before, Text(view.Peek(Bytes(Key(i))).Value));
+            Assert.Equal(now, Text(copy.Cache.Peek(Bytes(Key(i))).Value));
+            Assert.Equal(before, Text(view.Cache.Peek(Bytes(Key(i))).Value));
         }
     }
 
@@ -92,7 +92,7 @@ public sealed class PageTests
         // The keys alone are left in pages, about a tenth.
         Assert.InRange(PagedBytes(copy), 1, imported / 4);
         Assert.Equal(imported, PagedBytes(view));
-        for (int i = 0; i < Count; i++) Assert.Equal(i % 20 == 0 ? "third" : "other", Text(copy.Peek(Bytes(Key(i))).Value));
+        for (int i = 0; i < Count; i++) Assert.Equal(i % 20 == 0 ? "third" : "other", Text(copy.Cache.Peek(Bytes(Key(i))).Value));
     }
 
     [Fact]
@@ -145,10 +145,10 @@ public sealed class PageTests
     {
         var arrays = new HashSet<byte[]>(ReferenceEqualityComparer.Instance);
         using CursorScope scope = new();
-        for (ItemCursor cursor = shard.Seek([], inclusive: true, scope); !cursor.IsEnd; cursor.Move())
+        for (ItemCursor cursor = shard.Cache.Seek([], inclusive: true, scope); !cursor.IsEnd; cursor.Move())
         {
             arrays.Add(cursor.Key.Array);
-            arrays.Add(shard.Peek(cursor.Key.Span).Buffer);
+            arrays.Add(shard.Cache.Peek(cursor.Key.Span).Buffer);
         }
 
         return arrays;
@@ -158,7 +158,7 @@ public sealed class PageTests
     {
         var pages = new HashSet<byte[]>(ReferenceEqualityComparer.Instance);
         using CursorScope scope = new();
-        for (ItemCursor cursor = shard.Seek([], inclusive: true, scope); !cursor.IsEnd; cursor.Move())
+        for (ItemCursor cursor = shard.Cache.Seek([], inclusive: true, scope); !cursor.IsEnd; cursor.Move())
             if (cursor.Key.IsPiece) pages.Add(cursor.Key.Array);
         return pages.Sum(static page => (long)page.Length);
     }

@@ -92,7 +92,7 @@ internal sealed class RangeReader(Shard cached, Run[] runs, long revision, int m
 
     private IEnumerable<KeyFact> ReadCache(byte[] from)
     {
-        for (CowTree<Item>.Cursor cursor = cached.SeekCached(from); !cursor.IsEnd; cursor.MoveNext())
+        for (CowTree<Item>.Cursor cursor = cached.Cache.SeekCached(from); !cursor.IsEnd; cursor.MoveNext())
         {
             // A mark without a revision only repeats what the runs say.
             if (cursor.Value is not { Version: > 0 } item) continue;

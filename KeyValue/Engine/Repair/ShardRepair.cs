@@ -36,7 +36,7 @@ internal sealed class ShardRepair : IRepair
         (_files, _number, _acceptsLoss) = (files, number, acceptsLoss);
         (_shard, _set) = (files.Store.State.DataOf(number), files.Current!.Sets[number]);
         (_reference, _output) = (_set.Retain(), new RunOutput(files, long.MaxValue, files.Format));
-        (_revision, _end, _assumed) = (_shard.StoredRevision, [.. _set.HighestKey, 0], new(_shard.Assumed ?? []));
+        (_revision, _end, _assumed) = (_shard.Cache.StoredRevision, [.. _set.HighestKey, 0], new(_shard.Items.Assumed ?? []));
     }
 
     /// <inheritdoc/>
@@ -73,11 +73,11 @@ internal sealed class ShardRepair : IRepair
     /// <inheritdoc/>
     public bool Complete()
     {
-        if (_acceptsLoss && (_shard.Revision != _revision || _shard.Stored != _set)) return false;
+        if (_acceptsLoss && (_shard.Revision != _revision || _shard.Cache.Stored != _set)) return false;
         if (!_files.ReplaceRuns(_number, _set.Runs, _output.Durable[0], isWhole: true, _acceptsLoss ? _sums : null)) return false;
         if (_acceptsLoss)
         {
-            _shard.AcceptLoss(_lostKeys, _sums.Keys, _sums.Bytes, _sums.Hash);
+            _shard.KeySpace.AcceptLoss(_lostKeys, _sums.Keys, _sums.Bytes, _sums.Hash);
             _files.Store.RestartExports();
         }
         else

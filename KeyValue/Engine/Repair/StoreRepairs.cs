@@ -20,7 +20,8 @@ internal sealed class StoreRepairs(StoreFiles files) : IDiskRepairs
         for (int i = 0; i < files.Current?.Sets.Length; i++)
         {
             // The next checkpoint drops the runs of a shard that a move has replaced.
-            if (files.Current.Sets[i] is { Damage: { } reason } set && files.Store.State.DataOf(i).Stored == set) damaged.Add((i, reason));
+            if (files.Current.Sets[i] is { Damage: { } reason } set && files.Store.State.DataOf(i).Cache.Stored == set)
+                damaged.Add((i, reason));
         }
 
         return damaged;
@@ -51,8 +52,11 @@ internal sealed class StoreRepairs(StoreFiles files) : IDiskRepairs
     {
         if (RangeCopy.DecodeQuestion(question.Span, files.ScrubParts) is not var (number, revision, range)) return null;
         Shard shard = files.Store.State.DataOf(number);
-        var set = (RunSet?)shard.Stored;
-        var reader = new RangeReader(shard.Clone(), set?.Runs ?? [], revision, files.Engine.CopyBytes) { TrustsCache = !shard.IsPartial };
+        var set = (RunSet?)shard.Cache.Stored;
+        var reader = new RangeReader(shard.Clone(), set?.Runs ?? [], revision, files.Engine.CopyBytes)
+        {
+            TrustsCache = !shard.Cache.IsPartial,
+        };
         (IDisposable? reference, bool wasIntact) = (set?.Retain(), set?.Damage is null);
         return () =>
         {

@@ -70,9 +70,9 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles files, FetchPurp
         foreach (Wanted wanted in _wanted)
         {
             // A shard that was loaded completely meanwhile removes keys without a mark.
-            if (wanted.Shard.Completions != wanted.Completions) continue;
-            if (wanted.IsLost) wanted.Shard.Assume(wanted.Key, wanted.Expected);
-            else wanted.Shard.Accept(wanted.Key, wanted.Item);
+            if (wanted.Shard.Cache.Completions != wanted.Completions) continue;
+            if (wanted.IsLost) wanted.Shard.Items.Assume(wanted.Key, wanted.Expected);
+            else wanted.Shard.Cache.Accept(wanted.Key, wanted.Item);
         }
 
         cache.CountFetched(_wanted.Count);
@@ -104,9 +104,9 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles files, FetchPurp
 
         public int Length => length;
 
-        public StoredItems Stored { get; } = shard.Stored!;
+        public StoredItems Stored { get; } = shard.Cache.Stored!;
 
-        public int Completions { get; } = shard.Completions;
+        public int Completions { get; } = shard.Cache.Completions;
 
         public long Expected { get; init; }
 

@@ -85,25 +85,25 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
     {
         if (_mode is Mode.Count or Mode.CountAll)
         {
-            if (needsValue || _mode == Mode.CountAll) Count(key, shard.Find(key, needsValue: false));
+            if (needsValue || _mode == Mode.CountAll) Count(key, shard.Cache.Find(key, needsValue: false));
             return;
         }
 
         if (_mode == Mode.Weigh)
         {
             if (!needsValue) return;
-            Count(key, shard.Peek(key));
-            if (!shard.IsKnown(key) && shard.MayBeStored(key)) _unknownValues++;
+            Count(key, shard.Cache.Peek(key));
+            if (!shard.Cache.IsKnown(key) && shard.Cache.MayBeStored(key)) _unknownValues++;
             return;
         }
 
         _fetch?.Hold(key);
-        if (!needsValue && !shard.IsPartial) return;
-        ref readonly Item item = ref shard.Touch(key);
+        if (!needsValue && !shard.Cache.IsPartial) return;
+        ref readonly Item item = ref shard.Cache.Touch(key);
         if (needsValue) Count(key, item);
         bool isKnown = !Unsafe.IsNullRef(in item);
-        bool isTrusted = isKnown && !(DistrustsCache && shard.Stored?.Damage is not null);
-        if (isTrusted ? !(needsValue && item.IsHead) : !shard.MayBeStored(key)) return;
+        bool isTrusted = isKnown && !(DistrustsCache && shard.Cache.Stored?.Damage is not null);
+        if (isTrusted ? !(needsValue && item.IsHead) : !shard.Cache.MayBeStored(key)) return;
         _isMissing = true;
         _fetch?.Add(shard, key, needsValue, isKnown ? item.Length : -1, expected);
     }
@@ -215,8 +215,8 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
         long bytes = 0;
         for (int i = branch.Count(); i > 0 && branch.ReadStep(out OperationView step) is null; i--)
         {
-            ref readonly Item item = ref shard.Peek(step.Key);
-            if (!Unsafe.IsNullRef(in item) && !shard.IsOver(step.Key, item)) bytes += item.Length;
+            ref readonly Item item = ref shard.Cache.Peek(step.Key);
+            if (!Unsafe.IsNullRef(in item) && !shard.KeySpace.IsOver(step.Key, item)) bytes += item.Length;
         }
 
         return bytes;

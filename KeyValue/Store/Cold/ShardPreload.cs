@@ -9,9 +9,9 @@ internal sealed class ShardPreload(Shard shard, ISnapshotFiles files) : IFetch
 {
     private const int MostItems = 1024, MostBytes = 1 << 20;
 
-    private readonly StoredItems _stored = shard.Stored!;
-    private readonly byte[] _after = shard.LoadedTo;
-    private readonly long _evictions = shard.Evictions;
+    private readonly StoredItems _stored = shard.Cache.Stored!;
+    private readonly byte[] _after = shard.Cache.LoadedTo;
+    private readonly long _evictions = shard.Cache.Evictions;
     private readonly List<(Slice Key, Item Item)> _items = [];
     private bool _isLast;
 
@@ -38,10 +38,10 @@ internal sealed class ShardPreload(Shard shard, ISnapshotFiles files) : IFetch
     public void Accept()
     {
         // Without an eviction, every change since the read is still in the tree.
-        if (shard.Evictions != _evictions) return;
-        foreach ((Slice key, Item item) in _items) shard.Accept(key.Span, item);
-        if (_isLast) shard.MarkComplete();
-        else shard.LoadedTo = _items[^1].Key.Span.ToArray();
+        if (shard.Cache.Evictions != _evictions) return;
+        foreach ((Slice key, Item item) in _items) shard.Cache.Accept(key.Span, item);
+        if (_isLast) shard.Cache.MarkComplete();
+        else shard.Cache.LoadedTo = _items[^1].Key.Span.ToArray();
     }
 
     /// <inheritdoc/>

@@ -56,9 +56,9 @@ internal sealed class StoreCache(ShardFunction shards, KeyValueLimits limits)
         Shard? first = null;
         for (int i = 0; i < state.Shards.Length && roomBytes >= 0; i++)
         {
-            if (state.DataOf(i) is not { IsPartial: true } shard) continue;
+            if (state.DataOf(i) is not { Cache.IsPartial: true } shard) continue;
             first ??= shard;
-            roomBytes -= shard.UncachedBytes;
+            roomBytes -= shard.Items.UncachedBytes;
         }
 
         return first is null || roomBytes < 0 ? null : new ShardPreload(first, state.Files!.Retain());
@@ -69,7 +69,7 @@ internal sealed class StoreCache(ShardFunction shards, KeyValueLimits limits)
     {
         // The first round may only clear the marks of use.
         long twoRounds = 0;
-        for (int i = 0; i < state.Shards.Length; i++) twoRounds += 2 * (2L + state.DataOf(i).CachedKeys);
+        for (int i = 0; i < state.Shards.Length; i++) twoRounds += 2 * (2L + state.DataOf(i).Cache.Count);
         if (_fruitlessSteps > twoRounds) return false;
 
         long freed = 0;
@@ -77,8 +77,8 @@ internal sealed class StoreCache(ShardFunction shards, KeyValueLimits limits)
         for (int shardsLeft = state.Shards.Length; steps > 0 && freed < bytes && shardsLeft > 0; steps--)
         {
             Shard shard = state.DataOf(_hand);
-            bool isEnd = shard.Evict(Held, bytes, ref freed, ref steps);
-            state.IsPartial |= shard.IsPartial;
+            bool isEnd = shard.Cache.Evict(Held, bytes, ref freed, ref steps);
+            state.IsPartial |= shard.Cache.IsPartial;
             if (isEnd) (_hand, shardsLeft) = ((_hand + 1) % state.Shards.Length, shardsLeft - 1);
         }
 

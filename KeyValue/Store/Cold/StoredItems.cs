@@ -24,13 +24,23 @@ internal abstract class StoredItems
     public abstract Item Find(ReadOnlySpan<byte> key, int mostValueBytes);
 
     /// <summary>Starts reading a range in key order, without the keys that <paramref name="reader"/> has removed since.</summary>
-    public abstract StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default, Shard? reader = null);
+    public abstract StoredCursor Seek(ReadOnlySpan<byte> key, bool inclusive, KeyRange range = default, IRemovedKeys? reader = null);
 
     /// <summary>Starts reading backwards below a bound; an empty one is above all keys.</summary>
-    public abstract StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default, Shard? reader = null);
+    public abstract StoredCursor SeekBelow(ReadOnlySpan<byte> bound, KeyRange range = default, IRemovedKeys? reader = null);
 
     /// <summary>Keeps the files of these items until the result is disposed.</summary>
     public abstract IDisposable Retain();
+}
+
+/// <summary>The removals that a reader of <see cref="StoredItems"/> has in memory. They hide items on disk.</summary>
+internal interface IRemovedKeys
+{
+    /// <summary>The reader's last revision that the live shard has, too. A capture commits transactions in its clone after it.</summary>
+    long CommonRevision { get; }
+
+    /// <summary>A revision at or after a key's removal; null if the reader has no mark for the key.</summary>
+    long? RemovalOf(ReadOnlySpan<byte> key);
 }
 
 /// <summary>A position in <see cref="StoredItems"/>. It skips deleted keys.</summary>

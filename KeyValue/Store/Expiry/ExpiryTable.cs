@@ -71,7 +71,7 @@ internal sealed class ExpiryTable
     public long MemoryBytes => _records.MemoryBytes + _index.MemoryBytes;
 
     /// <summary>An estimate of the memory of the keys' heads in the shard's tree, in bytes.</summary>
-    public long HeadBytes => _records.KeyBytes + ((long)Count * (Shard.ItemBytes + Item.HashBytes));
+    public long HeadBytes => _records.KeyBytes + ((long)Count * (ItemCache.ItemBytes + Item.HashBytes));
 
     /// <summary>An estimate of the memory that the end of a key adds, in bytes.</summary>
     public static long BytesOf(int keyLength) => CowTree<Expiry>.SlotBytes + CowTree<byte>.SlotBytes + (2 * keyLength) + 11;

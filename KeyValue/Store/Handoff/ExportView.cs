@@ -21,8 +21,8 @@ internal sealed class ExportView : IDisposable
     public ExportView(Shard live, int attempt, long bufferBytes)
     {
         Image = live.Clone();
-        live.Pin();
-        (_live, _supersededAtStart, _files, Attempt) = (live, live.SupersededBytes, Image.Stored?.Retain(), attempt);
+        live.Cache.Pin();
+        (_live, _supersededAtStart, _files, Attempt) = (live, live.Cache.SupersededBytes, Image.Cache.Stored?.Retain(), attempt);
         Operations = new OperationBacklog(bufferBytes, Image.Bytes);
     }
 
@@ -39,7 +39,7 @@ internal sealed class ExportView : IDisposable
     public long Asked { get; set; }
 
     /// <summary>The memory of the items that the live shard has replaced or evicted, and that the image keeps.</summary>
-    public long PinnedBytes => Math.Min(Image.CacheBytes, _live.SupersededBytes - _supersededAtStart);
+    public long PinnedBytes => Math.Min(Image.CacheBytes, _live.Cache.SupersededBytes - _supersededAtStart);
 
     /// <summary>Releases the files of the image and of the operations.</summary>
     public void Dispose()

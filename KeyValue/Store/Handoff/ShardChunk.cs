@@ -65,7 +65,7 @@ internal static class ShardChunk
     private static bool WriteItems(PayloadWriter writer, Shard image, ReadOnlySpan<byte> after, int offset, bool within, int maxBytes, ref byte[] next)
     {
         using var scope = new CursorScope();
-        ItemCursor cursor = image.Seek(after, inclusive: within, scope);
+        ItemCursor cursor = image.Cache.Seek(after, inclusive: within, scope);
         if (within && !cursor.IsEnd && offset <= cursor.Length)
         {
             int rest = cursor.Length - offset;
@@ -112,7 +112,7 @@ internal static class ShardChunk
     private static bool WriteSessions(PayloadWriter writer, Shard image, ClientId after, long afterSequence, int maxBytes, ref byte[] next)
     {
         if (afterSequence >= 0 && WriteMoreResults(writer, image, after, afterSequence, maxBytes, ref next)) return true;
-        for (SessionTable.Cursor cursor = image.SeekSessionsAfter(after); !cursor.IsEnd; cursor.MoveNext())
+        for (SessionTable.Cursor cursor = image.Sessions.SeekAfter(after); !cursor.IsEnd; cursor.MoveNext())
         {
             ref readonly Session session = ref cursor.Session;
             if (writer.Length > 0 && writer.Length + 96 > maxBytes) return true;
@@ -128,7 +128,7 @@ internal static class ShardChunk
 
     private static bool WriteMoreResults(PayloadWriter writer, Shard image, ClientId client, long afterSequence, int maxBytes, ref byte[] next)
     {
-        ref readonly Session session = ref image.FindSession(client);
+        ref readonly Session session = ref image.Sessions.Find(client);
         if (Unsafe.IsNullRef(in session)) return false;
         ReadOnlySpan<CachedResult> results = session.Results;
         int first = 0;

@@ -24,7 +24,7 @@ internal sealed partial class ShardHandoff
         slot.Start = command.Start;
         slot.Owner = move.From;
         slot.OwnerEpoch = move.Epoch - 1;
-        slot.Import = new ShardImport(Shard.ForImport(move.Shard, command.Revision));
+        slot.Import = new ShardImport(new Shard(move.Shard, command.Revision));
         state.Phases[shard] = ShardPhase.Importing;
         return HandoffOutcome.Done;
     }
@@ -87,7 +87,7 @@ internal sealed partial class ShardHandoff
         // Deadlines that have passed at the source must have passed here, too.
         if (nowMs < command.TimeMs) return HandoffOutcome.TooEarly;
         if (!TakeOperations(import, command) || import.Shard.Seal != command.Seal) return Fail(slot);
-        import.Shard.RebaseTime(nowMs);
+        import.Shard.KeySpace.RebaseTime(nowMs);
         Serve(state, slot, command.Move, import.Shard);
         return HandoffOutcome.Done;
     }

@@ -48,7 +48,7 @@ internal sealed partial class ShardHandoff
     private static bool TakeTime(ShardImport? import, ref PayloadReader reader)
     {
         long now = reader.Varint(), at = reader.Varint();
-        if (!reader.Failed) import?.Shard.ImportTime(now, at);
+        if (!reader.Failed) import?.Shard.KeySpace.ImportTime(now, at);
         return !reader.Failed;
     }
 
@@ -57,19 +57,19 @@ internal sealed partial class ShardHandoff
         ReadOnlySpan<byte> record = reader.Bytes();
         var expiry = new Expiry(reader.Varint(), reader.Varint());
         if (expiry.EndMs == ExpiryTable.Overdue) version = ClusterFormats.Holds;
-        return !reader.Failed && (import is null || import.Shard.TryImportExpiry(record, expiry));
+        return !reader.Failed && (import is null || import.Shard.KeySpace.TryImportExpiry(record, expiry));
     }
 
     private static bool TakeTransaction(ShardImport? import, ref PayloadReader reader, ref int version)
     {
         ReadOnlySpan<byte> record = reader.Bytes(), content = reader.Bytes();
         if (record is [> TransactionTable.Aborted, ..]) version = ClusterFormats.Holds;
-        return !reader.Failed && (import is null || import.Shard.TryImportTransaction(record, content));
+        return !reader.Failed && (import is null || import.Shard.KeySpace.Locks.OpenTable().TryImport(record, content));
     }
 
     private static bool TakeItem(ShardImport? import, ShardFunction shards, ref PayloadReader reader)
     {
-        if (import is not null) return import.PartKey is null && import.Shard.TryImport(ref reader, shards, import.MayBeEvicted);
+        if (import is not null) return import.PartKey is null && import.Shard.Items.TryImport(ref reader, shards, import.MayBeEvicted);
         ReadOnlySpan<byte> key = reader.Bytes();
         reader.Varint();
         reader.Bytes();
@@ -107,7 +107,7 @@ internal sealed partial class ShardHandoff
         import.PartKey = null;
         import.PartValue = [];
         import.PartLength = 0;
-        return import.Shard.TryImport(key, value, import.PartVersion);
+        return import.Shard.Items.TryImport(key, value, import.PartVersion);
     }
 
     private static bool TakeSession(ShardImport? import, ref PayloadReader reader, bool isHead)
@@ -119,7 +119,7 @@ internal sealed partial class ShardHandoff
         {
             long floor = reader.Varint();
             long latest = Deadline(reader.Varint());
-            if (reader.Failed || (import is not null && !import.Shard.TryImportSession(client, floor, latest))) return false;
+            if (reader.Failed || (import is not null && !import.Shard.Sessions.TryImport(client, floor, latest))) return false;
         }
 
         long count = reader.Varint(int.MaxValue);
@@ -132,7 +132,7 @@ internal sealed partial class ShardHandoff
             ReadOnlySpan<byte> body = hasBody ? reader.Bytes() : default;
             if (reader.Failed || !CachedResult.IsEncodedStatus(status)) return false;
             if (hasBody && import is not null) result = result with { Body = body.ToArray() };
-            if (import is not null && !import.Shard.TryImportResult(client, result)) return false;
+            if (import is not null && import.Shard.Sessions.ImportResult(client, result) is not null) return false;
         }
 
         return !reader.Failed;

@@ -21,9 +21,9 @@ internal sealed partial class ShardHandoff
         if (request.Stage == ImportStage.CatchingUp) return DetachOperations(state, request);
         if (request.Stage != ImportStage.Copying) return null;
         PullAnswer answer = Answer(state, request, out Shard? source);
-        if (source is not { IsPartial: true }) return null;
+        if (source is not { Cache.IsPartial: true }) return null;
         Shard image = source == state.Shards[source.Id.Value] ? source.Clone() : source;
-        IDisposable files = image.Stored!.Retain();
+        IDisposable files = image.Cache.Stored!.Retain();
         return () =>
         {
             using (files) return ReadChunk(image, request, answer).Encode();

@@ -37,7 +37,7 @@ internal sealed partial class ShardHandoff(GroupRef self, ShardFunction shardFun
         get
         {
             foreach (ExportView? view in _views)
-                if (view?.Image.Stored is { } items) yield return items;
+                if (view?.Image.Cache.Stored is { } items) yield return items;
         }
     }
 

@@ -35,14 +35,14 @@ internal static class BatchGrowth
 
     private static long Of(in OperationView operation, Shard shard)
     {
-        ref readonly Item item = ref shard.Peek(operation.Key);
+        ref readonly Item item = ref shard.Cache.Peek(operation.Key);
         bool exists = !Unsafe.IsNullRef(in item);
-        long replaced = operation.Value.Length + (exists ? -item.Length : Shard.ItemBytes + operation.Key.Length);
+        long replaced = operation.Value.Length + (exists ? -item.Length : ItemCache.ItemBytes + operation.Key.Length);
         return operation.Kind switch
         {
             OperationKind.Get => exists && item.Length > SmallResultBytes ? item.Length : 0,
             OperationKind.GetAndDelete or OperationKind.RenewLease => 0,
-            OperationKind.GrantLease => shard.HasLease(operation.Number) ? 0 : ExpiryTable.BytesOf(sizeof(long)),
+            OperationKind.GrantLease => shard.KeySpace.HasLease(operation.Number) ? 0 : ExpiryTable.BytesOf(sizeof(long)),
             OperationKind.Increment when exists => 0,
             OperationKind.Append or OperationKind.AppendLimited when exists => OfAppend(item, operation.Value.Length),
             OperationKind.PutExpiring or OperationKind.PutLeased =>
@@ -55,15 +55,15 @@ internal static class BatchGrowth
     {
         if (operation.Kind is OperationKind.Get or OperationKind.GrantLease) return Of(operation, shard);
         if (operation.Kind is not (OperationKind.PutExpiring or OperationKind.PutLeased)) return 0;
-        ref readonly Item item = ref shard.Peek(operation.Key);
+        ref readonly Item item = ref shard.Cache.Peek(operation.Key);
         return !Unsafe.IsNullRef(in item) && item.Expires
             ? 0
-            : ExpiryTable.BytesOf(operation.Key.Length) + Shard.ItemBytes + operation.Key.Length + Item.HashBytes;
+            : ExpiryTable.BytesOf(operation.Key.Length) + ItemCache.ItemBytes + operation.Key.Length + Item.HashBytes;
     }
 
     // A value that outgrows its buffer gets one with headroom.
     private static long OfAppend(in Item item, int length) =>
-        item.IsPaged || item.Length + length > item.Buffer.Length ? length + Shard.HeadroomOf(item.Length + length) : length;
+        item.IsPaged || item.Length + length > item.Buffer.Length ? length + ItemStore.HeadroomOf(item.Length + length) : length;
 
     /// <summary>
     /// Leases and their small keys are locks, elections and the claims of a queue's items: without them nobody could drain a queue that

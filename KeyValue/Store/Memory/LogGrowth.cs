@@ -34,13 +34,13 @@ internal static class LogGrowth
 
     private static int SizeOf(ReadOnlySpan<byte> key, Shard shard)
     {
-        ref readonly Item item = ref shard.Peek(key);
-        return Unsafe.IsNullRef(in item) ? 0 : Shard.ItemBytes + key.Length + item.Length;
+        ref readonly Item item = ref shard.Cache.Peek(key);
+        return Unsafe.IsNullRef(in item) ? 0 : ItemCache.ItemBytes + key.Length + item.Length;
     }
 
     private static int SizeAfter(in OperationView operation, int before)
     {
-        int empty = Shard.ItemBytes + operation.Key.Length;
+        int empty = ItemCache.ItemBytes + operation.Key.Length;
         return operation.Kind switch
         {
             OperationKind.Put or OperationKind.CompareAndSet => empty + operation.Value.Length,

@@ -16,8 +16,8 @@ internal sealed class StatePin
         for (int i = 0; i < starts.Length; i++)
         {
             Shard shard = state.Shards[i];
-            shard.Pin();
-            starts[i] = new Start(shard, shard.SupersededBytes, shard.MemoryBytes);
+            shard.Cache.Pin();
+            starts[i] = new Start(shard, shard.Cache.SupersededBytes, shard.MemoryBytes);
         }
 
         _starts = starts;
@@ -48,7 +48,7 @@ internal sealed class StatePin
         for (int i = 0; i < starts.Length; i++)
         {
             (Shard shard, long superseded, long size) = starts[i];
-            long bytes = shard == state.Shards[i] ? shard.SupersededBytes - superseded : size;
+            long bytes = shard == state.Shards[i] ? shard.Cache.SupersededBytes - superseded : size;
             (held, dropped) = (held + Math.Min(size, bytes), dropped + bytes);
         }
 

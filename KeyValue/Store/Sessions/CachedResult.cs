@@ -23,6 +23,9 @@ internal readonly record struct CachedResult(long Sequence, long Version, long D
     /// <summary>The status with the flag, as it is encoded.</summary>
     public byte EncodedStatus => (byte)((byte)Status | (Body is null ? 0 : BodyFlag));
 
+    /// <summary>Creates an answer that belongs to no session yet.</summary>
+    public static CachedResult Done(OperationStatus status, long version) => new(0, version, 0, status);
+
     /// <summary>Whether a completed operation can have this status.</summary>
     public static bool IsOfDone(OperationStatus status) =>
         status is OperationStatus.Ok or OperationStatus.NotFound or OperationStatus.CompareFailed || IsFailure(status);

@@ -28,7 +28,7 @@ public sealed partial class ItemCapture
         while (next.TryDequeue(out (Shard Shard, ItemCursor Cursor) first, out Slice key) && range.Contains(key.Span))
         {
             (Shard shard, ItemCursor cursor) = first;
-            bool isOver = shard.IsOver(cursor);
+            bool isOver = shard.KeySpace.IsOver(cursor);
             work += WorkOf(cursor);
             bool isFull = work > PageWork || writer.Length + key.Length + (hasValues ? cursor.Length : 0) > mostBytes;
             if (!isOver && writer.Length > 0 && isFull)
@@ -69,7 +69,7 @@ public sealed partial class ItemCapture
         long count = 0, work = 0;
         if (range.From.IsEmpty && range.To.IsEmpty)
         {
-            foreach (Shard shard in Served(shards)) count += shard.Keys - shard.CountOver();
+            foreach (Shard shard in Served(shards)) count += shard.Keys - shard.KeySpace.CountOver();
             return count;
         }
 
@@ -85,7 +85,7 @@ public sealed partial class ItemCapture
 
             (Shard shard, ItemCursor cursor) = first;
             work += WorkOf(cursor);
-            if (!shard.IsOver(cursor)) count++;
+            if (!shard.KeySpace.IsOver(cursor)) count++;
             cursor.Move();
             if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
         }
@@ -104,8 +104,8 @@ public sealed partial class ItemCapture
         foreach (Shard shard in Served(shards))
         {
             ItemCursor cursor = isReverse
-                ? shard.SeekBelow(range.To.Span, scope, range)
-                : shard.Seek(range.From.Span, inclusive: true, scope, range);
+                ? shard.Cache.SeekBelow(range.To.Span, scope, range)
+                : shard.Cache.Seek(range.From.Span, inclusive: true, scope, range);
             if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
         }
 

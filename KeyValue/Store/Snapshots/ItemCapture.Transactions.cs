@@ -25,7 +25,7 @@ public sealed partial class ItemCapture
         foreach (Shard shard in _state.Shards)
         {
             if (shard.Transactions is null) continue;
-            foreach (byte[] id in transactions) shard.CommitCaptured(id, _limits);
+            foreach (byte[] id in transactions) new CommitParticipant(shard.KeySpace, _limits).CommitCaptured(id);
         }
     }
 
@@ -52,7 +52,8 @@ public sealed partial class ItemCapture
 
     private bool Execute(List<AwaitedCommit> commits)
     {
-        foreach (AwaitedCommit commit in commits) _state.Shards[commit.Shard.Value].CommitCaptured(commit.Id, commit.Results!, _limits);
+        foreach (AwaitedCommit commit in commits)
+            new CommitParticipant(_state.Shards[commit.Shard.Value].KeySpace, _limits).CommitCaptured(commit.Id, commit.Results!);
         return true;
     }
 

@@ -53,10 +53,10 @@ public sealed partial class ItemCapture
         }
 
         using var scope = new CursorScope();
-        ItemCursor cursor = source.Seek(after, inclusive: after.IsEmpty, scope);
+        ItemCursor cursor = source.Cache.Seek(after, inclusive: after.IsEmpty, scope);
         for (; !cursor.IsEnd && (writer.Length == 0 || writer.Length + cursor.Key.Length + cursor.Length <= mostBytes); cursor.Move())
         {
-            if (source.IsOver(cursor)) continue;
+            if (source.KeySpace.IsOver(cursor)) continue;
             writer.Bytes(cursor.Key.Span);
             writer.Bytes(cursor.Value);
         }
@@ -73,7 +73,7 @@ public sealed partial class ItemCapture
         for (CowTree<Expiry>.Cursor cursor = expiry.Seek(start, inclusive: after.IsEmpty); !cursor.IsEnd; cursor.MoveNext())
         {
             ReadOnlySpan<byte> key = cursor.Key.Span[1..];
-            if (shard.Read(key, needsValue: false, out _) == 0) continue;
+            if (shard.KeySpace.Read(key, needsValue: false, out _) == 0) continue;
             // A locked key outlives its end. Without a time to live, a restore would keep it forever.
             long left = Math.Max(1, expiry.Left(key) ?? 0);
             if (writer.Length > 0 && writer.Length + key.Length + 32 > mostBytes) return false;

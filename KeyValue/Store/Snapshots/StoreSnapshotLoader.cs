@@ -115,7 +115,7 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
     {
         int id = (int)_reader.Varint("a shard's number", shardFunction.ShardCount - 1);
         if (id <= previous) throw _reader.Invalid("shards are out of order");
-        var loader = new Shard.Loader(new ShardId(id), _reader.Varint("a revision"));
+        var loader = new ShardLoader(new ShardId(id), _reader.Varint("a revision"));
 
         long keys = _reader.Varint("a shard's number of keys", int.MaxValue);
         if (Catalog is not null) loader.SetItems((int)keys, _reader.Varint("a shard's bytes"), Hash());
@@ -147,20 +147,21 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
     private void LoadEnds(Shard shard)
     {
         long count = _reader.Varint("a shard's number of ends", int.MaxValue);
-        if (count > 0) shard.ImportTime(_reader.Varint("a shard's own time"), _reader.Varint("the log time of a shard's own time"));
+        if (count > 0)
+            shard.KeySpace.ImportTime(_reader.Varint("a shard's own time"), _reader.Varint("the log time of a shard's own time"));
         for (long i = 0; i < count; i++)
         {
             byte[] record = _reader.Bytes("the length of an end's record", MaxKeyBytes + 1);
             var expiry = new Expiry(_reader.Varint("an end"), _reader.Varint("a lease or its time to live"));
             if (Catalog is not null && record is [ExpiryTable.KeyRecord, ..]) LoadHead(shard, record.AsSpan(1));
-            if (!shard.TryImportExpiry(record, expiry)) throw _reader.Invalid("the end of a key or a lease does not fit");
+            if (!shard.KeySpace.TryImportExpiry(record, expiry)) throw _reader.Invalid("the end of a key or a lease does not fit");
         }
     }
 
     private void LoadHead(Shard shard, ReadOnlySpan<byte> key)
     {
         Item head = Item.Head(_reader.Varint("a version"), (int)_reader.Varint("a value's length", MaxValueBytes), Hash());
-        if (!shard.TryAddHead(key, head)) throw _reader.Invalid("the head of a key does not fit");
+        if (!shard.Cache.TryAddHead(key, head)) throw _reader.Invalid("the head of a key does not fit");
     }
 
     private UInt128 Hash()
@@ -176,11 +177,12 @@ internal sealed class StoreSnapshotLoader(Stream source, ShardFunction shardFunc
         for (long i = 0; i < count; i++)
         {
             byte[] record = _reader.Bytes("the length of a transaction's record", 1 + TransactionId.Size);
-            if (!shard.TryImportTransaction(record, _reader.Bytes("a transaction's length", MaxValueBytes))) throw _reader.Invalid("the record of a transaction does not fit");
+            if (!shard.KeySpace.Locks.OpenTable().TryImport(record, _reader.Bytes("a transaction's length", MaxValueBytes)))
+                throw _reader.Invalid("the record of a transaction does not fit");
         }
     }
 
-    private void LoadSessions(Shard.Loader loader)
+    private void LoadSessions(ShardLoader loader)
     {
         long sessions = _reader.Varint("a shard's number of sessions", int.MaxValue);
         for (long i = 0; i < sessions; i++)

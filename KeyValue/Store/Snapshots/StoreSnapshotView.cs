@@ -147,12 +147,12 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
     {
         writer.Varint((long)shard.Keys);
         writer.Varint(shard.Bytes);
-        BinaryPrimitives.WriteUInt128BigEndian(writer.Reserve(16), shard.SumItemHashes());
+        BinaryPrimitives.WriteUInt128BigEndian(writer.Reserve(16), shard.Items.Digest);
     }
 
     private static void WriteHead(PayloadWriter writer, Shard shard, ReadOnlySpan<byte> key)
     {
-        ref readonly Item item = ref shard.Peek(key);
+        ref readonly Item item = ref shard.Cache.Peek(key);
         writer.Varint(item.Version);
         writer.Varint((long)item.Length);
         BinaryPrimitives.WriteUInt128BigEndian(writer.Reserve(16), item.HashOf(key));
@@ -162,7 +162,7 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
     {
         writer.Varint((long)shard.Keys);
         using var scope = new CursorScope();
-        for (ItemCursor item = shard.Seek([], inclusive: true, scope); !item.IsEnd; item.Move())
+        for (ItemCursor item = shard.Cache.Seek([], inclusive: true, scope); !item.IsEnd; item.Move())
         {
             writer.Bytes(item.Key.Span);
             writer.Varint(item.Version);
@@ -183,8 +183,8 @@ internal sealed class StoreSnapshotView(StoreState state, string shardFunctionNa
 
     private static void WriteSessions(PayloadWriter writer, Shard shard, Stream destination, CancellationToken cancellationToken)
     {
-        writer.Varint((long)shard.SessionCount);
-        for (SessionTable.Cursor cursor = shard.SeekSessionsAfter(default); !cursor.IsEnd; cursor.MoveNext())
+        writer.Varint((long)shard.Sessions.Count);
+        for (SessionTable.Cursor cursor = shard.Sessions.SeekAfter(default); !cursor.IsEnd; cursor.MoveNext())
         {
             ref readonly Session session = ref cursor.Session;
             writer.Client(cursor.Client);

@@ -24,10 +24,10 @@ internal sealed class StatePage
         {
             bool isAfter = !position.LastKey.IsEmpty && position.LastKey.Span.SequenceCompareTo(range.From.Span) >= 0;
             using var scope = new CursorScope();
-            ItemCursor cursor = shard.Seek(isAfter ? position.LastKey.Span : range.From.Span, inclusive: !isAfter, scope, range);
+            ItemCursor cursor = shard.Cache.Seek(isAfter ? position.LastKey.Span : range.From.Span, inclusive: !isAfter, scope, range);
             for (; !cursor.IsEnd && range.Contains(cursor.Key.Span); cursor.Move())
             {
-                if (shard.IsOver(cursor)) continue;
+                if (shard.KeySpace.IsOver(cursor)) continue;
                 page.HasMore = page.Items.Count > 0 && page._bytes > roomBytes;
                 if (page.HasMore) return page;
                 page.Items.Add((cursor.Key, cursor.Value.ToArray(), cursor.Version));

@@ -37,8 +37,8 @@ public sealed partial class ColdRangeTests
         Fill("{q}", 100, 10);
         Freeze();
         Shard clone = _cold.Machine.State.Shards[Shards.Of("{q}"u8).Value].Clone();
-        for (int i = 0; i < 100; i++) Assert.True(clone.Remove(UTF8.GetBytes(Key("{q}", i))));
-        using (CursorScope scope = new()) Assert.True(clone.Seek([], inclusive: true, scope).IsEnd);
+        for (int i = 0; i < 100; i++) Assert.True(clone.KeySpace.Remove(UTF8.GetBytes(Key("{q}", i))));
+        using (CursorScope scope = new()) Assert.True(clone.Cache.Seek([], inclusive: true, scope).IsEnd);
 
         Fill("{q}later", 200, 10);
         Assert.Equal(300, Scan("{q}"));

@@ -73,7 +73,7 @@ public sealed class ColdStorePropertyTests
         {
             HistoryStep step = _steps[(int)Store.Index];
             long fetched = Store.Files.Cache.FetchedKeys;
-            if (Store.Machine.State.Slots[0].Import is { Shard.IsPartial: true }) Reach("cold import");
+            if (Store.Machine.State.Slots[0].Import is { Shard.Cache.IsPartial: true }) Reach("cold import");
             Assert.Equal(step.Result, Store.Apply(step.Entry));
             Reach("fetched key", Store.Files.Cache.FetchedKeys - fetched);
             Assert.Equal(step.Digest, Store.Machine.Digest);

@@ -21,7 +21,7 @@ internal sealed partial class SerialOrder
 
     private static bool HasResult(Shard shard, ClientId client, long sequence)
     {
-        ref readonly Session session = ref shard.FindSession(client);
+        ref readonly Session session = ref shard.Sessions.Find(client);
         return !Unsafe.IsNullRef(in session) && session.TryGet(sequence, out _);
     }
 

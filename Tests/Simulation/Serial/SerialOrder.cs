@@ -126,14 +126,15 @@ internal sealed partial class SerialOrder(
         {
             if (of != id) continue;
             if (shard.Expiry?.IsOverdue(lease) == true) marks.Reached("serial: a transaction keeps a lease");
-            if (shard.HasLease(lease) || IsUnexecuted(id, step => step.Kind == OperationKind.GrantLease && step.Number == lease)) continue;
+            if (shard.KeySpace.HasLease(lease)
+                || IsUnexecuted(id, step => step.Kind == OperationKind.GrantLease && step.Number == lease)) continue;
             End($"lease {lease} in shard {id}", life, State.EndLease(id, lease));
         }
 
         foreach (string key in keys)
         {
             if (State.ShardOf(key) != id || IsUnexecuted(id, step => SerialState.Text(step.Key) == key)) continue;
-            long version = shard.Read(Encoding.ASCII.GetBytes(key), out ReadOnlySpan<byte> bytes);
+            long version = shard.KeySpace.Read(Encoding.ASCII.GetBytes(key), out ReadOnlySpan<byte> bytes);
             string value = Encoding.ASCII.GetString(bytes);
             SerialState.Cell? cell = State.Keys.GetValueOrDefault(key);
             if (version == 0 && cell?.Life is { } life) End(key, life, State with { Keys = State.Keys.Remove(key) });
