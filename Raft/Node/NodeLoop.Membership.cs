@@ -38,7 +38,7 @@ internal sealed partial class NodeLoop
             };
             AddReplica(group.Id, group.Self, restore, group.Log, machine, group.SnapshotFile, snapshotBytes);
             if (damage is null) replays.Add((machine, group.Entries));
-            else _replicas[^1].Healer.OnManifestLost(damage);
+            else _replicas[^1].Repairer.OnManifestLost(damage);
             Vet(_replicas[^1]);
         }
 

@@ -49,7 +49,7 @@ internal sealed class RecoveryMemory(RaftNodeOptions options, IDisk disk)
     /// <summary>Refuses a log that cannot be applied to the loaded snapshots. The replica would fail after the start.</summary>
     internal void RequireRoomForReplay(long usedBytes, List<(IStateMachine Machine, IReadOnlyList<LogEntry> Entries)> replicas)
     {
-        if (usedBytes + (ReplicaBudget.MostGrowth * _logBytes) <= _memory.UsableHeapBytes) return;
+        if (usedBytes + (MemoryQuota.MostGrowth * _logBytes) <= _memory.UsableHeapBytes) return;
         foreach ((IStateMachine machine, IReadOnlyList<LogEntry> entries) in replicas) usedBytes += machine.GrowthOfLog(entries);
         if (usedBytes > _memory.UsableHeapBytes) throw Refuse(usedBytes, cause: null);
     }
@@ -64,7 +64,7 @@ internal sealed class RecoveryMemory(RaftNodeOptions options, IDisk disk)
             Math.Max(options.SnapshotThresholdBytes, _snapshotBytes.Value));
         // The part of the snapshots that filled the heap shows how much memory a byte takes.
         double expansion = _loadedBytes == 0 ? 0 : (_memory.HeapBytes - _logBytes.Value) / (double)_loadedBytes;
-        return Refuse(Extrapolate(Math.Clamp(expansion, UsualExpansion, ReplicaBudget.MostGrowth)), cause);
+        return Refuse(Extrapolate(Math.Clamp(expansion, UsualExpansion, MemoryQuota.MostGrowth)), cause);
     }
 
     private static long MostLiveBytes(long heapBytes) => heapBytes - (NodeMemory.RuntimeBytes(heapBytes) / 2);

@@ -10,7 +10,7 @@ internal sealed partial class Replica
     private long _nextHandOverTick;
     private int _handOvers;
 
-    internal bool IsBlocked => _blockedAt > Core.Applied || Healer.HasNoState;
+    internal bool IsBlocked => _blockedAt > Core.Applied || Repairer.HasNoState;
 
     /// <summary>Whether the leader must stop all writes if it needs this vote. A change of the members would wait behind them.</summary>
     private bool IsBlockedAndFull => IsBlocked && BlockedFill > 1;
@@ -21,7 +21,7 @@ internal sealed partial class Replica
     private double BlockedFill => (double)Budget.PendingLogBytes / Math.Min(_node.Options.Raft.MaxPendingBytes / 2, _node.LogShare);
 
     private string WhyBlocked =>
-        $"Replica {Group} on {_node.Options.Node} {(Healer.AcceptsLoss ? "is dropping its lost keys." : $"is damaged: {Damage}")}";
+        $"Replica {Group} on {_node.Options.Node} {(Repairer.AcceptsLoss ? "is dropping its lost keys." : $"is damaged: {Damage}")}";
 
     internal void Block(LogIndex index)
     {
@@ -46,7 +46,7 @@ internal sealed partial class Replica
     /// <summary>Answers a request that a blocked replica cannot serve.</summary>
     private bool TryRefuseAsBlocked(ReplicaEvent request)
     {
-        if (!IsBlocked && !Healer.AcceptsLoss) return false;
+        if (!IsBlocked && !Repairer.AcceptsLoss) return false;
         request.Abandon(WhyBlocked);
         return true;
     }
@@ -74,8 +74,8 @@ internal sealed partial class Replica
     /// </summary>
     private void HandOverIfDamaged()
     {
-        if (!Healer.IsDamaged) (_nextHandOverTick, _handOvers) = (Backoff.TickAfter(_node, 2 * Backoff.FirstMs), 0);
-        if (Core.Role != RaftRole.Leader || _node.Ticks < _nextHandOverTick || !Healer.IsDamaged || (_handOvers > 0 && !IsBlocked)) return;
+        if (!Repairer.IsDamaged) (_nextHandOverTick, _handOvers) = (Backoff.TickAfter(_node, 2 * Backoff.FirstMs), 0);
+        if (Core.Role != RaftRole.Leader || _node.Ticks < _nextHandOverTick || !Repairer.IsDamaged || (_handOvers > 0 && !IsBlocked)) return;
         MemberProgress[] others =
             [.. Core.DescribeMembers().Where(other => other is { Kind: MemberKind.Voter, IsActive: true } && other.Member.Id != Core.Self)];
         if (others.Length > 0) Core.TransferLeadership(others[_handOvers++ % others.Length].Member.Id);

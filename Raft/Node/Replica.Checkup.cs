@@ -9,7 +9,7 @@ internal sealed partial class Replica
     internal bool IsOlderCopy { get; private set; }
 
     private bool IsFitToLead =>
-        !IsBlocked && !Healer.IsDamaged && !_node.DiskHealth.Hangs && DiskRoom == DiskRoom.Enough && _node.Log.State != LogState.Full;
+        !IsBlocked && !Repairer.IsDamaged && !_node.DiskHealth.Hangs && DiskRoom == DiskRoom.Enough && _node.Log.State != LogState.Full;
 
     internal void SendCheckup(MemberId to) => _node.SendRequest(this, Checkup(MessageKind.Checkup, to));
 

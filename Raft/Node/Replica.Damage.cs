@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 
 namespace Quorleans.Raft.Node;
 
-// This part handles the effects of damaged files on clients and on the group. The Healer repairs them.
+// This part handles the effects of damaged files on clients and on the group. The Repairer repairs them.
 internal sealed partial class Replica
 {
     /// <summary>The first damage that is not repaired yet, and the way out; null if there is none.</summary>
-    internal string? Damage => Healer.Damage is { } damage ? damage + (IsBlocked ? BlockedNote : "") : null;
+    internal string? Damage => Repairer.Damage is { } damage ? damage + (IsBlocked ? BlockedNote : "") : null;
 
     internal bool IsIndispensable => (Core.Membership.Voters.Length < 3 && Core.Membership.IsVoter(Core.Self)) || IsOneOfTwoVoters;
 
@@ -44,7 +44,7 @@ internal sealed partial class Replica
     /// <summary>A block cannot be read.</summary>
     private sealed class DiskDamaged(Replica owner, Exception damage) : ReplicaEvent(owner)
     {
-        internal override void Run(Replica replica) => replica.Healer.OnDamaged(damage);
+        internal override void Run(Replica replica) => replica.Repairer.OnDamaged(damage);
 
         internal override void Abandon(string reason)
         {

@@ -17,7 +17,7 @@ internal sealed partial class Replica
                 _shortages.Add(new Shortage(reply.From, _node.Ticks, reply.IsMemoryFull, reply.DiskRoom, since));
         }
 
-        if (reply.Kind == MessageKind.RepairReply) Healer.Questions.OnAnswered(reply.From, reply.Sequence, reply);
+        if (reply.Kind == MessageKind.RepairReply) Repairer.Questions.OnAnswered(reply.From, reply.Sequence, reply);
         else if (reply.Kind == MessageKind.CheckupReply) OnCheckup(reply);
         else if (!Guard.Withholds(reply)) Core.Step(reply);
         Guard.OnReply(reply);

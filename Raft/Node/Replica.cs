@@ -26,7 +26,7 @@ internal sealed partial class Replica : ReplicaPort
         _disk = machine.Disk;
         (Budget, Fetcher, Maintenance) = (new(this, node), new(this, node), new(this, node));
         (Snapshots, Sender, Installer) = (new(this, node, snapshotBytes), new(this, node), new(this, node));
-        (Prober, Healer, Copies) = (new(this, node), new(this, node), new(this, node));
+        (Prober, Repairer, Copies) = (new(this, node), new(this, node), new(this, node));
         (Guard, Handover) = (new(this, node), new(this, node));
         _disk?.Start(this);
         if (core.Snapshot is { } snapshot && snapshotFile is not null)
@@ -42,23 +42,23 @@ internal sealed partial class Replica : ReplicaPort
 
     internal IStateMachine Machine { get; }
 
-    internal ReplicaBudget Budget { get; }
+    internal MemoryQuota Budget { get; }
 
-    internal ColdFetcher Fetcher { get; }
+    internal Prefetcher Fetcher { get; }
 
-    internal RunMaintenance Maintenance { get; }
+    internal Compactor Maintenance { get; }
 
-    internal SnapshotKeeper Snapshots { get; }
+    internal Snapshotter Snapshots { get; }
 
     internal SnapshotSender Sender { get; }
 
     internal SnapshotInstaller Installer { get; }
 
-    internal WriteProber Prober { get; }
+    internal WritePrefetcher Prober { get; }
 
-    internal Healer Healer { get; }
+    internal Repairer Repairer { get; }
 
-    internal CopyServer Copies { get; }
+    internal RepairServer Copies { get; }
 
     internal RollbackGuard Guard { get; }
 
@@ -188,7 +188,7 @@ internal sealed partial class Replica : ReplicaPort
     {
         if (request.Kind == MessageKind.Checkup) return;
         if (request.Kind == MessageKind.ReadIndex) Core.OnReadIndexLost(request.Sequence);
-        else if (request.Kind == MessageKind.Repair) Healer.Questions.OnAnswered(request.To, request.Sequence, null);
+        else if (request.Kind == MessageKind.Repair) Repairer.Questions.OnAnswered(request.To, request.Sequence, null);
         else Core.OnUnreachable(request.To, request.Sequence);
         ConsiderJoin(request.To);
     }
@@ -199,7 +199,7 @@ internal sealed partial class Replica : ReplicaPort
 
     /// <summary>The node's tick at which <see cref="Tick"/> must be called at the latest.</summary>
     internal long DueAt => Failure is not null ? long.MaxValue
-        : Healer.IsActive ? _tickedTo + 1
+        : Repairer.IsActive ? _tickedTo + 1
         : HasWork || _waitsToApply || _proposals.Count > 0 || Snapshots.HasOldFiles || Snapshots.IsDue ? _tickedTo + 1
         : Math.Min(Guard.DueAt, _tickedTo + Core.IdleTicks);
 
@@ -233,10 +233,10 @@ internal sealed partial class Replica : ReplicaPort
         Core.OnStorageStalled(isDiskStalled);
         Core.OnStorageFull(WatchReserve(ticks) || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
         for (int i = 0; i < ticks; i++) Core.Tick();
-        Healer.Tick();
+        Repairer.Tick();
         HandOverIfDamaged();
         Handover.Tick();
-        if (!Healer.AcceptsLoss) PassTime(ticks);
+        if (!Repairer.AcceptsLoss) PassTime(ticks);
     }
 
     /// <summary>Gets the core's output.</summary>
@@ -318,7 +318,7 @@ internal sealed partial class Replica : ReplicaPort
     internal void Install(object state)
     {
         Machine.Install(state);
-        Healer.OnInstalled();
+        Repairer.OnInstalled();
         NoteDiskChange();
         _applyTo = LogIndex.Max(_applyTo, Core.Applied);
     }
@@ -419,7 +419,7 @@ internal sealed partial class Replica : ReplicaPort
         Self = Core.Self,
         Failure = Failure ?? Installer.TransferObstacle,
         Damage = Damage,
-        Lost = Healer.Lost,
+        Lost = Repairer.Lost,
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.
         DiskFull = !HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead),
         DiskExhausted = !HasRoom(LogEntry.Overhead),

@@ -25,7 +25,7 @@ internal sealed class Proposal(ReplicaPort port, ReadOnlyMemory<byte> payload, L
 
     internal bool IsUrgent { get; } = isUrgent;
 
-    /// <summary>Whether the <see cref="WriteProber"/> has read its keys.</summary>
+    /// <summary>Whether the <see cref="WritePrefetcher"/> has read its keys.</summary>
     internal bool IsProbed { get; set; }
 
     /// <summary>The node's tick at which the leader appended it.</summary>

@@ -25,11 +25,11 @@ public sealed partial class EngineTests
 
         foreach (SimulatedNode node in _cluster.Nodes) Restart(node);
         string[] lost = TakeLostKeys();
-        LostRange range = Assert.Single(Leader.ReplicaOf("g1")!.Healer.Lost);
+        LostRange range = Assert.Single(Leader.ReplicaOf("g1")!.Repairer.Lost);
         Assert.All(lost, key => Assert.True(new KeyRange(range.From, range.To).Contains(Encoding.ASCII.GetBytes(key))));
         Write(5000, 1000);
         ReadAll();
-        Assert.Equal(nodes > 1, Leader.ReplicaOf("g1")!.Healer.AcceptLoss().Refusal is not null);
+        Assert.Equal(nodes > 1, Leader.ReplicaOf("g1")!.Repairer.AcceptLoss().Refusal is not null);
     }
 
     [Fact]
@@ -139,5 +139,5 @@ public sealed partial class EngineTests
         return lost;
     }
 
-    private void AcceptLoss() => Assert.True(_world.RunUntil(() => Leader.ReplicaOf("g1")!.Healer.AcceptLoss().Dropped is [_], Limit));
+    private void AcceptLoss() => Assert.True(_world.RunUntil(() => Leader.ReplicaOf("g1")!.Repairer.AcceptLoss().Dropped is [_], Limit));
 }

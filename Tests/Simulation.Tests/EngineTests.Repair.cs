@@ -163,7 +163,7 @@ public sealed partial class EngineTests
                 scrub?.Check(long.MaxValue);
             }
 
-            return !node.ReplicaOf("g1")!.Healer.IsActive;
+            return !node.ReplicaOf("g1")!.Repairer.IsActive;
         }
         catch (RunDamagedException)
         {

@@ -4,7 +4,7 @@ namespace Quorleans.Raft.Node;
 /// Lets a blocked replica skip entries: takes a later snapshot from any member. As from a leader, it receives only the newer runs, and all
 /// runs of its damaged shards. It keeps storing the log meanwhile.
 /// </summary>
-internal sealed class SnapshotPuller(Replica replica, NodeLoop node, PeerQuestions questions) : RepairPart(replica, node)
+internal sealed class SnapshotPuller(Replica replica, NodeLoop node, RepairClient questions) : RepairPart(replica, node)
 {
     private const int MostRepeats = 4;
 
@@ -14,7 +14,7 @@ internal sealed class SnapshotPuller(Replica replica, NodeLoop node, PeerQuestio
 
     internal bool IsActive => _sources.Count > 0;
 
-    private LogIndex Wanted => Replica.Healer.HasNoState ? Core.Applied : Core.Applied.Next;
+    private LogIndex Wanted => Replica.Repairer.HasNoState ? Core.Applied : Core.Applied.Next;
 
     /// <summary>Tries the members in turn, unless the last round has only just failed.</summary>
     internal void BeginIfDue(MemberId[] members)

@@ -40,7 +40,7 @@ internal sealed partial class Checker
     private void MarkFiles(Replica replica)
     {
         if (replica.Machine.Disk is not StoreFiles files) return;
-        if (replica.IsBlocked) marks.Reached(replica.Healer.HasNoState ? "repair: a manifest is lost" : "repair: an entry is blocked");
+        if (replica.IsBlocked) marks.Reached(replica.Repairer.HasNoState ? "repair: a manifest is lost" : "repair: an entry is blocked");
         if (files.Engine.Counters.Repairs.Value > 0) marks.Reached("repair: a shard is merged with copies");
         (Work before, Work now) = (_work.GetValueOrDefault(files), new Work(replica.Fetcher.ApplyWaits, files.Merges, files.ReceivedBytes));
         if (now == before) return;

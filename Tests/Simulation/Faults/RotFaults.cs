@@ -35,7 +35,7 @@ internal static class RotFaults
         long needed = voters.Max(node => f.CoreOf(node)!.Applied.Value);
         SimulatedNode[] good =
         [
-            .. voters.Where(node => f.CoreOf(node)!.Applied.Value >= needed && !node.ReplicaOf(group)!.Healer.IsActive
+            .. voters.Where(node => f.CoreOf(node)!.Applied.Value >= needed && !node.ReplicaOf(group)!.Repairer.IsActive
                 && !node.Damaged.Overlaps(NamedBy(node, group))),
         ];
         if (good.Length == 0) return false;

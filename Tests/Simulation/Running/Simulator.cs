@@ -133,7 +133,7 @@ public sealed class Simulator
         {
             if (!checker.MustServe(node, out MemberId self)) continue;
             if (node.Core(cluster.Group.Name) is not { } core || core.Group != cluster.Group || core.Self != self || core.Leader.IsNone || core.Applied != core.Log.LastIndex) return false;
-            if (node.ReplicaOf(cluster.Group.Name)!.Healer.IsActive) return false;
+            if (node.ReplicaOf(cluster.Group.Name)!.Repairer.IsActive) return false;
             UInt128 state = ((WatchedMachine)node.Machine(cluster.Group.Name)!).Digest;
             if (first is not null && (core.Leader != first.Leader || core.Log.LastIndex != first.Log.LastIndex)) return false;
             if (first is not null && state != digest) checker.Fail("state machine safety", $"{node.Name} stands at {core.Applied} with another state than the others");

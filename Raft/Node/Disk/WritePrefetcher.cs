@@ -4,7 +4,7 @@ namespace Quorleans.Raft.Node;
 /// Reads the cold keys of a leader's writes before they enter the log, and keeps their order. An entry that needs a lost key would block
 /// all replicas, while a write outside of the log can be refused.
 /// </summary>
-internal sealed class WriteProber(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class WritePrefetcher(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
 {
     private const int MostWrites = 256, MostKeys = 8192;
 
@@ -30,7 +30,7 @@ internal sealed class WriteProber(Replica replica, NodeLoop node) : ReplicaPart(
         while (_probes.TryPeek(out Probe? first) && first.Fetch is not { IsDone: false })
         {
             // Long values are read for one write at a time, as they are for entries.
-            (Proposal proposal, ColdFetcher.PendingFetch? done) = (first.Proposal, first.Fetch);
+            (Proposal proposal, Prefetcher.PendingFetch? done) = (first.Proposal, first.Fetch);
             if (done is { Failure: null } && Disk!.Prefetch(proposal.Payload, FetchPurpose.Apply) is { } rest)
             {
                 first.Fetch = Replica.Fetcher.Probe(rest);
@@ -59,7 +59,7 @@ internal sealed class WriteProber(Replica replica, NodeLoop node) : ReplicaPart(
     }
 
     private IFetch? FirstFetch(Proposal proposal) =>
-        Disk!.Prefetch(proposal.Payload, Replica.Healer.IsDamaged ? FetchPurpose.Verify : FetchPurpose.Ahead);
+        Disk!.Prefetch(proposal.Payload, Replica.Repairer.IsDamaged ? FetchPurpose.Verify : FetchPurpose.Ahead);
 
     private void BeginWaiting()
     {
@@ -76,6 +76,6 @@ internal sealed class WriteProber(Replica replica, NodeLoop node) : ReplicaPart(
 
     private sealed record Probe(Proposal Proposal, int Keys)
     {
-        public ColdFetcher.PendingFetch? Fetch { get; set; }
+        public Prefetcher.PendingFetch? Fetch { get; set; }
     }
 }

@@ -7,7 +7,7 @@ namespace Quorleans.Raft.Node;
 /// Fetches items that are only on disk. Other threads read them before an entry is applied or a read is answered. Meanwhile the loop
 /// continues with votes, replication, other reads and other groups.
 /// </summary>
-internal sealed class ColdFetcher(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class Prefetcher(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
 {
     private const int MostEntriesAhead = 256, MostKeysAhead = 8192, MostColdReads = 64;
 
@@ -34,7 +34,7 @@ internal sealed class ColdFetcher(Replica replica, NodeLoop node) : ReplicaPart(
         if (entry.Kind != EntryKind.Command) return true;
         if (Replica.IsBlocked || WaitsForCheckpoint || _due is { IsDone: false }) return false;
         if (_ahead.TryPeek(out PendingFetch? early) && early.Index == entry.Index && !early.IsDone) return false;
-        FetchPurpose purpose = Replica.Healer.AcceptsLoss ? FetchPurpose.Assume : FetchPurpose.Apply;
+        FetchPurpose purpose = Replica.Repairer.AcceptsLoss ? FetchPurpose.Assume : FetchPurpose.Apply;
         if (disk.Prefetch(entry.Payload, purpose) is not { } fetch) return true;
         if (Node.Ticks < _nextFetchTick)
         {
@@ -91,7 +91,7 @@ internal sealed class ColdFetcher(Replica replica, NodeLoop node) : ReplicaPart(
     /// <summary>Loads a state that fits into the cache, part by part, so that it is as fast after a start as it was before.</summary>
     internal void Preload(IDiskState disk)
     {
-        if (!DiskUse.IsPartial || _preload is not null || Replica.Healer.IsDamaged || Node.Ticks < _nextFetchTick) return;
+        if (!DiskUse.IsPartial || _preload is not null || Replica.Repairer.IsDamaged || Node.Ticks < _nextFetchTick) return;
         long room = Node.Memory.PreloadRoom;
         if (room > 0 && disk.Preload(room) is { } fetch) _preload = new PendingFetch(this, fetch).Start();
     }
@@ -116,7 +116,7 @@ internal sealed class ColdFetcher(Replica replica, NodeLoop node) : ReplicaPart(
     /// <summary>Fetches the keys of a write outside of the log, and proposes it afterwards.</summary>
     internal void FetchFor(Proposal proposal, IFetch fetch) => new PendingFetch(this, fetch) { Proposal = proposal }.Start();
 
-    /// <summary>Fetches keys for the <see cref="WriteProber"/>, which releases them.</summary>
+    /// <summary>Fetches keys for the <see cref="WritePrefetcher"/>, which releases them.</summary>
     internal PendingFetch Probe(IFetch fetch) => new PendingFetch(this, fetch).Start();
 
     private void OnFetched(PendingFetch fetch, Exception? failure)
@@ -155,7 +155,7 @@ internal sealed class ColdFetcher(Replica replica, NodeLoop node) : ReplicaPart(
     }
 
     /// <summary>A fetch from its start until its keys were used. It is posted to the loop when its last part was read.</summary>
-    internal sealed class PendingFetch(ColdFetcher owner, IFetch fetch) : ReplicaEvent(owner.Replica)
+    internal sealed class PendingFetch(Prefetcher owner, IFetch fetch) : ReplicaEvent(owner.Replica)
     {
         private int _partsLeft = fetch.Parts;
         private volatile Exception? _failure;

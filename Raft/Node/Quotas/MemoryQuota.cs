@@ -1,7 +1,7 @@
 namespace Quorleans.Raft.Node;
 
 /// <summary>A replica's use of the node's memory budget. It only limits admission: committed entries are always applied.</summary>
-internal sealed class ReplicaBudget(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class MemoryQuota(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
 {
     /// <summary>The usual upper limit of a command's growth, as a multiple of its size. Tiny keys reach it.</summary>
     internal const long MostGrowth = 8;

@@ -3,7 +3,7 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Writes a replica's snapshots and deletes old ones. Other threads do the file I/O, and post each result as an event.</summary>
-internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapshotBytes) : ReplicaPart(replica, node)
+internal sealed class Snapshotter(Replica replica, NodeLoop node, long snapshotBytes) : ReplicaPart(replica, node)
 {
     private const string SnapshotIsSlow =
         "The log is several times longer than its limit for a snapshot, because it grows faster than the disk writes snapshots.";
@@ -66,7 +66,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
     {
         get
         {
-            if (Replica.Healer.HasNoState) return false;
+            if (Replica.Repairer.HasNoState) return false;
             long bytes = Replica.LogGroup.LiveBytes, spare = Node.Log.AvailableBytes - _snapshotBytes;
             if (bytes > BytesBeforeSnapshot || _isDamaged) return true;
             if (_isShortOfMemory || NeedsCheckpoint) return true;
@@ -262,7 +262,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
     /// <returns>False while work on another thread uses one of them.</returns>
     internal bool TryDeleteFiles()
     {
-        if (Replica.Sender.IsBusy || Replica.Installer.IsBusy || IsBusy || !Replica.Healer.TryEnd()) return false;
+        if (Replica.Sender.IsBusy || Replica.Installer.IsBusy || IsBusy || !Replica.Repairer.TryEnd()) return false;
         Replica.Installer.DropReceived();
         Replica.Sender.CloseSending();
         foreach (SnapshotFile file in _snapshots) Node.DeleteSnapshot(file.Name);
@@ -277,7 +277,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
     internal void CloseFiles()
     {
         Replica.Installer.CloseReceiver();
-        Replica.Healer.CloseFiles();
+        Replica.Repairer.CloseFiles();
         Replica.Sender.CloseSending();
     }
 
@@ -305,7 +305,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
     }
 
     /// <summary>A snapshot of this replica's state is durable.</summary>
-    private sealed class SnapshotTaken(SnapshotKeeper owner, SnapshotMetadata snapshot, string file, long bytes)
+    private sealed class SnapshotTaken(Snapshotter owner, SnapshotMetadata snapshot, string file, long bytes)
         : ReplicaEvent(owner.Replica)
     {
         internal override void Run(Replica replica)
@@ -325,7 +325,7 @@ internal sealed class SnapshotKeeper(Replica replica, NodeLoop node, long snapsh
     }
 
     /// <summary>A snapshot of this replica's state could not be written.</summary>
-    private sealed class SnapshotFailed(SnapshotKeeper owner, Exception failure) : ReplicaEvent(owner.Replica)
+    private sealed class SnapshotFailed(Snapshotter owner, Exception failure) : ReplicaEvent(owner.Replica)
     {
         internal override void Run(Replica replica)
         {

@@ -22,7 +22,7 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
             return;
         }
 
-        SnapshotFile? file = Replica.Healer.HasNoState ? null : FindSource(template);
+        SnapshotFile? file = Replica.Repairer.HasNoState ? null : FindSource(template);
         if (file is null)
         {
             Core.OnSnapshotUnreadable(template.To, template.Sequence);

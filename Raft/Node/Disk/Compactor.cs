@@ -3,7 +3,7 @@ using System.Runtime.ExceptionServices;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Schedules the merges and the scrub of a replica's runs.</summary>
-internal sealed class RunMaintenance(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class Compactor(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
 {
     private const int MergeLookTicks = 100;
 
@@ -112,7 +112,7 @@ internal sealed class RunMaintenance(Replica replica, NodeLoop node) : ReplicaPa
     }
 
     /// <summary>A merge has written its file, or has failed.</summary>
-    private sealed class MergeEnded(RunMaintenance owner, IMerge merge, Exception? failure) : ReplicaEvent(owner.Replica)
+    private sealed class MergeEnded(Compactor owner, IMerge merge, Exception? failure) : ReplicaEvent(owner.Replica)
     {
         internal override void Run(Replica replica)
         {

@@ -4,7 +4,7 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Repairs a replica's damaged shards, one at a time, and knows what cannot be repaired (docs/internals/repair.md).</summary>
-internal sealed class Healer : RepairPart
+internal sealed class Repairer : RepairPart
 {
     // A member that hangs must not delay the first attempt for long.
     private const int FirstAnswerMs = 1000, AttemptsUntilLost = 3, LostPauseMs = 60_000;
@@ -16,10 +16,10 @@ internal sealed class Healer : RepairPart
     private IRepair? _repair;
     private LogIndex _checkpointAt;
 
-    internal Healer(Replica replica, NodeLoop node)
-        : base(replica, node) => _puller = new SnapshotPuller(replica, node, Questions = new PeerQuestions(replica, node));
+    internal Repairer(Replica replica, NodeLoop node)
+        : base(replica, node) => _puller = new SnapshotPuller(replica, node, Questions = new RepairClient(replica, node));
 
-    internal PeerQuestions Questions { get; }
+    internal RepairClient Questions { get; }
 
     /// <summary>Whether <see cref="Tick"/> has work.</summary>
     internal bool IsActive { get; private set; }

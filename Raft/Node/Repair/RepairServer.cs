@@ -3,7 +3,7 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Gives damaged members copies of key ranges and chunks of snapshots. Both are committed state, so any role may.</summary>
-internal sealed class CopyServer(Replica replica, NodeLoop node) : RepairPart(replica, node)
+internal sealed class RepairServer(Replica replica, NodeLoop node) : RepairPart(replica, node)
 {
     private readonly Dictionary<MemberId, InboundRequest> _open = [];
     private readonly Dictionary<MemberId, (SnapshotFile File, SnapshotMetadata Snapshot, long LastTick)> _lent = [];
@@ -14,7 +14,7 @@ internal sealed class CopyServer(Replica replica, NodeLoop node) : RepairPart(re
     internal void Serve(InboundRequest request)
     {
         RaftMessage question = request.Message;
-        bool mayAnswer = Disk is not null && !Replica.Healer.HasNoState && !_open.ContainsKey(question.From);
+        bool mayAnswer = Disk is not null && !Replica.Repairer.HasNoState && !_open.ContainsKey(question.From);
         if (!mayAnswer || (question.Data.IsEmpty ? PrepareChunk(question) : PrepareRange(question)) is not { } read)
         {
             request.Abandon($"The replica of {Group} on {Node.Options.Node} has no such copy now.");

@@ -1,7 +1,7 @@
 namespace Quorleans.Raft.Node;
 
 /// <summary>Sends one <see cref="MessageKind.Repair"/> at a time to some members, and collects their answers.</summary>
-internal sealed class PeerQuestions(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class RepairClient(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
 {
     private readonly List<MemberId> _awaited = [];
     private List<RaftMessage> _answers = [];
