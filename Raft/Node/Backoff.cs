@@ -10,16 +10,14 @@ internal struct Backoff
     /// <summary>The node's tick before which no attempt begins.</summary>
     internal long NextTick { get; set; }
 
-    internal static long TickAfter(NodeLoop node, int ms) => node.Ticks + (ms / node.Options.Raft.TickMilliseconds);
-
-    internal void Fail(NodeLoop node)
+    internal void Fail(TurnClock clock)
     {
         _pauseMs = Math.Clamp(2 * _pauseMs, FirstMs, LastMs);
-        NextTick = TickAfter(node, _pauseMs);
+        NextTick = clock.TickAfter(_pauseMs);
     }
 
     /// <summary>Cuts the current pause to the shortest one.</summary>
-    internal void Shorten(NodeLoop node) => NextTick = Math.Min(NextTick, TickAfter(node, FirstMs));
+    internal void Shorten(TurnClock clock) => NextTick = Math.Min(NextTick, clock.TickAfter(FirstMs));
 
     /// <summary>Forgets the failures, but keeps <see cref="NextTick"/>.</summary>
     internal void Reset() => _pauseMs = 0;

@@ -6,7 +6,7 @@ internal abstract class InboundRequest(ReplicaPort port, RaftMessage message) : 
     internal RaftMessage Message { get; } = message;
 
     /// <summary>The bytes of entries, or of a snapshot's chunk, in the request.</summary>
-    internal int Bytes { get; } = Replica.SizeOf(message.Entries) + message.Data.Length;
+    internal int Bytes { get; } = LogEntries.SizeOf(message.Entries) + message.Data.Length;
 
     /// <summary>The key under which the request waits in <see cref="InboundRequests"/>.</summary>
     internal long Context { get; set; }

@@ -7,6 +7,8 @@ internal sealed partial class NodeLoop
 {
     internal DiskHealth DiskHealth { get; }
 
+    internal DiskWatchdog Watchdog { get; }
+
     private string OlderCopy => $"Node {Options.Node} runs on an older copy of its data, as after a rollback of its disk or a lost sync";
 
     /// <summary>
@@ -20,15 +22,13 @@ internal sealed partial class NodeLoop
         LogOlderCopy(_logger, finding);
         foreach (Replica replica in _replicas)
         {
-            if (replica.Failure is not null || replica.IsIndispensable) continue;
+            if (replica.Failure is not null || replica.Health.IsIndispensable) continue;
             replica.StopAsOutdated(finding);
 
             // The other members forget the evidence when they restart.
             _ = Note(EntryOf(replica.Group, replica.Self, removed: false) with { OutdatedIn = Options.ClusterId });
         }
     }
-
-    internal void ReportHandover(GroupId group, string successor) => LogHandover(_logger, Options.Node, group, successor);
 
     /// <summary>Lets a replica that was loaded from the disk ask whether it is an older copy, unless that is known.</summary>
     private void Vet(Replica replica)
@@ -45,9 +45,6 @@ internal sealed partial class NodeLoop
 
     [LoggerMessage(9520, LogLevel.Warning, "The disk of node {Node} is slow or hangs: operations take {Milliseconds} ms or more.")]
     private static partial void LogSlowDisk(ILogger logger, string node, int milliseconds);
-
-    [LoggerMessage(9521, LogLevel.Information, "Node {Node} transfers the leadership of {Group} to {Successor}, whose disk is faster.")]
-    private static partial void LogHandover(ILogger logger, string node, GroupId group, string successor);
 
     [LoggerMessage(9522, LogLevel.Error,
         "{Finding} Its replicas have no vote until they are rebuilt, except in groups of one or two voters.")]

@@ -112,7 +112,7 @@ internal sealed partial class NodeLoop
         Replica replica = new(this, new RaftCore(Options.Raft, id, self, restore, Options.NextSeed()), log, machine, snapshotFile, snapshotBytes, _admission);
         if (!_ports.TryAdd(id.Name, replica)) throw new InvalidOperationException($"Group {id.Name} has a replica here already.");
         SetReplicas([.. _replicas, replica]);
-        replica.Budget.Measure();
+        replica.MemoryMeter.Measure();
     }
 
     /// <summary>
@@ -252,7 +252,7 @@ internal sealed partial class NodeLoop
     {
         Replica replica = Open(port);
         Log.RemoveGroup(replica.LogGroup);
-        replica.Budget.ReleaseMemory();
+        replica.MemoryMeter.Release();
         _retired.Add((Log.PendingSequence, replica));
         SetReplicas([.. _replicas.Where(other => other != replica)]);
         return _ports.TryRemove(replica.Group.Name, out _);
@@ -267,7 +267,7 @@ internal sealed partial class NodeLoop
         }
 
         for (int i = _retired.Count - 1; i >= 0; i--)
-            if (_retired[i].Batch <= Log.DurableSequence && _retired[i].Replica.Snapshots.TryDeleteFiles()) _retired.RemoveAt(i);
+            if (_retired[i].Batch <= Log.DurableSequence && _retired[i].Replica.TryDeleteFiles()) _retired.RemoveAt(i);
     }
 
     [LoggerMessage(5, LogLevel.Information, "{Node}, member {Member}, was removed from {Group}; its data is deleted.")]

@@ -11,9 +11,6 @@ internal sealed partial class NodeLoop
 
     internal NodeMemory Memory { get; }
 
-    /// <summary>The memory that each replica's log may use in any case.</summary>
-    internal long LogShare => Memory.LeastLogBytes / Math.Max(1, _replicas.Length);
-
     private void WatchMemory()
     {
         if (!Memory.HasBudget) return;
@@ -31,8 +28,8 @@ internal sealed partial class NodeLoop
         Replica? longest = null;
         foreach (Replica replica in _replicas)
         {
-            replica.Budget.TrimLog(LogShare / 4);
-            if (replica.Budget.AppliedLogBytes > (longest?.Budget.AppliedLogBytes ?? LogShare / 2)) longest = replica;
+            replica.MemoryMeter.TrimLog(Memory.LogShare / 4);
+            if (replica.MemoryMeter.AppliedLogBytes > (longest?.MemoryMeter.AppliedLogBytes ?? Memory.LogShare / 2)) longest = replica;
         }
 
         if (Memory.WantsShorterLogs && longest is not null && longest.Snapshots.Request()) MarkDirty(longest);

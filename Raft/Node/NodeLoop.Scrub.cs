@@ -12,16 +12,6 @@ internal sealed partial class NodeLoop
     private bool _isScrubBusy;
     private int _nextScrubbed;
 
-    internal void ReportDamage(GroupId group, string damage) => LogDamage(_logger, group, Options.Node, damage);
-
-    internal void ReportBlocked(GroupId group, LogIndex index, string damage) => LogBlocked(_logger, group, Options.Node, index, damage);
-
-    internal void ReportRepair(GroupId group, int shard, long ms) => LogRepaired(_logger, shard, group, Options.Node, ms);
-
-    internal void ReportLoss(GroupId group, string damage) => LogLost(_logger, group, damage);
-
-    internal void ReportAcceptedLoss(GroupId group, int shard) => LogLossAccepted(_logger, shard, group);
-
     private void Scrub()
     {
         if (_isScrubBusy) return;
@@ -50,7 +40,7 @@ internal sealed partial class NodeLoop
 
     private void BeginScrub(Replica replica)
     {
-        if (replica.Maintenance.BeginScrub() is { } work) _scrub = (replica, work);
+        if (replica.Scrubs.BeginIfDue() is { } work) _scrub = (replica, work);
     }
 
     private void EndScrub()
@@ -59,23 +49,8 @@ internal sealed partial class NodeLoop
         _scrub = null;
     }
 
-    [LoggerMessage(385, LogLevel.Error, "The files of {Group} on {Node} are damaged. Operations on other keys continue. {Damage}")]
-    private static partial void LogDamage(ILogger logger, GroupId group, string node, string damage);
-
     [LoggerMessage(386, LogLevel.Warning, "The scrub of a shard of {Group} on {Node} failed. Its next round reads the shard again.")]
     private static partial void LogScrubFailed(ILogger logger, GroupId group, string node, Exception reason);
-
-    [LoggerMessage(387, LogLevel.Error, "Entry {Index} of {Group} needs a damaged block on {Node}. {Damage}")]
-    private static partial void LogBlocked(ILogger logger, GroupId group, string node, LogIndex index, string damage);
-
-    [LoggerMessage(388, LogLevel.Warning, "Shard {Shard} of {Group} on {Node} was repaired in {Milliseconds} ms. Check the node's disk.")]
-    private static partial void LogRepaired(ILogger logger, int shard, GroupId group, string node, long milliseconds);
-
-    [LoggerMessage(389, LogLevel.Critical, "Keys of {Group} are lost. {Damage}")]
-    private static partial void LogLost(ILogger logger, GroupId group, string damage);
-
-    [LoggerMessage(384, LogLevel.Warning, "The lost keys of shard {Shard} of {Group} were dropped, as an operator has asked.")]
-    private static partial void LogLossAccepted(ILogger logger, int shard, GroupId group);
 
     private sealed class ScrubStepped(NodeLoop loop, Replica owner, bool isDone, Exception? failure) : ReplicaEvent(owner)
     {

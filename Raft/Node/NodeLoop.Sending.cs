@@ -53,7 +53,7 @@ internal sealed partial class NodeLoop
         int first = 0, bytes = 0;
         for (int i = 0; i < requests.Count; i++)
         {
-            int size = Replica.SizeOf(requests[i].Message.Entries);
+            int size = LogEntries.SizeOf(requests[i].Message.Entries);
             if (i > first && (bytes + size > MaximumBundleBytes || i - first == RaftNode.MaximumBatchFrames))
             {
                 SendPart(first, i);

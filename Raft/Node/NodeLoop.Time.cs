@@ -1,5 +1,3 @@
-using Quorleans.Raft.Storage;
-
 namespace Quorleans.Raft.Node;
 
 // Time: counts the ticks, passes them to the replicas, and lets the loop sleep until a tick has work. Most replicas are idle, and reading their memory would take most of the time. So
@@ -7,40 +5,34 @@ namespace Quorleans.Raft.Node;
 internal sealed partial class NodeLoop
 {
     private const int MaximumIdleTicks = 100;
-    internal const int ElectionsWithoutSpace = 8;
     private const int LookTicks = 100;
     private readonly List<InboundBundle> _open = [];
-    private int _stalledTicks;
     private int _fullTicks;
-    private long _watchedSequence;
     private long _sequenceAtTick;
-    private LoopClock? _clock;
+    private LoopClock? _loopClock;
     private int _plannedTicks = 1;
     private long[] _due = []; // for each replica the tick at which it has work
     private long _nextLook;
-    private long _votesInTimeAt;
 
-    /// <summary>The number of ticks since the start.</summary>
-    internal long Ticks { get; private set; }
+    internal TurnClock Clock { get; }
 
-    /// <summary>Whether the log's recent batches were quick enough for a vote to be stored within an election timeout.</summary>
-    internal bool VotesInTime => Ticks >= _votesInTimeAt;
+    internal long Ticks => Clock.Ticks;
 
     /// <summary>Starts the scheduler's clock, if it has one.</summary>
     /// <returns>False if the caller must provide the ticks by <see cref="NodeInbox.Tick"/>.</returns>
     internal bool TryStartClock()
     {
-        _clock = (_scheduler as IClockScheduler)?.StartClock(Options, _inbox.Schedule);
-        return _clock is not null;
+        _loopClock = (_scheduler as IClockScheduler)?.StartClock(Options, _inbox.Schedule);
+        return _loopClock is not null;
     }
 
     /// <summary>Lets the loop's thread sleep until a replica or the log has work.</summary>
     private void PlanNextTick()
     {
-        if (_clock is null) return;
+        if (_loopClock is null) return;
         if (_isAbandoned)
         {
-            _clock.Sleep(MaximumIdleTicks);
+            _loopClock.Sleep(MaximumIdleTicks);
             return;
         }
 
@@ -48,10 +40,10 @@ internal sealed partial class NodeLoop
         int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
         _plannedTicks = idle;
-        _clock.Sleep(idle);
+        _loopClock.Sleep(idle);
     }
 
-    private int TakeTicks() => _clock is null ? _inbox.TakeTicks() : _clock.TakeTicks(Options.Time.GetTimestamp());
+    private int TakeTicks() => _loopClock is null ? _inbox.TakeTicks() : _loopClock.TakeTicks(Options.Time.GetTimestamp());
 
     /// <summary>
     /// Counts the ticks since the last turn. The loop may have slept until a message arrived, and the effect of a message depends on the election timer. So a replica's
@@ -63,23 +55,23 @@ internal sealed partial class NodeLoop
         // must be due afterwards. The check of its quorum must not be due, because the answers to the last heartbeat may be among these messages.
         (int election, int heartbeat) = (Options.Raft.ElectionTicks, Options.Raft.HeartbeatTicks);
         int ticks = Math.Min(TakeTicks(), Math.Max(_plannedTicks, Math.Min(_plannedTicks + heartbeat, election - heartbeat)));
-        Ticks += ticks;
+        Clock.Advance(ticks);
         return ticks;
     }
 
     private void Tick(int ticks)
     {
-        bool stalled = IsDiskStalled(ticks);
+        bool stalled = Watchdog.Look(ticks, Log.DurableSequence, waits: Log.IsInFlight || Log.HasPending);
         WatchDisk(ticks);
         // From time to time, and while the disk has a problem, all replicas are due.
         bool looks = Ticks >= _nextLook, all = stalled || IsShortOfSpace || looks;
         if (looks) _nextLook = Ticks + LookTicks;
-        if (all) LookForMerges();
+        if (all) Jobs.LooksForMerges = true;
         if (all || HasLittleSpace) Log.KeptFree = LargestReserve();
         if (looks) Scrub();
-        _fullTicks = Log.State == LogState.Full ? _fullTicks + ticks : 0;
+        _fullTicks = IsLogFull ? _fullTicks + ticks : 0;
         // Each deletion causes a snapshot, which may fail or free no space. While clients delete, MakesSpace alone would delay the transfer forever.
-        bool full = Log.State == LogState.Full && (!MakesSpace || _fullTicks > ElectionsWithoutSpace * Options.Raft.ElectionTicks);
+        bool full = IsLogFull && (!MakesSpace || _fullTicks > DiskQuota.ElectionsWithoutSpace * Options.Raft.ElectionTicks);
         CleanRetired();
         bool heartbeats = false;
         for (int i = 0; i < _due.Length; i++)
@@ -112,15 +104,6 @@ internal sealed partial class NodeLoop
         else Plan(replica);
     }
 
-    internal bool HasLittleSpace => Log.AvailableBytes < (4 * Log.KeptFree) + (16L * Options.LogSegmentBytes);
-
-    private long LargestReserve()
-    {
-        long bytes = 0;
-        foreach (Replica replica in _replicas) bytes = Math.Max(bytes, replica.Snapshots.ReservedBytes);
-        return bytes;
-    }
-
     /// <summary>Notes when a replica has work next. Called after each change of the replica.</summary>
     private void Plan(Replica replica)
     {
@@ -131,27 +114,13 @@ internal sealed partial class NodeLoop
     private void SetReplicas(Replica[] replicas)
     {
         _replicas = replicas;
+        Memory.Replicas = replicas.Length;
         _due = new long[replicas.Length]; // all are due
         for (int i = 0; i < replicas.Length; i++) replicas[i].Place = i;
     }
 
     /// <summary>Closes a bundle of heartbeats after a heartbeat interval, even if some groups have not answered.</summary>
     internal void CloseLater(InboundBundle bundle) => _open.Add(bundle);
-
-    /// <summary>
-    /// Detects a hung disk: returns true if no batch became durable for one election timeout. It counts ticks instead of reading a clock, because a
-    /// pause of the process is not a fault of the disk.
-    /// </summary>
-    private bool IsDiskStalled(int ticks)
-    {
-        long durable = Log.DurableSequence;
-        bool waits = Log.IsInFlight || Log.HasPending;
-        _stalledTicks = waits && durable == _watchedSequence ? _stalledTicks + ticks : 0;
-        _watchedSequence = durable;
-        // A vote waits for the batch in flight, and then for its own.
-        if (2 * _stalledTicks >= Options.Raft.ElectionTicks) _votesInTimeAt = Ticks + (4 * Options.Raft.ElectionTicks);
-        return _stalledTicks >= Options.Raft.ElectionTicks;
-    }
 
     /// <summary>Seals the last batch if none has followed it since the last tick. Usually the next batch makes this write unnecessary.</summary>
     private void SealIfIdle()

@@ -10,16 +10,15 @@ namespace Quorleans.Raft.Node;
 /// Other threads reach the loop through <see cref="NodeInbox"/>.
 /// </summary>
 /// <remarks>
-/// A turn ends after <see cref="TurnLimit"/> even if entries or reads are left, and the next turn continues with them. Clients therefore cannot delay
-/// heartbeats, votes or the log's next batch. Scans (<see cref="IStateMachine.Detach"/>) and work with snapshot files run on other threads.
+/// A turn ends after <see cref="TurnClock.TurnLimit"/> even if entries or reads are left, and the next turn continues with them. Clients
+/// therefore cannot delay heartbeats, votes or the log's next batch. Scans (<see cref="IStateMachine.Detach"/>) and work with snapshot
+/// files run on other threads.
 /// </remarks>
 internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
 {
     private const int MaximumEventsPerTurn = 4096;
     private const int MaximumBriefTurns = 3;
-    private const int MaximumSnapshotsAtOnce = 2;
     private const string Remedy = "Repair the disk, then start the node again.";
-    private static readonly TimeSpan TurnLimit = TimeSpan.FromMilliseconds(2);
 
     private readonly NodeInbox _inbox;
     private readonly ConcurrentDictionary<string, ReplicaPort> _ports;
@@ -36,9 +35,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     private readonly List<Replica> _unfinished = [];
     private readonly Queue<(long Batch, TaskCompletionSource Waiter)> _durableWaiters = new();
     private Replica[] _replicas = []; // in the order of their creation, because a turn must not depend on hash codes
-    private long _turnStarted;
     private int _claimedBytes;
-    private bool _snapshotHasEverFailed; // spares each write a look at all replicas
     private bool _isAbandoned;
 
     internal NodeLoop(
@@ -50,6 +47,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         (_scheduler, _logger, _machines, Log, _ledger) = (scheduler, logger, machines, log, ledger);
         Snapshots = new SnapshotStore(disk);
         DiskHealth = new DiskHealth(disk, options.Raft.TickMilliseconds);
+        Clock = new TurnClock(options.Raft, options.Time);
+        Watchdog = new DiskWatchdog(Clock);
         Memory = new NodeMemory(options);
         if (options.MaxGather > TimeSpan.Zero) _gatherTimer = options.Time.CreateTimer(OnGathered, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         log.Completed = _ => OnLogCompleted();
@@ -61,13 +60,12 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
 
     internal SnapshotStore Snapshots { get; }
 
+    internal NodeJobs Jobs { get; } = new();
+
+    internal ILogger Logger => _logger;
+
     /// <summary>Called when a replica's role, term or leader has changed.</summary>
     internal Action<ReplicaState>? RoleChanged { get; set; }
-
-    /// <summary>The number of snapshots that are being written.</summary>
-    internal int SnapshotsUnderWay { get; set; }
-
-    internal bool MayBeginSnapshot => SnapshotsUnderWay < MaximumSnapshotsAtOnce;
 
     /// <summary>Completes when the last turn has ended and every caller was answered.</summary>
     internal Task Ended => _ended.Task;
@@ -75,31 +73,14 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// <summary>Completes with the reason when the log or the disk has failed; never when the node is stopped.</summary>
     internal Task<string> Failed => _failed.Task;
 
-    internal string DiskFullMessage => Log.Obstacle is { } obstacle
-        ? $"Node {Options.Node} cannot create another file for its log, and tries again every second: {obstacle.Message}"
-        : $"Node {Options.Node} has no space left for its log in {Log.Path}: {Log.AvailableBytes >> 10:N0} KiB are free, and the next snapshot may need {Log.KeptFree >> 10:N0} KiB. Delete keys, or free some space on its disk.";
-
-    /// <summary>Whether a snapshot, or a deletion of files, may soon free space on a full disk. Clients should then retry their writes.</summary>
-    internal bool MakesSpace
-    {
-        get
-        {
-            if (Log.IsMakingSpace || Volatile.Read(ref _deletionsUnderWay) > 0) return true;
-            foreach (Replica replica in _replicas)
-                if (replica.Snapshots.MakesSpace) return true;
-            return false;
-        }
-    }
-
     /// <summary>
     /// Whether a snapshot did not fit on the disk, and the next one may. Clients' writes wait for it, even if the log has room: they would make the state
     /// larger again and take the last space, and no snapshot would ever fit.
     /// </summary>
     internal bool AwaitsSmallerSnapshot =>
-        _snapshotHasEverFailed && Array.Exists(_replicas, static replica => replica.Snapshots.RetriesSnapshot);
+        Jobs.SnapshotHasFailed && Array.Exists(_replicas, static replica => replica.Snapshots.RetriesSnapshot);
 
-    /// <summary>Whether this turn has used up its time. Each turn does at least one piece of work.</summary>
-    internal bool IsTurnOver => Options.Time.GetElapsedTime(_turnStarted) >= TurnLimit;
+    internal bool IsTurnOver => Clock.IsTurnOver;
 
     /// <summary>The part of a replica that only the loop may use. Nothing else converts a port: so only turns reach a replica.</summary>
     private static Replica Open(ReplicaPort port) => (Replica)port;
@@ -143,7 +124,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         long started = Options.Time.GetTimestamp();
         int turns = 0;
         do TurnOrStop();
-        while (HasWork && ++turns < MaximumBriefTurns && Options.Time.GetElapsedTime(started) < TurnLimit && !(isLogThread && Log.IsInFlight));
+        while (HasWork && ++turns < MaximumBriefTurns && Options.Time.GetElapsedTime(started) < TurnClock.TurnLimit
+            && !(isLogThread && Log.IsInFlight));
         if (HasWork)
         {
             _inbox.HandOver();
@@ -181,11 +163,11 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
             return;
         }
 
-        _turnStarted = Options.Time.GetTimestamp();
+        Clock.BeginTurn();
         _claimedBytes = 0;
         if (_inbox.TakeLogCompleted())
         {
-            _durableAt = _turnStarted;
+            _durableAt = Clock.TurnStarted;
             OnDurable();
             if (_inbox.StopReason is { } failed)
             {
@@ -357,9 +339,6 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         };
     }
 
-    /// <summary>Deletes a snapshot on another thread. May be called on any thread.</summary>
-    internal void DeleteSnapshot(string file) => DeleteAside(() => Snapshots.Delete(file));
-
     /// <summary>Deletes a snapshot's file on another thread, because deleting a file of gigabytes takes long. May be called on any thread.</summary>
     internal void DeleteAside(Action delete)
     {
@@ -433,23 +412,14 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// <summary>Closes the files. Called after the last turn and the last work on other threads.</summary>
     public void Dispose()
     {
-        foreach (Replica replica in _replicas) replica.Snapshots.CloseFiles();
-        foreach ((_, Replica replica) in _retired) replica.Snapshots.CloseFiles();
+        foreach (Replica replica in _replicas) replica.CloseFiles();
+        foreach ((_, Replica replica) in _retired) replica.CloseFiles();
         Log.Dispose();
         _stopping.Dispose();
     }
 
-    internal void ReportSnapshotFailure(GroupId group, Exception reason)
-    {
-        _snapshotHasEverFailed = true;
-        LogSnapshotFailed(_logger, group, Options.Node, reason);
-    }
-
     [LoggerMessage(1, LogLevel.Critical, "Replica {Group} on {Node} stopped for good: {State}")]
     private static partial void LogReplicaFailed(ILogger logger, GroupId group, string node, Exception reason, ReplicaState state);
-
-    [LoggerMessage(2, LogLevel.Warning, "A snapshot of {Group} on {Node} failed and will be tried again.")]
-    private static partial void LogSnapshotFailed(ILogger logger, GroupId group, string node, Exception reason);
 
     [LoggerMessage(3, LogLevel.Critical, "Node {Node} stopped for good.")]
     private static partial void LogNodeFailed(ILogger logger, string node, Exception reason);

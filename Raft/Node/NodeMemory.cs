@@ -15,7 +15,6 @@ namespace Quorleans.Raft.Node;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class NodeMemory
 {
-    private readonly string _node;
     private long _data, _logs, _pinned, _claimed, _refused;
 
     // The data that the node found at its start, or less after deletions. It may exceed the limit, and must not use up the reserve.
@@ -23,7 +22,7 @@ public sealed partial class NodeMemory
 
     internal NodeMemory(RaftNodeOptions options)
     {
-        (_node, BudgetBytes, HeapBytes) = (options.Node, options.MemoryBudgetBytes, options.HeapBytes);
+        (Node, BudgetBytes, HeapBytes) = (options.Node, options.MemoryBudgetBytes, options.HeapBytes);
         _fixedCacheLimit = options.CacheBytes;
         UsableHeapBytes = HeapBytes - RuntimeBytes(HeapBytes);
     }
@@ -46,6 +45,15 @@ public sealed partial class NodeMemory
 
     /// <summary>The number of batches that were refused since the start, because this node's memory or a follower's was full.</summary>
     public long Refused => Volatile.Read(ref _refused);
+
+    /// <summary>The node's name, for messages.</summary>
+    internal string Node { get; }
+
+    /// <summary>The number of replicas that share the budget. Only the node's loop uses it.</summary>
+    internal int Replicas { get; set; }
+
+    /// <summary>The memory that each replica's log may use in any case.</summary>
+    internal long LogShare => LeastLogBytes / Math.Max(1, Replicas);
 
     internal bool HasBudget => BudgetBytes != long.MaxValue;
 
@@ -97,7 +105,7 @@ public sealed partial class NodeMemory
 
     /// <summary>The use of the budget, for messages.</summary>
     internal string Describe() =>
-        $"node {_node} holds {Mebibytes(DataBytes)} of data, "
+        $"node {Node} holds {Mebibytes(DataBytes)} of data, "
         + $"and its memory budget of {Mebibytes(BudgetBytes)} allows {Mebibytes(DataLimitBytes)}";
 
     /// <summary>The part of a heap that the runtime and the garbage collector need.</summary>

@@ -261,7 +261,7 @@ public sealed partial class RaftNode
         ArgumentNullException.ThrowIfNull(look);
         if (StopReason is { } stopped) return Task.FromException<T>(new RaftRefusedException(stopped));
         return _ports.TryGetValue(group, out ReplicaPort? port)
-            ? _inbox.CallAsync(port, replica => replica.Repairer.HasNoState
+            ? _inbox.CallAsync(port, replica => replica.Health.HasNoState
                 ? throw new RaftRefusedException(replica.Damage!)
                 : look(replica.Machine, replica.Core.Role == RaftRole.Leader, replica.Core.Now))
             : Task.FromException<T>(new RaftRefusedException($"Node {Options.Node} has no replica of {group}."));
@@ -294,10 +294,10 @@ public sealed partial class RaftNode
         });
     }
 
-    /// <inheritdoc cref="Repairer.AcceptLoss"/>
+    /// <inheritdoc cref="Replica.AcceptLoss"/>
     internal Task<(string? Refusal, LostRange[]? Dropped)> AcceptLossAsync(string group) =>
         _ports.TryGetValue(group, out ReplicaPort? port)
-            ? _inbox.CallAsync(port, static replica => replica.Repairer.AcceptLoss())
+            ? _inbox.CallAsync(port, static replica => replica.AcceptLoss())
             : Task.FromResult<(string?, LostRange[]?)>(($"Node {Options.Node} has no replica of {group}.", null));
 
     /// <summary>Whether the log has no space for even the smallest write.</summary>

@@ -1,53 +1,54 @@
-using System.Collections.Immutable;
-
 namespace Quorleans.Raft.Node;
 
-// This part handles the effects of damaged files on clients and on the group. The Repairer repairs them.
+// The effects of damaged files on clients and on the group. The Repairer repairs them.
 internal sealed partial class Replica
 {
+    private const string BlockedNote = " Until then the replica cannot apply its log, and only votes.";
+
     /// <summary>The first damage that is not repaired yet, and the way out; null if there is none.</summary>
     internal string? Damage => Repairer.Damage is { } damage ? damage + (IsBlocked ? BlockedNote : "") : null;
 
-    internal bool IsIndispensable => (Core.Membership.Voters.Length < 3 && Core.Membership.IsVoter(Core.Self)) || IsOneOfTwoVoters;
+    internal bool IsBlocked => Health.IsBlocked;
 
-    /// <summary>Whether this is one of two voters. A change of the members needs its vote until the change is committed.</summary>
-    private bool IsOneOfTwoVoters => IsOneOfTwo(Core.Membership) || IsOneOfTwo(Core.CommittedMembership);
+    /// <summary>Whether the leader must stop all writes if it needs this vote. A change of the members would wait behind them.</summary>
+    private bool IsBlockedAndFull => IsBlocked && BlockedFill > 1;
 
-    internal string DamageRemedy => Core.Membership.Voters.Length == 1
-        ? $"This is the only replica of {Group.Name}, so nothing can rebuild it. Restore a backup into a new cluster "
-            + "(\"Damaged files\" in docs/operations.md)."
-        : $"Run remove-replica {Group.Name} {_node.Options.Node}, then add-replica {Group.Name} {_node.Options.Node}.";
+    /// <summary>Whether the group has gone on nevertheless. The replica then takes no more entries.</summary>
+    private bool IsBlockedAndOverrun => IsBlocked && BlockedFill > 1.5 && !Health.IsOneOfTwoVoters;
 
-    void IDiskHost.OnDamaged(Exception reason) => _node.Post(new DiskDamaged(this, reason));
+    private double BlockedFill =>
+        (double)MemoryMeter.PendingLogBytes / Math.Min(_node.Options.Raft.MaxPendingBytes / 2, _node.Memory.LogShare);
 
-    private bool IsOneOfTwo(Membership membership) => IsOneOfTwo(membership.Voters) || IsOneOfTwo(membership.Outgoing);
+    private string WhyBlocked =>
+        $"Replica {Group} on {_node.Options.Node} {(Health.AcceptsLoss ? "is dropping its lost keys." : $"is damaged: {Damage}")}";
 
-    private bool IsOneOfTwo(ImmutableArray<Member> voters) =>
-        !voters.IsDefault && voters is [var first, var second] && (first.Id == Core.Self || second.Id == Core.Self);
-
-    /// <summary>Whether a read has failed because of damage, which it has reported before.</summary>
-    internal bool IsKnownDamage(Exception? failure) => failure is not null && _disk!.Repairs.IsDamage(failure);
-
-    /// <summary>Proposes a write whose keys were fetched, or refuses it if that has failed.</summary>
-    internal void ProposeAfter(Proposal proposal, Exception? failure)
+    /// <summary>Begins to drop the keys that cannot be read; see <see cref="Repairer.AcceptLoss"/>.</summary>
+    internal (string? Refusal, LostRange[]? Dropped) AcceptLoss()
     {
-        if (failure is null) proposal.Run(this);
-        else proposal.SetResult(FailedRead(failure, proposal.IsUrgent));
+        if (Health.AcceptsLoss) return default;
+        (string?, LostRange[]?) answer = Repairer.AcceptLoss(_node.IsShortOfSpace);
+        if (Health.AcceptsLoss) AbandonClients(WhyBlocked);
+        return answer;
+    }
+
+    private void Block(LogIndex index)
+    {
+        Health.Block(index);
+        _logger.Blocked(index, Damage!);
+        AbandonClients(WhyBlocked);
+    }
+
+    /// <summary>Answers a request that a blocked replica cannot serve.</summary>
+    private bool TryRefuseAsBlocked(ReplicaEvent request)
+    {
+        if (!IsBlocked && !Health.AcceptsLoss) return false;
+        request.Abandon(WhyBlocked);
+        return true;
     }
 
     /// <summary>The answer to a batch whose keys cannot be read. Clients try again, unless a key is lost. Thread-safe.</summary>
-    internal Outcome FailedRead(Exception reason, bool isUrgent) =>
+    private Outcome FailedRead(Exception reason, bool isUrgent) =>
         !isUrgent && _disk?.Repairs.LossOf(reason) is { } loss
             ? new(OutcomeStatus.Invalid, default, null, default, LossRefusal.Prefix + loss)
             : new(OutcomeStatus.Unavailable, default, null, default, $"The read failed: {reason.Message}");
-
-    /// <summary>A block cannot be read.</summary>
-    private sealed class DiskDamaged(Replica owner, Exception damage) : ReplicaEvent(owner)
-    {
-        internal override void Run(Replica replica) => replica.Repairer.OnDamaged(damage);
-
-        internal override void Abandon(string reason)
-        {
-        }
-    }
 }

@@ -1,49 +1,68 @@
 namespace Quorleans.Raft.Node;
 
-// A state machine with files (IDiskState): its use of the disk and of the cache.
-internal sealed partial class Replica : IDiskHost
+// A state machine with files (IDiskState): continues the entries, writes and reads that have waited for their keys.
+internal sealed partial class Replica
 {
-    private readonly IDiskState? _disk;
-    private DiskUse _diskUse;
-    private LogIndex _diskMeasuredAt;
-    private bool _isDiskChanged = true;
-    private bool _cannotEvict; // until the state changes
+    internal ref readonly DiskUse DiskUse => ref DiskMeter.Use;
 
-    /// <summary>The use of memory and files at the end of the replica's last turn; all zero for a state machine without files.</summary>
-    internal ref readonly DiskUse DiskUse => ref _diskUse;
-
-    /// <summary>The memory that evictions may free. A failed replica gives up its cache, too.</summary>
-    internal long EvictableBytes => _cannotEvict ? 0 : _diskUse.CacheBytes - _diskUse.UnwrittenBytes;
-
-    internal bool UsesFiles => _disk is { IsActive: true };
-
-    void IDiskHost.DeleteAside(Action delete) => _node.DeleteAside(delete);
-
-    /// <summary>Drops items from the cache.</summary>
-    internal void Evict(long bytes)
+    /// <summary>Handles a fetch whose last part was read.</summary>
+    internal void OnFetched(PendingFetch fetch)
     {
-        // It stays set after an exception.
-        _cannotEvict = true;
-        if (!_disk!.Evict(bytes)) return;
-        _isDiskChanged = true;
-        MeasureDisk();
+        bool isDamage = fetch.Failure is { } failure && _disk!.Repairs.IsDamage(failure);
+        if (isDamage && Prefetcher.IsDue(fetch))
+        {
+            fetch.Discard();
+
+            // The files may have been repaired during the read.
+            if (_disk!.Repairs.IsCurrent(fetch.Failure!)) Block(fetch.Index);
+            return;
+        }
+
+        if (!fetch.TryComplete(isDamage)) return;
+        Prefetcher.OnFetched(fetch);
+        while (_writePrefetcher.TryRelease(out Proposal? proposal, out Exception? unreadable))
+        {
+            ProposeAfter(proposal, unreadable);
+            _writePrefetcher.BeginWaiting();
+        }
+
+        if (fetch is not { Proposal: null, Query: null }) ContinueClient(fetch);
     }
 
-    /// <summary>Makes the next <see cref="MeasureDisk"/> measure, even if no entry was applied.</summary>
-    internal void NoteDiskChange() => _isDiskChanged = true;
-
-    internal void MeasureDisk()
+    private void ContinueClient(PendingFetch fetch)
     {
-        if (_disk is null || (!_isDiskChanged && _diskMeasuredAt == Core.Applied && _diskUse.IndexBytes == _disk.IndexBytes)) return;
-        (_isDiskChanged, _diskMeasuredAt, _cannotEvict) = (false, Core.Applied, false);
-        ReportDisk(_disk.Measure());
+        try
+        {
+            if (fetch.Proposal is { } proposal) ProposeAfter(proposal, fetch.Failure);
+            if (fetch.Query is not { } query || !_coldReads.TryRemove(query)) return;
+            if (fetch.Failure is { } failure) query.SetResult(FailedRead(failure, query.IsUrgent));
+            else Answer(query);
+        }
+        finally
+        {
+            fetch.Release();
+        }
+
+        while (_coldReads.TryTakeWaiting(out Query? next)) Answer(next);
     }
 
-    internal void ReportDisk(DiskUse now)
+    /// <summary>Proposes a write whose keys were fetched, or refuses it if that has failed.</summary>
+    private void ProposeAfter(Proposal proposal, Exception? failure)
     {
-        // A failed replica writes no checkpoint, so its changes must not make the node ask for one.
-        if (Failure is not null) now = now with { ChangedBytes = 0 };
-        _node.Memory.ChangeCache(_diskUse, now);
-        _diskUse = now;
+        if (failure is null) proposal.Run(this);
+        else proposal.SetResult(FailedRead(failure, proposal.IsUrgent));
     }
+
+    /// <summary>Checks the stored values that a write needs against the memory budget.</summary>
+    /// <returns>False if the write can be proposed now. Otherwise it was answered, or waits for the lengths of its values.</returns>
+    private bool TryWeigh(Proposal proposal)
+    {
+        if (TryRefuse(proposal, _memoryQuota.Weigh(proposal.Payload, out IFetch? fetch))) return true;
+        if (fetch is null) return false;
+        _io.Start(new PendingFetch(fetch) { Proposal = proposal });
+        return true;
+    }
+
+    /// <summary>Whether a command of the cluster adds data to the files, and so must wait for disk and memory like a client's.</summary>
+    private bool IsCopy(ReadOnlyMemory<byte> payload) => DiskMeter.UsesFiles && _disk!.IsCopy(payload);
 }

@@ -11,7 +11,15 @@ internal sealed partial class Replica
     private long _takenBefore;
     private long _refusedBefore;
 
-    internal void RefuseAsBusy(Submission submission, Admission admission, string reason)
+    private bool TryRefuse(Proposal proposal, WriteRefusal? refusal)
+    {
+        if (refusal is not var (status, reason)) return false;
+        if (status == OutcomeStatus.Busy) RefuseAsBusy(proposal, Writes, reason);
+        else proposal.SetResult(Answer(status, error: reason));
+        return true;
+    }
+
+    private void RefuseAsBusy(Submission submission, Admission admission, string reason)
     {
         admission.CountRefusal();
         submission.SetResult(Answer(OutcomeStatus.Busy, error: reason) with { RetryAfterMs = RetryAfterMs });

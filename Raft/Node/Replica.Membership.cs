@@ -11,7 +11,7 @@ internal sealed partial class Replica
 
     internal void Begin(PendingChange change)
     {
-        MembershipChangeResult result = Repairer.AcceptsLoss ? new(MembershipChangeStatus.NotReady, default, default, WhyBlocked)
+        MembershipChangeResult result = Health.AcceptsLoss ? new(MembershipChangeStatus.NotReady, default, default, WhyBlocked)
             : _node.TryClaimRoom(LogEntry.Overhead, isUrgent: true) ? Core.ProposeConfig(change.Change)
             : new MembershipChangeResult(MembershipChangeStatus.NotReady, default, default, _node.DiskFullMessage);
         if (result.Status != MembershipChangeStatus.Accepted)

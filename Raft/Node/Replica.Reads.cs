@@ -45,13 +45,13 @@ internal sealed partial class Replica
         }
     }
 
-    internal void Answer(Query query)
+    private void Answer(Query query)
     {
         Outcome outcome = Answer(OutcomeStatus.Ok);
         try
         {
             if (Machine.Detach(query.Payload) is { } read) RunDetached(query, outcome, read);
-            else if (!Fetcher.TryFetch(query)) query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
+            else if (!_coldReads.TryFetch(query)) query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
         }
         catch (Exception e)
         {
@@ -63,7 +63,7 @@ internal sealed partial class Replica
     private void RunDetached(Query query, Outcome outcome, Func<ReadOnlyMemory<byte>> read)
     {
         // The copy of a moving shard may read the disk although the current state does not.
-        if (_diskUse.IsPartial || (UsesFiles && query.IsUrgent)) _node.RunColdRead(() => Answer(query, outcome, read));
+        if (DiskUse.IsPartial || (DiskMeter.UsesFiles && query.IsUrgent)) _node.RunColdRead(() => Answer(query, outcome, read));
         else _node.RunRead(() => Answer(query, outcome, read));
     }
 

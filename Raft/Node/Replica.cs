@@ -18,21 +18,6 @@ internal sealed partial class Replica : ReplicaPort
     private LogIndex _applyTo;
     private bool _waitsToApply;
 
-    internal Replica(NodeLoop node, RaftCore core, LogGroup log, IStateMachine machine, string? snapshotFile, long snapshotBytes, Admission admission)
-        : base(node.Options, core.Group, core.Self, machine, admission)
-    {
-        (_node, Core, LogGroup, Machine, _applyTo) = (node, core, log, machine, core.Applied);
-        _elapsedTo = _tickedTo = node.Ticks;
-        _disk = machine.Disk;
-        (Budget, Fetcher, Maintenance) = (new(this, node), new(this, node), new(this, node));
-        (Snapshots, Sender, Installer) = (new(this, node, snapshotBytes), new(this, node), new(this, node));
-        (Prober, Repairer, Copies) = (new(this, node), new(this, node), new(this, node));
-        (Guard, Handover) = (new(this, node), new(this, node));
-        _disk?.Start(this);
-        if (core.Snapshot is { } snapshot && snapshotFile is not null)
-            Snapshots.AddRecovered(new SnapshotFile(snapshot.Index, snapshotFile, _disk?.RetainFiles()));
-    }
-
     internal RaftCore Core { get; }
 
     /// <summary>Its place in the loop's lists.</summary>
@@ -42,30 +27,8 @@ internal sealed partial class Replica : ReplicaPort
 
     internal IStateMachine Machine { get; }
 
-    internal MemoryQuota Budget { get; }
-
-    internal Prefetcher Fetcher { get; }
-
-    internal Compactor Maintenance { get; }
-
-    internal Snapshotter Snapshots { get; }
-
-    internal SnapshotSender Sender { get; }
-
-    internal SnapshotInstaller Installer { get; }
-
-    internal WritePrefetcher Prober { get; }
-
-    internal Repairer Repairer { get; }
-
-    internal RepairServer Copies { get; }
-
-    internal RollbackGuard Guard { get; }
-
-    internal SlowDiskHandover Handover { get; }
-
     /// <summary>The reason why the replica has stopped, or null.</summary>
-    internal string? Failure { get; private set; }
+    internal string? Failure => Health.Failure;
 
     /// <summary>Whether the replica is in the loop's list of replicas with work.</summary>
     internal bool IsDirty { get; set; }
@@ -88,7 +51,7 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
-        if (TryRefuseAsBlocked(proposal) || TryRefuseForBlockedFollower(proposal)) return;
+        if (TryRefuseAsBlocked(proposal) || TryRefuse(proposal, _shortages.CheckBlockedFollowers())) return;
         bool isUrgent = (proposal.IsUrgent && !IsCopy(proposal.Payload)) || Machine.FreesSpace(proposal.Payload);
         if (Snapshots.LogIsTooLong && !isUrgent)
         {
@@ -96,8 +59,8 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
-        if ((!isUrgent && TryRefuseForSpace(proposal)) || Budget.TryWeigh(proposal) || Prober.TryTake(proposal)) return;
-        if (!Budget.TryAdmit(proposal, isUrgent, out long claim)) return;
+        if ((!isUrgent && TryRefuse(proposal, _diskQuota.Admit())) || TryWeigh(proposal) || _writePrefetcher.TryTake(proposal)) return;
+        if (TryRefuse(proposal, _memoryQuota.Admit(proposal.Payload, isUrgent, proposal.IsUrgent, out long claim))) return;
         int size = proposal.Payload.Length + LogEntry.Overhead;
         if (!_node.TryClaimRoom(size, isUrgent))
         {
@@ -117,7 +80,7 @@ internal sealed partial class Replica : ReplicaPort
                 (proposal.Index, proposal.Term, proposal.TakenAt) = (result.Index, result.Term, _node.Ticks);
                 _proposals.Enqueue(proposal);
                 _taken++;
-                Budget.Claim(result.Index, claim);
+                MemoryMeter.Claim(result.Index, claim);
                 break;
             case ProposeStatus.Busy:
                 RefuseAsBusy(proposal, Writes, RaftNode.TooMuchPending);
@@ -136,7 +99,7 @@ internal sealed partial class Replica : ReplicaPort
         RaftMessage message = request.Message;
         if (message.Kind == MessageKind.Checkup)
         {
-            request.SetAnswer(Checkup(MessageKind.CheckupReply, message.From));
+            request.SetAnswer(_checkups.ReplyTo(message.From));
             OnCheckup(message);
             return;
         }
@@ -145,13 +108,13 @@ internal sealed partial class Replica : ReplicaPort
         if (message.Kind == MessageKind.TimeoutNow && TryRefuseAsBlocked(request)) return;
         if (message.Kind == MessageKind.Repair)
         {
-            Copies.Serve(request);
+            _repairServer.Serve(request);
             return;
         }
         // Without its entries the request is a heartbeat: this member continues to follow the leader, and acknowledges no new entries. The leader
         // sends the entries again after a pause (Progress.TookFewer).
         if (message.Entries.Length > 0 && IsBlockedAndOverrun) message = message.WithoutEntries();
-        if (message.Entries.Length > 0 && !Budget.HasMemoryFor(message)) message = message.WithoutEntries();
+        if (message.Entries.Length > 0 && !_memoryQuota.HasMemoryFor(message)) message = message.WithoutEntries();
         if (message.Entries.Length > 0 && (Snapshots.LogIsTooLong || !TryClaimRoom(message.Entries))) message = message.WithoutEntries();
         long context = ++_context;
         _requests.Add(context, request);
@@ -164,31 +127,28 @@ internal sealed partial class Replica : ReplicaPort
     /// </summary>
     private bool TryClaimRoom(LogEntry[] entries)
     {
-        int size = SizeOf(entries);
+        int size = LogEntries.SizeOf(entries);
         if (_node.TryClaimRoom(size, isUrgent: false, isReplicated: true)) return true;
         bool isUrgent = Group.Name is "ctl" or "members" || Array.TrueForAll(entries, entry =>
             entry.Kind != EntryKind.Command || (Machine.IsUrgent(entry.Payload) && !IsCopy(entry.Payload)));
         return isUrgent && _node.TryClaimRoom(size, isUrgent: true, isReplicated: true);
     }
 
-    /// <summary>Refuses a leader's request that still waits for its response.</summary>
-    internal void AbandonRequest(RaftMessage message, string reason)
+    /// <summary>Handles a member's answer to a request of this replica.</summary>
+    internal void OnReply(RaftMessage reply)
     {
-        if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.Abandon(reason);
-    }
-
-    internal static int SizeOf(LogEntry[] entries)
-    {
-        int size = 0;
-        foreach (LogEntry entry in entries) size += entry.Size;
-        return size;
+        if (reply.Kind == MessageKind.AppendEntriesReply) _shortages.Note(reply);
+        if (reply.Kind == MessageKind.RepairReply) _repairClient.OnAnswered(reply.From, reply.Sequence, reply);
+        else if (reply.Kind == MessageKind.CheckupReply) OnCheckup(reply);
+        else if (!Guard.Withholds(reply)) Core.Step(reply);
+        Guard.OnReply(reply);
     }
 
     internal void OnUndelivered(RaftMessage request)
     {
         if (request.Kind == MessageKind.Checkup) return;
         if (request.Kind == MessageKind.ReadIndex) Core.OnReadIndexLost(request.Sequence);
-        else if (request.Kind == MessageKind.Repair) Repairer.Questions.OnAnswered(request.To, request.Sequence, null);
+        else if (request.Kind == MessageKind.Repair) _repairClient.OnAnswered(request.To, request.Sequence, null);
         else Core.OnUnreachable(request.To, request.Sequence);
         ConsiderJoin(request.To);
     }
@@ -200,7 +160,7 @@ internal sealed partial class Replica : ReplicaPort
     /// <summary>The node's tick at which <see cref="Tick"/> must be called at the latest.</summary>
     internal long DueAt => Failure is not null ? long.MaxValue
         : Repairer.IsActive ? _tickedTo + 1
-        : HasWork || _waitsToApply || _proposals.Count > 0 || Snapshots.HasOldFiles || Snapshots.IsDue ? _tickedTo + 1
+        : HasWork || _waitsToApply || _proposals.Count > 0 || Catalog.HasOldFiles || Snapshots.IsDue ? _tickedTo + 1
         : Math.Min(Guard.DueAt, _tickedTo + Core.IdleTicks);
 
     /// <summary>Whether the node's time has advanced since the last <see cref="Tick"/>.</summary>
@@ -223,20 +183,22 @@ internal sealed partial class Replica : ReplicaPort
         int ticks = (int)(_node.Ticks - _tickedTo);
         _tickedTo = _node.Ticks;
         Guard.Tick();
-        Installer.DropIfUnneeded();
-        Snapshots.Clean();
-        Installer.ReleaseChunk();
+        ReceiveHeldRequests();
+        _assembler.DropIfUnneeded(Core.Applied);
+        _purger.Purge();
+        _chunks.ReleaseChunk();
         EstimateWait();
-        Budget.Measure();
+        MemoryMeter.Measure();
         _waitsToApply = false;
-        if (_disk is not null) Fetcher.Preload(_disk);
+        if (_disk is not null) Prefetcher.Preload(_disk);
         Core.OnStorageStalled(isDiskStalled);
-        Core.OnStorageFull(WatchReserve(ticks) || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
+        bool givesWay = _diskQuota.WatchReserve(ticks);
+        Core.OnStorageFull(givesWay || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
         for (int i = 0; i < ticks; i++) Core.Tick();
         Repairer.Tick();
-        HandOverIfDamaged();
-        Handover.Tick();
-        if (!Repairer.AcceptsLoss) PassTime(ticks);
+        _damageHandover.Tick();
+        _slowDiskHandover.Tick();
+        if (!Health.AcceptsLoss) PassTime(ticks);
     }
 
     /// <summary>Gets the core's output.</summary>
@@ -246,7 +208,7 @@ internal sealed partial class Replica : ReplicaPort
     internal void Write()
     {
         if (Failure is not null || _output.Token is not { } token) return;
-        if (_output.Restore is { } snapshot) Installer.LogInstalledSnapshot(snapshot, _output.RestoreKeepsLog);
+        if (_output.Restore is { } snapshot) _installer.Log(snapshot, _output.RestoreKeepsLog);
         if (_output.HardState is { } state) _node.Log.SetHardState(LogGroup, state);
         if (_output.AppendTo >= _output.AppendFrom) _node.Log.AppendEntries(LogGroup, Core.Log.Range(_output.AppendFrom, _output.AppendTo));
         LastWrote = _node.Log.PendingSequence;
@@ -274,7 +236,7 @@ internal sealed partial class Replica : ReplicaPort
             }
             else if (message.Kind == MessageKind.InstallSnapshot)
             {
-                Sender.SendChunk(message);
+                _sender.SendChunk(message);
             }
             else
             {
@@ -286,21 +248,22 @@ internal sealed partial class Replica : ReplicaPort
     /// <summary>Applies committed entries and answers clients, until the turn's time is over.</summary>
     internal void Finish()
     {
-        foreach (RaftMessage chunk in _output.Chunks) Installer.ReceiveChunk(chunk);
-        if (_output.ApplyTo >= _output.ApplyFrom) _applyTo = _output.ApplyTo;
+        foreach (RaftMessage chunk in _output.Chunks) _chunks.Receive(chunk);
+        // An installed snapshot advances the applied index without any entries.
+        _applyTo = _output.ApplyTo >= _output.ApplyFrom ? _output.ApplyTo : LogIndex.Max(_applyTo, Core.Applied);
         Apply();
-        Budget.Measure();
+        MemoryMeter.Measure();
         if (_disk is not null)
         {
-            Fetcher.FetchAhead(_disk);
-            Fetcher.Preload(_disk);
+            Prefetcher.FetchAhead(_disk);
+            Prefetcher.Preload(_disk);
         }
 
         AdvanceChange();
         if (_output.RoleChanged) OnRoleChanged();
         foreach (ReadState read in _output.Reads) EndRead(read);
         AnswerReads();
-        if (!Core.IsRemoved) Snapshots.BeginIfDue();
+        if (!Core.IsRemoved) _snapshotter.BeginIfDue();
         else if (_applyTo <= Core.Applied || IsBlocked) _node.Retire(this); // after it has answered the clients of committed entries
     }
 
@@ -314,27 +277,30 @@ internal sealed partial class Replica : ReplicaPort
         }
     }
 
-    /// <summary>Replaces the state by that of a leader's snapshot, which the core has accepted.</summary>
-    internal void Install(object state)
+    /// <summary>
+    /// Adds this node's state to an answer. A follower that withholds entries for lack of memory says nothing about it: deletions would
+    /// not reach it, and the group would refuse writes for good.
+    /// </summary>
+    private RaftMessage WithShortage(RaftMessage answer)
     {
-        Machine.Install(state);
-        Repairer.OnInstalled();
-        NoteDiskChange();
-        _applyTo = LogIndex.Max(_applyTo, Core.Applied);
+        if (answer.Kind != MessageKind.AppendEntriesReply) return answer;
+        (bool isMemoryFull, DiskRoom disk) =
+            (_node.Memory.IsFull && !_memoryQuota.WithholdsEntries, IsBlockedAndFull ? DiskRoom.Blocked : _diskQuota.Room);
+        return isMemoryFull || disk != DiskRoom.Enough ? answer.WithShortage(isMemoryFull, disk) : answer;
     }
 
     private void Apply()
     {
         _waitsToApply = false;
-        if (_disk is not null) Fetcher.ReleaseThrough(Core.Applied);
+        if (_disk is not null) Prefetcher.ReleaseThrough(Core.Applied);
 
         // A snapshot that was installed meanwhile may contain entries that were returned for applying before.
         for (int i = 1; _applyTo > Core.Applied; i++)
         {
-            if (_waitsToApply = _disk is not null && !Fetcher.MayApply(_disk, Core.Log[Core.Applied.Next])) return;
+            if (_waitsToApply = _disk is not null && !Prefetcher.MayApply(_disk, Core.Log[Core.Applied.Next])) return;
             Apply(Core.Log[Core.Applied.Next]);
             Core.OnApplied(Core.Applied.Next);
-            if (_disk is not null) Fetcher.ReleaseThrough(Core.Applied);
+            if (_disk is not null) Prefetcher.ReleaseThrough(Core.Applied);
             if (i % 16 == 0 && _node.IsTurnOver) return;
         }
     }
@@ -347,7 +313,7 @@ internal sealed partial class Replica : ReplicaPort
         try
         {
             if (entry.Kind == EntryKind.Command) result = Machine.Apply(entry, isOurs);
-            Snapshots.NoteDeletion(entry);
+            _snapshotter.OnApplied(entry);
         }
         catch (Exception e)
         {
@@ -386,7 +352,7 @@ internal sealed partial class Replica : ReplicaPort
     }
 
     // A follower that answers a read names the leader, because clients send their writes to the node that claims to lead.
-    internal Outcome Answer(OutcomeStatus status, ReadOnlyMemory<byte> result = default, string? error = null)
+    private Outcome Answer(OutcomeStatus status, ReadOnlyMemory<byte> result = default, string? error = null)
     {
         string? leader = status != OutcomeStatus.Ok ? LeaderNode : Core.Role == RaftRole.Leader ? null : LeaderNode ?? "";
         return new Outcome(status, result, leader, Core.Now, error);
@@ -396,28 +362,34 @@ internal sealed partial class Replica : ReplicaPort
     internal void Fail(string reason)
     {
         if (Failure is not null) return;
-        Failure = reason;
-        while (_proposals.TryDequeue(out Proposal? proposal)) proposal.SetResult(Answer(OutcomeStatus.Unknown, error: reason));
-        AbandonReads(reason);
-        Prober.AbandonAll(reason);
-        Fetcher.AbandonAll(reason);
-        Copies.AbandonAll(reason);
+        Health.Failure = reason;
+        AbandonClients(reason);
+        _repairServer.AbandonAll(reason);
         Guard.AbandonAll(reason);
         _requests.RefuseAll(reason);
         _change?.Abandon(reason);
-        Budget.DropClaims();
-        ReportDisk(_diskUse);
+        MemoryMeter.DropClaims();
+        DiskMeter.Report(DiskUse);
         _tokens.Clear();
     }
 
+    private void AbandonClients(string reason)
+    {
+        while (_proposals.TryDequeue(out Proposal? proposal)) proposal.SetResult(Answer(OutcomeStatus.Unknown, error: reason));
+        AbandonReads(reason);
+        _writePrefetcher.AbandonAll(reason);
+        Prefetcher.ReleaseThrough(new LogIndex(long.MaxValue));
+        _coldReads.AbandonAll(reason);
+    }
+
     private bool HasRoom(int bytes) =>
-        _node.Log.State is not (LogState.Open or LogState.Full) || (_node.Log.HasRoom(bytes) && DiskRoom != DiskRoom.Full);
+        _node.Log.State is not (LogState.Open or LogState.Full) || (_node.Log.HasRoom(bytes) && _diskQuota.Room != DiskRoom.Full);
 
     internal ReplicaState Describe() => new()
     {
         Group = Core.Group,
         Self = Core.Self,
-        Failure = Failure ?? Installer.TransferObstacle,
+        Failure = Failure ?? _catchUp.Obstacle,
         Damage = Damage,
         Lost = Repairer.Lost,
         // Compare with the largest entry: if it has no space, some clients' writes are refused, even if small ones still fit.

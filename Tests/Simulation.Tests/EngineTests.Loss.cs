@@ -29,7 +29,7 @@ public sealed partial class EngineTests
         Assert.All(lost, key => Assert.True(new KeyRange(range.From, range.To).Contains(Encoding.ASCII.GetBytes(key))));
         Write(5000, 1000);
         ReadAll();
-        Assert.Equal(nodes > 1, Leader.ReplicaOf("g1")!.Repairer.AcceptLoss().Refusal is not null);
+        Assert.Equal(nodes > 1, Leader.ReplicaOf("g1")!.AcceptLoss().Refusal is not null);
     }
 
     [Fact]
@@ -139,5 +139,5 @@ public sealed partial class EngineTests
         return lost;
     }
 
-    private void AcceptLoss() => Assert.True(_world.RunUntil(() => Leader.ReplicaOf("g1")!.Repairer.AcceptLoss().Dropped is [_], Limit));
+    private void AcceptLoss() => Assert.True(_world.RunUntil(() => Leader.ReplicaOf("g1")!.AcceptLoss().Dropped is [_], Limit));
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Quorleans.Raft.Node;
 
 /// <summary>
@@ -9,11 +11,10 @@ namespace Quorleans.Raft.Node;
 /// After a start, a replica asks the voters first, and holds back all their requests. It stops waiting for silent voters an election
 /// timeout after it has heard any member, because it may be needed for a majority.
 /// </remarks>
-internal sealed class RollbackGuard(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class RollbackGuard(RaftCore core, PeerRecords records, CheckupSender checkups, TurnClock clock, string node)
 {
-    private const int MostHeld = 16, MostPeers = 64, ElectionsBetweenGreetings = 32;
+    private const int MostHeld = 16, ElectionsBetweenGreetings = 32;
 
-    private readonly Dictionary<MemberId, Peer> _peers = [];
     private readonly List<MemberId> _awaited = [];
     private readonly Queue<InboundRequest> _held = new();
     private long _askAt, _giveUpAt = long.MaxValue;
@@ -26,21 +27,17 @@ internal sealed class RollbackGuard(Replica replica, NodeLoop node) : ReplicaPar
 
     private bool HasContact => _giveUpAt != long.MaxValue;
 
-    /// <summary>The highest term, and the last committed entry, that a member is known to have stored.</summary>
-    internal (Term Term, LogIndex Index) StoredBy(MemberId id) =>
-        _peers.TryGetValue(id, out Peer? peer) ? (peer.Term, peer.Index) : default;
-
     /// <summary>Begins to wait. Called for a replica that was loaded from the disk.</summary>
     internal void BeginWait()
     {
-        foreach (Member member in Core.Membership.All())
-            if (member.Id != Core.Self && Core.Membership.IsVoter(member.Id)) _awaited.Add(member.Id);
+        foreach (Member member in core.Membership.All())
+            if (member.Id != core.Self && core.Membership.IsVoter(member.Id)) _awaited.Add(member.Id);
     }
 
     internal void Tick()
     {
-        if (Node.Ticks < DueAt) return;
-        if (Node.Ticks >= _giveUpAt) EndWait();
+        if (clock.Ticks < DueAt) return;
+        if (clock.Ticks >= _giveUpAt) _awaited.Clear();
         else Ask();
     }
 
@@ -53,10 +50,17 @@ internal sealed class RollbackGuard(Replica replica, NodeLoop node) : ReplicaPar
             return false;
         }
 
-        if (_held.Count == MostHeld) _held.Dequeue().Abandon($"Replica {Group} on {Node.Options.Node} is starting.");
+        if (_held.Count == MostHeld) _held.Dequeue().Abandon($"Replica {core.Group} on {node} is starting.");
         _held.Enqueue(request);
         OnContact();
         return true;
+    }
+
+    /// <summary>Returns the next held request once the wait is over, which <see cref="Tick"/> and a checkup may cause.</summary>
+    internal bool TryRelease([NotNullWhen(true)] out InboundRequest? request)
+    {
+        request = null;
+        return !IsWaiting && _held.TryDequeue(out request);
     }
 
     /// <summary>Whether the core must not have a reply, because it would win an election with it.</summary>
@@ -67,16 +71,16 @@ internal sealed class RollbackGuard(Replica replica, NodeLoop node) : ReplicaPar
     {
         OnContact();
         if (reply.Kind == MessageKind.AppendEntriesReply) NoteFollower(reply);
-        if (reply is { Kind: MessageKind.RequestVoteReply, Accepted: true, PreVote: false }) PeerOf(reply.From).Note(reply.Term, default);
+        if (reply is { Kind: MessageKind.RequestVoteReply, Accepted: true, PreVote: false })
+            records.Of(reply.From).Note(reply.Term, default);
     }
 
+    /// <summary>Notes a checkup. Called after <see cref="FindLoss"/>, if the replica still runs.</summary>
     internal void OnCheckup(RaftMessage checkup)
     {
-        PeerOf(checkup.From).KnowsCheckups = true;
-        if (FindLoss(checkup) is { } loss) Node.OnOlderCopy(loss);
-        if (Replica.Failure is not null) return;
+        records.Of(checkup.From).KnowsCheckups = true;
         // Only a reply is certain to be newer than this start.
-        if (checkup.Kind == MessageKind.CheckupReply && _awaited.Remove(checkup.From) && !IsWaiting) EndWait();
+        if (checkup.Kind == MessageKind.CheckupReply) _awaited.Remove(checkup.From);
         OnContact();
     }
 
@@ -86,74 +90,47 @@ internal sealed class RollbackGuard(Replica replica, NodeLoop node) : ReplicaPar
         while (_held.TryDequeue(out InboundRequest? request)) request.Abandon(reason);
     }
 
-    private string? FindLoss(RaftMessage checkup)
+    /// <summary>Describes the data that a checkup proves this replica to have lost; null if there is none.</summary>
+    internal string? FindLoss(RaftMessage checkup)
     {
-        bool hasEntry = checkup.Index <= Core.Commit
-            || (Core.Log.TryTermAt(checkup.Index, out Term term) && (term == checkup.IndexTerm || checkup.IndexTerm == Term.Zero));
-        if (hasEntry && checkup.Term <= Core.Term) return null;
-        string witness = Core.Membership.TryGet(checkup.From, out Member member) ? member.Node : $"member {checkup.From}";
-        return $"{witness} knows that it had stored {(hasEntry ? $"term {checkup.Term}" : $"entry {checkup.Index}")} of {Group.Name}";
+        bool hasEntry = checkup.Index <= core.Commit
+            || (core.Log.TryTermAt(checkup.Index, out Term term) && (term == checkup.IndexTerm || checkup.IndexTerm == Term.Zero));
+        if (hasEntry && checkup.Term <= core.Term) return null;
+        string witness = core.Membership.TryGet(checkup.From, out Member member) ? member.Node : $"member {checkup.From}";
+        return $"{witness} knows that it had stored {(hasEntry ? $"term {checkup.Term}" : $"entry {checkup.Index}")} of {core.Group.Name}";
     }
 
     // Earlier programs send a commit index that their own disk may lack. They refuse checkups, which tells them apart.
     private void NoteLeader(RaftMessage request)
     {
-        Peer leader = PeerOf(request.From);
+        PeerRecords.Peer leader = records.Of(request.From);
         leader.Note(request.Term, leader.KnowsCheckups ? request.Commit : LogIndex.Zero);
-        if (leader.KnowsCheckups || Node.Ticks < leader.GreetAt) return;
-        leader.GreetAt = Node.Ticks + (ElectionsBetweenGreetings * Node.Options.Raft.ElectionTicks);
-        Replica.SendCheckup(request.From);
+        if (leader.KnowsCheckups || clock.Ticks < leader.GreetAt) return;
+        leader.GreetAt = clock.Ticks + (ElectionsBetweenGreetings * clock.ElectionTicks);
+        checkups.Send(request.From);
     }
 
     private void NoteFollower(RaftMessage reply)
     {
-        Peer follower = PeerOf(reply.From);
-        bool isOurs = Core.Role == RaftRole.Leader && reply.Term == Core.Term;
+        PeerRecords.Peer follower = records.Of(reply.From);
+        bool isOurs = core.Role == RaftRole.Leader && reply.Term == core.Term;
         // A later leader may replace entries that are not committed.
-        follower.Note(reply.Term, isOurs && reply.Accepted ? LogIndex.Min(reply.Match, Core.Commit) : LogIndex.Zero);
+        follower.Note(reply.Term, isOurs && reply.Accepted ? LogIndex.Min(reply.Match, core.Commit) : LogIndex.Zero);
         if (isOurs && !reply.Accepted && reply.Index > LogIndex.Zero && reply.ConflictIndex <= follower.Index)
-            Replica.SendCheckup(reply.From);
+            checkups.Send(reply.From);
     }
 
     // Until the first contact, the node's transport may not work yet.
     private void OnContact()
     {
         if (!IsWaiting || HasContact) return;
-        _giveUpAt = Node.Ticks + Node.Options.Raft.ElectionTicks;
+        _giveUpAt = clock.Ticks + clock.ElectionTicks;
         Ask();
     }
 
     private void Ask()
     {
-        _askAt = Node.Ticks + (HasContact ? Node.Options.Raft.HeartbeatTicks : Node.Options.Raft.ElectionTicks);
-        foreach (MemberId voter in _awaited) Replica.SendCheckup(voter);
-    }
-
-    private void EndWait()
-    {
-        _awaited.Clear();
-        while (_held.TryDequeue(out InboundRequest? request)) Replica.Receive(request);
-    }
-
-    private Peer PeerOf(MemberId id)
-    {
-        if (_peers.TryGetValue(id, out Peer? peer)) return peer;
-        if (_peers.Count >= MostPeers)
-            foreach (MemberId former in _peers.Keys)
-                if (!Core.Membership.IsMember(former)) _peers.Remove(former);
-        return _peers[id] = new Peer();
-    }
-
-    private sealed class Peer
-    {
-        public Term Term { get; private set; }
-
-        public LogIndex Index { get; private set; }
-
-        public bool KnowsCheckups { get; set; }
-
-        public long GreetAt { get; set; }
-
-        public void Note(Term term, LogIndex index) => (Term, Index) = (term > Term ? term : Term, LogIndex.Max(Index, index));
+        _askAt = clock.Ticks + (HasContact ? clock.HeartbeatTicks : clock.ElectionTicks);
+        foreach (MemberId voter in _awaited) checkups.Send(voter);
     }
 }

@@ -1,7 +1,7 @@
 namespace Quorleans.Raft.Node;
 
 /// <summary>Sends one <see cref="MessageKind.Repair"/> at a time to some members, and collects their answers.</summary>
-internal sealed class RepairClient(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class RepairClient(RaftCore core, IPeerSender peers, TurnClock clock)
 {
     private readonly List<MemberId> _awaited = [];
     private List<RaftMessage> _answers = [];
@@ -12,13 +12,13 @@ internal sealed class RepairClient(Replica replica, NodeLoop node) : ReplicaPart
     internal void Ask(
         MemberId[] members, int timeoutMs, (byte[] Data, LogIndex Index, long Offset) question, Action<List<RaftMessage>> sequel)
     {
-        (_answers, _sequel, _sequence, _lastTick) = ([], sequel, _sequence + 1, Backoff.TickAfter(Node, timeoutMs));
+        (_answers, _sequel, _sequence, _lastTick) = ([], sequel, _sequence + 1, clock.TickAfter(timeoutMs));
         _awaited.AddRange(members);
         foreach (MemberId member in members)
         {
-            Node.SendRequest(Replica, new RaftMessage
+            peers.Send(new RaftMessage
             {
-                Kind = MessageKind.Repair, From = Core.Self, To = member, Term = Core.Term, Sequence = _sequence,
+                Kind = MessageKind.Repair, From = core.Self, To = member, Term = core.Term, Sequence = _sequence,
                 Data = question.Data, Index = question.Index, Offset = question.Offset,
             });
         }
@@ -35,7 +35,7 @@ internal sealed class RepairClient(Replica replica, NodeLoop node) : ReplicaPart
 
     internal void Tick()
     {
-        if (_sequel is not { } sequel || (_awaited.Count > 0 && Node.Ticks < _lastTick)) return;
+        if (_sequel is not { } sequel || (_awaited.Count > 0 && clock.Ticks < _lastTick)) return;
         _awaited.Clear();
         (List<RaftMessage> answers, _answers, _sequel) = (_answers, [], null);
         sequel(answers);

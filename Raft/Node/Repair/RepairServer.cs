@@ -3,32 +3,35 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Gives damaged members copies of key ranges and chunks of snapshots. Both are committed state, so any role may.</summary>
-internal sealed class RepairServer(Replica replica, NodeLoop node) : RepairPart(replica, node)
+internal sealed class RepairServer(
+    RaftCore core, IDiskState? disk, ReplicaHealth health, SnapshotCatalog catalog, SnapshotSchedule schedule, IBackgroundIo io,
+    TurnClock clock, RaftNodeOptions options)
 {
+    private readonly StepRunner _steps = new(io);
     private readonly Dictionary<MemberId, InboundRequest> _open = [];
     private readonly Dictionary<MemberId, (SnapshotFile File, SnapshotMetadata Snapshot, long LastTick)> _lent = [];
 
     /// <summary>Whether a member has recently read a snapshot, and may need more of it.</summary>
-    internal bool Lends(SnapshotFile file) => _lent.Values.Any(loan => loan.File.Name == file.Name && Node.Ticks < loan.LastTick);
+    internal bool Lends(SnapshotFile file) => _lent.Values.Any(loan => loan.File.Name == file.Name && clock.Ticks < loan.LastTick);
 
     internal void Serve(InboundRequest request)
     {
         RaftMessage question = request.Message;
-        bool mayAnswer = Disk is not null && !Replica.Repairer.HasNoState && !_open.ContainsKey(question.From);
+        bool mayAnswer = disk is not null && !health.HasNoState && !_open.ContainsKey(question.From);
         if (!mayAnswer || (question.Data.IsEmpty ? PrepareChunk(question) : PrepareRange(question)) is not { } read)
         {
-            request.Abandon($"The replica of {Group} on {Node.Options.Node} has no such copy now.");
+            request.Abandon($"The replica of {core.Group} on {options.Node} has no such copy now.");
             return;
         }
 
         _open.Add(question.From, request);
         RaftMessage? answer = null;
-        RunAside(_ => answer = read(), writes: false, sequel: failure =>
+        _steps.Run(_ => answer = read(), writes: false, sequel: failure =>
         {
             if (!_open.Remove(question.From)) return;
             if (failure is null) request.SetAnswer(answer!);
             else request.Abandon(failure.Message);
-            if (failure is SnapshotCorruptException or (DiskException and not FileUnavailableException)) Replica.Snapshots.Renew();
+            if (failure is SnapshotCorruptException or (DiskException and not FileUnavailableException)) schedule.Renew();
         });
     }
 
@@ -46,34 +49,34 @@ internal sealed class RepairServer(Replica replica, NodeLoop node) : RepairPart(
 
     private Func<RaftMessage>? PrepareRange(RaftMessage question)
     {
-        LogIndex applied = Core.Applied;
-        return Disk!.Repairs.Answer(question.Data) is { } read ? () => Reply(question, read(), applied, null, 0) : null;
+        LogIndex applied = core.Applied;
+        return disk!.Repairs.Answer(question.Data) is { } read ? () => Reply(question, read(), applied, null, 0) : null;
     }
 
     private Func<RaftMessage>? PrepareChunk(RaftMessage question)
     {
         if (question.Offset == 0)
         {
-            if (Core.Snapshot is not { } newest || newest.Index < question.Index
-                || Replica.Snapshots.Find(newest.Index, null) is not { Files: not null } offered)
+            if (core.Snapshot is not { } newest || newest.Index < question.Index
+                || catalog.Find(newest.Index, null) is not { Files: not null } offered)
             {
-                if (Core.Applied >= question.Index) Replica.Snapshots.Renew();
+                if (core.Applied >= question.Index) schedule.Renew();
                 return null;
             }
 
             _lent[question.From] = (offered, newest, 0);
         }
 
-        if (!_lent.TryGetValue(question.From, out var loan) || Replica.Snapshots.Find(loan.File.Index, loan.File.Name) != loan.File)
+        if (!_lent.TryGetValue(question.From, out var loan) || catalog.Find(loan.File.Index, loan.File.Name) != loan.File)
             return null;
-        _lent[question.From] = loan with { LastTick = Backoff.TickAfter(Node, Backoff.LastMs) };
+        _lent[question.From] = loan with { LastTick = clock.TickAfter(Backoff.LastMs) };
         ISnapshotFiles files = loan.File.Files!.Retain();
         return () =>
         {
             using (files)
             {
-                using SnapshotReader manifest = Node.Snapshots.Open(loan.File.Name, verify: question.Offset == 0);
-                byte[] chunk = CheckpointTransfer.Read(loan.File.Name, manifest, files, question.Offset, Node.Options.SnapshotChunkBytes);
+                using SnapshotReader manifest = catalog.Open(loan.File.Name, verify: question.Offset == 0);
+                byte[] chunk = CheckpointTransfer.Read(loan.File.Name, manifest, files, question.Offset, options.SnapshotChunkBytes);
                 return Reply(question, chunk, default, loan.Snapshot, CheckpointTransfer.LengthOf(manifest, files));
             }
         };

@@ -76,14 +76,13 @@ internal sealed class CheckpointReceiver(SnapshotStore snapshots, GroupId group,
     }
 
     /// <summary>Writes this replica's manifest, after the last chunk.</summary>
-    /// <returns>Its name and length, and the state to install.</returns>
-    internal (string File, long Bytes, object State) Finish(CancellationToken cancel)
+    internal LoadedSnapshot Finish(CancellationToken cancel)
     {
         using SnapshotWriter writer = snapshots.Create(group, _source.Snapshot!);
         object state = _files!.Finish(writer.Body, cancel);
         try
         {
-            return (writer.Commit(), writer.BodyLength, state);
+            return new LoadedSnapshot(writer.Commit(), writer.BodyLength, state);
         }
         catch
         {

@@ -12,3 +12,9 @@ internal sealed record SnapshotFile(LogIndex Index, string Name, ISnapshotFiles?
     /// <summary>Whether the whole file was checked since it was last sent completely.</summary>
     internal bool IsVerified { get; set; }
 }
+
+/// <summary>Another member's snapshot that is durable here, and ready to be installed.</summary>
+/// <param name="File">The name of its file.</param>
+/// <param name="Bytes">The length of the file.</param>
+/// <param name="State">The state for <see cref="IStateMachine.Install"/>.</param>
+internal sealed record LoadedSnapshot(string File, long Bytes, object State);

@@ -3,7 +3,9 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Sends snapshots to followers in chunks. Another thread reads one chunk at a time.</summary>
-internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPart(replica, node)
+internal sealed class SnapshotSender(
+    RaftCore core, ReplicaHealth health, SnapshotCatalog catalog, SnapshotSchedule schedule, IBackgroundIo io, IPeerSender peers,
+    ReplicaLogger logger, int chunkBytes)
 {
     private readonly List<RaftMessage> _unsentChunks = []; // at most one for each follower
     private SnapshotReader? _sending;
@@ -22,27 +24,27 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
             return;
         }
 
-        SnapshotFile? file = Replica.Repairer.HasNoState ? null : FindSource(template);
+        SnapshotFile? file = health.HasNoState ? null : FindSource(template);
         if (file is null)
         {
-            Core.OnSnapshotUnreadable(template.To, template.Sequence);
+            core.OnSnapshotUnreadable(template.To, template.Sequence);
             return;
         }
 
         IsBusy = true;
         _chunkSource = file;
-        Node.RunAside(
+        io.RunAside(
             _ =>
             {
-                if (file.Files is { } files) return new ChunkRead(this, template, ReadChunk(template, file, files), null);
+                if (file.Files is { } files) return ChunkRead(template, ReadChunk(template, file, files), null);
                 SnapshotReader source = OpenSending(file, mustVerify: template.Offset == 0 && !file.IsVerified);
-                byte[] chunk = new byte[Math.Min(Node.Options.SnapshotChunkBytes, Math.Max(0, source.Length - template.Offset))];
+                byte[] chunk = new byte[Math.Min(chunkBytes, Math.Max(0, source.Length - template.Offset))];
                 int length = source.ReadChunk(template.Offset, chunk);
                 // If the follower needs the file again although it has received all of it, the file may be damaged.
                 file.IsVerified = template.Offset + length < source.Length;
-                return new ChunkRead(this, template, template.WithChunk(chunk.AsMemory(0, length), source.Length), null);
+                return ChunkRead(template, template.WithChunk(chunk.AsMemory(0, length), source.Length), null);
             },
-            failure => new ChunkRead(this, template, null, failure),
+            failure => ChunkRead(template, null, failure),
             writes: false);
     }
 
@@ -50,7 +52,7 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
     private SnapshotFile? FindSource(RaftMessage template)
     {
         string? begun = template.Offset == 0 ? null : _manifestsSent.GetValueOrDefault(template.To);
-        if (Replica.Snapshots.Find(template.Snapshot!.Index, begun) is not { } file) return null;
+        if (catalog.Find(template.Snapshot!.Index, begun) is not { } file) return null;
         if (file.Files is null) _manifestsSent.Remove(template.To);
         else _manifestsSent[template.To] = file.Name;
         return file;
@@ -59,7 +61,7 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
     private RaftMessage ReadChunk(RaftMessage template, SnapshotFile file, ISnapshotFiles files)
     {
         SnapshotReader manifest = OpenSending(file, mustVerify: template.Offset == 0);
-        byte[] chunk = CheckpointTransfer.Read(file.Name, manifest, files, template.Offset, Node.Options.SnapshotChunkBytes);
+        byte[] chunk = CheckpointTransfer.Read(file.Name, manifest, files, template.Offset, chunkBytes);
         return template.WithChunk(chunk, CheckpointTransfer.LengthOf(manifest, files));
     }
 
@@ -71,7 +73,7 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
     {
         if (_sending is { } open && _sendingFile == file.Name && !mustVerify) return open;
         CloseSending();
-        (_sending, _sendingFile) = (Node.Snapshots.Open(file.Name, mustVerify), file.Name);
+        (_sending, _sendingFile) = (catalog.Open(file.Name, mustVerify), file.Name);
         return _sending;
     }
 
@@ -81,7 +83,7 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
         {
             RaftMessage next = _unsentChunks[0];
             _unsentChunks.RemoveAt(0);
-            if (next.Term == Core.Term) SendChunk(next);
+            if (next.Term == core.Term) SendChunk(next);
         }
     }
 
@@ -100,24 +102,18 @@ internal sealed class SnapshotSender(Replica replica, NodeLoop node) : ReplicaPa
         (_sending, _sendingFile) = (null, null);
     }
 
-    /// <summary>A chunk for a follower was read, or the read has failed.</summary>
-    private sealed class ChunkRead(SnapshotSender owner, RaftMessage request, RaftMessage? message, Exception? failure)
-        : ReplicaEvent(owner.Replica)
+    private Completion ChunkRead(RaftMessage request, RaftMessage? message, Exception? failure) =>
+        new(() => OnChunkRead(request, message, failure), _ => IsBusy = false);
+
+    /// <summary>Sends a chunk that was read, or tells the core that the read has failed.</summary>
+    private void OnChunkRead(RaftMessage request, RaftMessage? message, Exception? failure)
     {
-        internal override void Run(Replica replica)
-        {
-            owner.IsBusy = false;
-            if (failure is not null) owner.Node.ReportSnapshotFailure(replica.Group, failure);
-            if (failure is SnapshotCorruptException or (DiskException and not FileUnavailableException))
-                replica.Snapshots.OnUnreadable(request.Snapshot!);
-            if (message is null)
-                replica.Core.OnSnapshotUnreadable(request.To, request.Sequence, isTemporary: failure is FileUnavailableException);
-            else owner.Node.SendRequest(replica, message);
-            owner.SendNextChunk();
-        }
-
-        internal override void Abandon(Replica replica, string reason) => owner.IsBusy = false;
-
-        internal override void Abandon(string reason) { }
+        IsBusy = false;
+        if (failure is not null) logger.SnapshotFailure(failure);
+        bool isDamaged = failure is SnapshotCorruptException or (DiskException and not FileUnavailableException);
+        if (isDamaged && core.Snapshot?.Index == request.Snapshot!.Index) schedule.OnUnreadable();
+        if (message is null) core.OnSnapshotUnreadable(request.To, request.Sequence, isTemporary: failure is FileUnavailableException);
+        else peers.Send(message);
+        SendNextChunk();
     }
 }

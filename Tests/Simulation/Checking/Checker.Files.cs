@@ -11,7 +11,7 @@ internal sealed partial class Checker
 
     /// <summary>The run files of a replica's state and snapshots.</summary>
     internal static IEnumerable<string> RunFilesOf(Replica replica) => replica.Machine.Disk is StoreFiles { Current: { } current }
-        ? replica.Snapshots.AllFiles.Cast<Catalog>().Append(current).SelectMany(static catalog => catalog.Sets)
+        ? replica.Catalog.AllFiles.Cast<Catalog>().Append(current).SelectMany(static catalog => catalog.Sets)
             .SelectMany(static set => set.Runs).Select(static run => run.Info.File)
         : [];
 
@@ -40,9 +40,10 @@ internal sealed partial class Checker
     private void MarkFiles(Replica replica)
     {
         if (replica.Machine.Disk is not StoreFiles files) return;
-        if (replica.IsBlocked) marks.Reached(replica.Repairer.HasNoState ? "repair: a manifest is lost" : "repair: an entry is blocked");
+        if (replica.IsBlocked) marks.Reached(replica.Health.HasNoState ? "repair: a manifest is lost" : "repair: an entry is blocked");
         if (files.Engine.Counters.Repairs.Value > 0) marks.Reached("repair: a shard is merged with copies");
-        (Work before, Work now) = (_work.GetValueOrDefault(files), new Work(replica.Fetcher.ApplyWaits, files.Merges, files.ReceivedBytes));
+        (Work before, Work now) =
+            (_work.GetValueOrDefault(files), new Work(replica.Prefetcher.ApplyWaits, files.Merges, files.ReceivedBytes));
         if (now == before) return;
         _work[files] = now;
         if (now.ApplyWaits > before.ApplyWaits) marks.Reached("files: an entry waits for a cold key");

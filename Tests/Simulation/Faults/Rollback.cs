@@ -49,7 +49,7 @@ internal sealed class Rollback(FaultInjector f, SimulatedNode node, RaftCore cor
     }
 
     private bool KnowsBetter(SimulatedNode other) =>
-        f.CoreOf(other) is { } its && _members.IsVoter(its.Self) && other.ReplicaOf(its.Group.Name)!.Guard.StoredBy(_self).Index > _last;
+        f.CoreOf(other) is { } its && _members.IsVoter(its.Self) && other.ReplicaOf(its.Group.Name)!.Peers.StoredBy(_self).Index > _last;
 
     private void Watch(SimulatedNode witness, int witnessLife, int life, long untilUs)
     {

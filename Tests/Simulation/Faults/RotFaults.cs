@@ -65,7 +65,7 @@ internal static class RotFaults
 
     private static string[] ManifestOf(SimulatedNode node, string group) =>
         node.Core(group)!.Snapshot is { } snapshot
-        && node.ReplicaOf(group)!.Snapshots.Find(snapshot.Index, null) is { Files: not null } file
+        && node.ReplicaOf(group)!.Catalog.Find(snapshot.Index, null) is { Files: not null } file
             ? [file.Name]
             : [];
 

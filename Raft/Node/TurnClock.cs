@@ -1,0 +1,29 @@
+namespace Quorleans.Raft.Node;
+
+/// <summary>Time as the replicas see it. The loop advances it at the beginning of each turn.</summary>
+internal sealed class TurnClock(RaftOptions options, TimeProvider time)
+{
+    /// <summary>A turn ends after this time, even if entries or reads are left.</summary>
+    internal static readonly TimeSpan TurnLimit = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>The number of ticks since the start.</summary>
+    internal long Ticks { get; private set; }
+
+    /// <summary>The timestamp at which this turn began.</summary>
+    internal long TurnStarted { get; private set; }
+
+    /// <summary>Whether this turn has used up its time. Each turn does at least one piece of work.</summary>
+    internal bool IsTurnOver => time.GetElapsedTime(TurnStarted) >= TurnLimit;
+
+    internal int ElectionTicks => options.ElectionTicks;
+
+    internal int HeartbeatTicks => options.HeartbeatTicks;
+
+    internal void BeginTurn() => TurnStarted = time.GetTimestamp();
+
+    internal void Advance(int ticks) => Ticks += ticks;
+
+    internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);
+
+    internal long MsSince(long tick) => (Ticks - tick) * options.TickMilliseconds;
+}
