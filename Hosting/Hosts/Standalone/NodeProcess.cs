@@ -150,13 +150,3 @@ public sealed class NodeProcess : IAsyncDisposable
 
     private void SetState(NodeState state, string? detail = null) => _status = _status with { State = state, Detail = detail };
 }
-
-/// <summary>How a node ended.</summary>
-/// <param name="State"><see cref="NodeState.Stopped"/>, <see cref="NodeState.Evicted"/>, <see cref="NodeState.Removed"/>, or <see cref="NodeState.Failed"/> if its disk failed.</param>
-/// <param name="Reason">The reason, for messages.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeEnd(NodeState State, string Reason)
-{
-    /// <summary>Whether the disk works, but the process must not continue with this node.</summary>
-    internal bool EndsProcess { get; init; }
-}
