@@ -23,7 +23,7 @@ public static class QuorleansClusteringExtensions
             {
                 Silo = services.GetRequiredService<ILocalSiloDetails>(), CleanupClock = services.GetMembershipClock(),
             });
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinTurn.Create);
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinLock.Create);
         // Search a group on its first nodes, and then on all others, because it may have moved.
         silo.Services.AddOptions<ClerkOptions>().PostConfigure<PeerClient>(static (clerk, peers) => clerk.Nodes = peers.Configuration.NodesToAsk(clerk.Nodes));
         return silo;

@@ -137,7 +137,7 @@ public static class QuorleansHostingExtensions
             provider.GetRequiredService<IOptions<ClerkOptions>>().Value.OperationTimeout, TimeProvider.System));
         services.AddStoreClients(static provider =>
             provider.GetRequiredService<NodeHost>().Complete(provider.GetRequiredService<IOptions<ClerkOptions>>().Value));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinTurn.Create);
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(JoinLock.Create);
         services.AddSingleton<IMembershipTable>(FindTable);
     }
 

@@ -11,10 +11,10 @@ namespace Quorleans.Hosting;
 /// POST /cluster/table?query=true     a command or a query    → 200 the result, with the group's log time; 421 another node is the leader, 503 try again
 /// GET  /cluster/nodes                                        → 200 the added and removed nodes, as far as the node knows
 /// GET  /cluster/addresses                                    → 200 all nodes with their addresses, as far as the node knows
-/// GET  /cluster/founding                                     → 200 a FoundingReport
-/// POST /cluster/founding?id=…&amp;by=…                           → 200 a FoundingReport: the node's disk is bound to the cluster of that id
+/// GET  /cluster/founding                                     → 200 a BootstrapReport
+/// POST /cluster/founding?id=…&amp;by=…                           → 200 a BootstrapReport, after binding the disk to that cluster
 /// POST /cluster/join                 a JoinRequest           → 200 a JoinResponse; 403 without TLS from another machine
-/// POST /cluster/greeting             a Greeting              → 200 a GreetingResponse, also from a node with another cluster id
+/// POST /cluster/greeting             a Beacon                → 200 a BeaconResponse, also from a node with another cluster id
 /// </code>
 /// </summary>
 internal static class PeerProtocol
@@ -29,11 +29,11 @@ internal static class PeerProtocol
     public const string RaftPath = "/cluster/raft/members";
     public const string TablePath = "/cluster/table";
     public const string TableQuery = TablePath + "?query=true";
-    public const string FoundingPath = "/cluster/founding";
+    public const string BootstrapPath = "/cluster/founding";
     public const string NodesPath = "/cluster/nodes";
     public const string AddressesPath = "/cluster/addresses";
     public const string JoinPath = "/cluster/join";
-    public const string GreetingPath = "/cluster/greeting";
+    public const string BeaconPath = "/cluster/greeting";
 
     /// <summary>POST: a <see cref="StopNotice"/>. The response is <c>true</c>.</summary>
     public const string StoppingPath = "/cluster/stopping";

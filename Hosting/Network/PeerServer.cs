@@ -28,8 +28,8 @@ internal sealed class PeerServer : IAsyncDisposable
 
     /// <summary>Creates the server without listening.</summary>
     /// <param name="peers">Has the cluster's name, and its id once it is known.</param>
-    /// <param name="founding">Answers requests about the cluster's creation.</param>
-    public PeerServer(PeerClient peers, Founding founding) : this(peers, new PeerService(peers, founding))
+    /// <param name="bootstrap">Answers requests about the cluster's creation.</param>
+    public PeerServer(PeerClient peers, Bootstrapper bootstrap) : this(peers, new PeerService(peers, bootstrap))
     {
     }
 
@@ -127,7 +127,8 @@ internal sealed class PeerServer : IAsyncDisposable
         {
             Check(http.Request);
             string pathAndQuery = http.Request.Path.Value + http.Request.QueryString.Value;
-            byte[] body = HttpMethods.IsPost(http.Request.Method) && http.Request.Path != PeerProtocol.FoundingPath ? await ReadAsync(http).ConfigureAwait(false) : [];
+            bool hasBody = HttpMethods.IsPost(http.Request.Method) && http.Request.Path != PeerProtocol.BootstrapPath;
+            byte[] body = hasBody ? await ReadAsync(http).ConfigureAwait(false) : [];
             if (IsTls(http) && !ClusterCertificates.IsOpenToNode(http.Connection.ClientCertificate)
                 && await _service.RefuseClientAsync(http.Request.Method, pathAndQuery, body, ClusterCredentials.ReadHeader(http.Request.Headers.Authorization)).ConfigureAwait(false) is { } refusal)
                 throw new PeerException("Forbidden", refusal, null, null);
@@ -169,8 +170,8 @@ internal sealed class PeerServer : IAsyncDisposable
                 version.Length == 0 ? $"the request has no header {PeerProtocol.VersionHeader}" : $"the sender supports protocol {version}; this node supports {ProtocolRange.Own}. Upgrade the older of the two, by one version at a time", null, null);
         string cluster = request.Headers[PeerProtocol.ClusterHeader].ToString();
         if (cluster != _peers.Configuration.Cluster) throw new PeerException("OtherCluster", $"this node is in the cluster '{_peers.Configuration.Cluster}', not in '{cluster}'", null, null);
-        // A greeting is meant to find other stores.
-        if (request.Path == PeerProtocol.GreetingPath) return;
+        // A beacon is meant to find other stores.
+        if (request.Path == PeerProtocol.BeaconPath) return;
         string node = request.Headers[PeerProtocol.NodeHeader].ToString();
         if (node.Length > 0 && node != _name) throw new PeerException("OtherNode", $"this node is '{_name}', not '{node}'", null, null);
         string id = request.Headers[PeerProtocol.ClusterIdHeader].ToString();

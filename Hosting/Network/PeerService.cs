@@ -12,8 +12,8 @@ namespace Quorleans.Hosting;
 /// process come directly.
 /// </summary>
 /// <param name="peers">Has the list of nodes.</param>
-/// <param name="founding">Answers requests about the cluster's creation.</param>
-internal sealed class PeerService(PeerClient peers, Founding founding)
+/// <param name="bootstrap">Answers requests about the cluster's creation.</param>
+internal sealed class PeerService(PeerClient peers, Bootstrapper bootstrap)
 {
     // The group is created only once, with the cluster, so it has no other incarnation.
     private const long Incarnation = 1;
@@ -31,10 +31,10 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
     public StopNotices? StopNotices { get; init; }
 
     /// <summary>Registers nodes that join; null if this node does not.</summary>
-    public Admission? Admission { get; init; }
+    public NodeRegistrar? Registrar { get; init; }
 
-    /// <summary>Handles greetings; null if this node does not.</summary>
-    public Reception? Reception { get; init; }
+    /// <summary>Handles beacons; null if this node does not.</summary>
+    public BeaconReceiver? Beacons { get; init; }
 
     /// <summary>Answers a request.</summary>
     /// <param name="method">GET or POST.</param>
@@ -54,13 +54,13 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
             PeerProtocol.TablePath when isPost => await HandleTableAsync(query == "query=true", body).ConfigureAwait(false),
             PeerProtocol.NodesPath when !isPost => new PeerAnswer(MembersCodec.Encode(peers.Known), 0),
             PeerProtocol.AddressesPath when !isPost => Answer(NodeAddresses.Of(peers.Configuration)),
-            PeerProtocol.FoundingPath when !isPost => Answer(founding.Report()),
-            PeerProtocol.FoundingPath => await PrepareAsync(query).ConfigureAwait(false),
+            PeerProtocol.BootstrapPath when !isPost => Answer(bootstrap.Report()),
+            PeerProtocol.BootstrapPath => await PrepareAsync(query).ConfigureAwait(false),
             PeerProtocol.StoppingPath when isPost && StopNotices is { } notices => Answer(notices.Receive(Read<StopNotice>(body))),
-            PeerProtocol.JoinPath when isPost && Admission is { } admission =>
-                Answer(await admission.AdmitAsync(Read<JoinRequest>(body), sender).ConfigureAwait(false)),
-            PeerProtocol.GreetingPath when isPost && Reception is { } reception =>
-                Answer(await Task.Run(() => reception.Receive(Read<Greeting>(body), sender)).ConfigureAwait(false)),
+            PeerProtocol.JoinPath when isPost && Registrar is { } registrar =>
+                Answer(await registrar.AdmitAsync(Read<JoinRequest>(body), sender).ConfigureAwait(false)),
+            PeerProtocol.BeaconPath when isPost && Beacons is { } receiver =>
+                Answer(await Task.Run(() => receiver.Receive(Read<Beacon>(body), sender)).ConfigureAwait(false)),
             _ => throw new PeerException("NoPeer", $"a peer port has no {method} {path}", null, null),
         };
     }
@@ -109,7 +109,12 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
 
     private async Task<PeerAnswer> HandleTableAsync(bool isQuery, byte[] payload)
     {
-        if (Raft is not { } raft) throw new PeerException("Starting", founding.Waiting is { } waiting ? $"this node is waiting {waiting}" : "this node is still starting", null, null);
+        if (Raft is not { } raft)
+        {
+            string reason = bootstrap.Waiting is { } waiting ? $"this node is waiting {waiting}" : "this node is still starting";
+            throw new PeerException("Starting", reason, null, null);
+        }
+
         if (payload.Length > MembersLimits.MaxRequestBytes) throw new PeerException("TooLarge", $"the request has {payload.Length} bytes; the limit is {MembersLimits.MaxRequestBytes}", null, null);
         if (RaiseVersion.Is(payload)) throw new PeerException("Invalid", "only the group's leader can raise the cluster version", null, null);
         Outcome outcome = isQuery
@@ -128,7 +133,7 @@ internal sealed class PeerService(PeerClient peers, Founding founding)
         try
         {
             // Runs on another thread, because it writes and syncs a file.
-            return Answer(await Task.Run(() => founding.Prepare(id, values.GetValueOrDefault("by") ?? "")).ConfigureAwait(false));
+            return Answer(await Task.Run(() => bootstrap.Prepare(id, values.GetValueOrDefault("by") ?? "")).ConfigureAwait(false));
         }
         catch (Exception e) when (e is ClusterException or NodeDirectoryException or DiskException)
         {

@@ -51,10 +51,10 @@ internal sealed partial class NodeHost
             }
 
             ConfiguredNode self = Self = await ClaimIdentityAsync(stop).ConfigureAwait(false);
-            Founding founding = await ListenForPeersAsync(self, stop).ConfigureAwait(false);
-            ClusterDescription store = Description = await DecideStoreAsync(founding, stop).ConfigureAwait(false);
+            Bootstrapper bootstrap = await ListenForPeersAsync(self, stop).ConfigureAwait(false);
+            ClusterDescription store = Description = await DecideStoreAsync(bootstrap, stop).ConfigureAwait(false);
             stop.ThrowIfCancellationRequested();
-            await OpenLogAsync(self, store, founding.Settings).ConfigureAwait(false);
+            await OpenLogAsync(self, store, bootstrap.Settings).ConfigureAwait(false);
             // The replicas elect their leaders from now on, even if the host calls PrepareToJoinAsync later.
             Progress.Enter(StartStep.AwaitMajority);
         }
@@ -109,23 +109,24 @@ internal sealed partial class NodeHost
         return await new NodeFinder(Plan.Join!, Peers, Time).FindAsync(Progress.Wait, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<Founding> ListenForPeersAsync(ConfiguredNode self, CancellationToken cancellationToken)
+    private async Task<Bootstrapper> ListenForPeersAsync(ConfiguredNode self, CancellationToken cancellationToken)
     {
         Progress.Enter(StartStep.ListenForPeers);
-        Reception.RefuseSecondStore(self);
+        BeaconReceiver.RefuseSecondStore(self);
         string? insecurity = Peers.Certificates is { AcceptsPlain: false } ? null : Plan.DescribeInsecurity(Peers.Configuration);
         if (insecurity is not null && Plan.AllowsInsecure && Peers is { Certificates: null, HasApplicationTls: false })
             LogInsecure(_logger, insecurity);
-        Founding founding = new(Peers, self, Mode, Time)
+        Bootstrapper bootstrap = new(Peers, self, Mode, Time)
         {
             DataDirectory = Plan.DataDirectory, HighestVersion = new(() => Plan.HighestVersionOf(self)),
             Insecurity = Plan.AllowsInsecure || insecurity is null ? null : $"{insecurity} Or start this first node with --insecure.",
         };
-        _responder = new PeerService(Peers, founding)
+        _responder = new PeerService(Peers, bootstrap)
         {
             StopNotices = StopNotices,
-            Users = Users, Node = () => Service, Admission = Plan.HasApplication ? new Admission(Peers, Members) : null,
-            Reception = Plan.IsEmbedded ? null : new Reception(self, Peers, founding, _loggers.CreateLogger<Reception>())
+            Users = Users, Node = () => Service, Registrar = Plan.HasApplication ? new NodeRegistrar(Peers, Members) : null,
+            Beacons = Plan.IsEmbedded ? null
+                : new BeaconReceiver(self, Peers, bootstrap, _loggers.CreateLogger(BeaconReceiver.LogCategory))
             {
                 FollowsSenders = IsUnlisted, Stop = EndProcess,
             },
@@ -133,18 +134,18 @@ internal sealed partial class NodeHost
         Peers.Local = (self.Name, _responder);
         Peers.Refusals.Logger = _loggers.CreateLogger<ClusterCertificates>();
         if (Peers.Certificates is { } certificates) _certificateMetrics = new CertificateMetrics(self.Name, certificates);
-        if (Plan.Description is { } known) founding.Know(known);
+        if (Plan.Description is { } known) bootstrap.Know(known);
         else
         {
-            _follower = new(self, Peers, Members, () => Service?.Nodes, Users, Time, _loggers.CreateLogger<NodeFollower>())
+            _nodeList = new(self, Peers, Members, () => Service?.Nodes, Users, Time, _loggers.CreateLogger(NodeListWatcher.LogCategory))
             {
                 KeepsAll = Mode != NodeMode.Listed, IsUnlisted = IsUnlisted,
             };
-            _follower.Load();
-            founding.Load();
+            _nodeList.Load();
+            bootstrap.Load();
         }
 
-        if (self.Peer == 0) return founding;
+        if (self.Peer == 0) return bootstrap;
         // The node's name may have another address on other machines than on this one, so listen on both.
         IPAddress named = Plan.LooksUpOwnName ? await OwnAddress.LookUpAsync(self, cancellationToken).ConfigureAwait(false) : self.Address;
         // Processes on the same machine may join by localhost.
@@ -152,13 +153,13 @@ internal sealed partial class NodeHost
         if (hasOnePublicAddress && PortClaims.IsFree(IPAddress.Loopback, self.Peer)) named = IPAddress.Loopback;
         _server = new PeerServer(Peers, _responder);
         await _server.StartAsync(self, Plan.ConfigureLogging, cancellationToken, named).ConfigureAwait(false);
-        return founding;
+        return bootstrap;
     }
 
-    private Task<ClusterDescription> DecideStoreAsync(Founding founding, CancellationToken cancellationToken)
+    private Task<ClusterDescription> DecideStoreAsync(Bootstrapper bootstrap, CancellationToken cancellationToken)
     {
         Progress.Enter(StartStep.DecideStore);
-        return founding.FindAsync(Progress.Wait, cancellationToken);
+        return bootstrap.FindAsync(Progress.Wait, cancellationToken);
     }
 
     // DecideStore of a silo without a node.
@@ -167,7 +168,7 @@ internal sealed partial class NodeHost
         Progress.Enter(StartStep.DecideStore);
         while (true)
         {
-            StoreSurvey survey = await FoundingReport.CollectAsync(Peers, Peers.Configuration.Nodes, cancellationToken)
+            StoreSurvey survey = await BootstrapReport.CollectAsync(Peers, Peers.Configuration.Nodes, cancellationToken)
                 .ConfigureAwait(false);
             if (survey.Reports.FirstOrDefault(static report => report.Description is not null)?.Description is { } store)
             {
@@ -176,7 +177,7 @@ internal sealed partial class NodeHost
             }
 
             Progress.Wait($"No node has the cluster's description yet. {string.Join("; ", survey.Silent.Values)}");
-            await Task.Delay(Founding.Pause, Time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Bootstrapper.Pause, Time, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -209,10 +210,10 @@ internal sealed partial class NodeHost
 
         // These loops do not wait for the silo: nodes need them to find each other, and so to have a majority.
         SecondStoreRisk risk = new(this, settings);
-        _loops.Add(new Greeter(this, Time, _logger).RunAsync(Loops, _stopping.Token));
+        _loops.Add(new BeaconSender(this, Time, _logger).RunAsync(Loops, _stopping.Token));
         _loops.Add(new BackgroundLoop("the check for new nodes", _ => CheckGrowthAsync(risk), Time, _logger)
             .RunAsync(Loops, _stopping.Token));
-        if (IsUnlisted) _loops.Add(new NeighbourWatch(this, Time, _logger).RunAsync(Loops, _stopping.Token));
+        if (IsUnlisted) _loops.Add(new IdleFolderMonitor(this, Time, _logger).RunAsync(Loops, _stopping.Token));
     }
 
     private async Task AwaitMajorityAsync(CancellationToken cancellationToken)
@@ -221,13 +222,13 @@ internal sealed partial class NodeHost
         if (!Plan.IsEmbedded) await Members.WaitAsync(Progress.Wait, cancellationToken).ConfigureAwait(false);
         if (Self is { } self && Service is { } service)
         {
-            if (_follower is { } follower)
+            if (_nodeList is { } nodeList)
             {
                 await DuplicateNode.RefuseAsync(self, service.NodeId, Peers, Members, cancellationToken).ConfigureAwait(false);
                 if (IsUnlisted)
                     await DuplicateNode.RefuseAnnouncedAsync(self, service.NodeId, Peers, Members, cancellationToken).ConfigureAwait(false);
-                await follower.RefreshAsync(cancellationToken).ConfigureAwait(false);
-                await follower.AnnounceAsync(cancellationToken).ConfigureAwait(false);
+                await nodeList.RefreshAsync(cancellationToken).ConfigureAwait(false);
+                await nodeList.AnnounceAsync(cancellationToken).ConfigureAwait(false);
             }
 
             // This process holds the lock of the node's only directory. So every earlier silo has ended, and no probes are needed.
@@ -264,7 +265,7 @@ internal sealed partial class NodeHost
         Progress.Enter(StartStep.StartServices);
         NodeService node = RequireService();
         node.DescribeLoops = Loops.FindProblems;
-        if (_follower is { } follower) _loops.Add(follower.CreateLoop(OnRemoved).RunAsync(Loops, _stopping.Token));
+        if (_nodeList is { } nodeList) _loops.Add(nodeList.CreateLoop(OnRemoved).RunAsync(Loops, _stopping.Token));
         silo.GetRequiredService<ShardingService>().Start(Loops);
         silo.GetRequiredService<VersionService>().Start(Loops);
         _loops.Add(ReplicaCheck.Create(silo, Time, _logger).RunAsync(Loops, _stopping.Token));

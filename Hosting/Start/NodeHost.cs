@@ -18,7 +18,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private CertificateMetrics? _certificateMetrics;
-    private NodeFollower? _follower;
+    private NodeListWatcher? _nodeList;
     private PeerService? _responder;
     private PeerServer? _server;
     private Task? _opening, _preparing, _closing;
@@ -86,7 +86,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private static TimeProvider Time => TimeProvider.System;
 
     /// <summary>Reads the users from the membership table.</summary>
-    public Task LearnUsersAsync(CancellationToken cancellationToken) => _follower?.LearnUsersAsync(cancellationToken) ?? Task.CompletedTask;
+    public Task LearnUsersAsync(CancellationToken cancellationToken) => _nodeList?.LearnUsersAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Sets the files of a damaged log aside, and lets the node begin with an empty one.</summary>
     /// <returns>Null, or the reason for a failure.</returns>

@@ -210,21 +210,26 @@ public sealed class TableClusterTests
         Assert.Equal("TooLarge", await CodeAsync(peers, leader, PeerProtocol.TablePath, new byte[MembersLimits.MaxRequestBytes + 1]));
         Assert.Equal("Invalid", await CodeAsync(peers, leader, PeerProtocol.TablePath, [0xff]));
         Assert.Equal("Refused", await CodeAsync(peers, leader, PeerProtocol.RaftPath, [1, 2, 3]));
-        Assert.Equal("Invalid", await CodeAsync(peers, leader, $"{PeerProtocol.FoundingPath}?id=x&by=n1", []));
-        Assert.Equal("Refused", await CodeAsync(peers, leader, $"{PeerProtocol.FoundingPath}?id={Guid.NewGuid()}&by=n2", []));
+        Assert.Equal("Invalid", await CodeAsync(peers, leader, $"{PeerProtocol.BootstrapPath}?id=x&by=n1", []));
+        Assert.Equal("Refused", await CodeAsync(peers, leader, $"{PeerProtocol.BootstrapPath}?id={Guid.NewGuid()}&by=n2", []));
         Assert.Equal("NoPeer", await CodeAsync(peers, leader, "/elsewhere", []));
         using HttpClient bare = new();
-        using HttpRequestMessage request = new(HttpMethod.Get, new Uri(leader.PeerUri, PeerProtocol.FoundingPath)) { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using HttpRequestMessage request = new(HttpMethod.Get, new Uri(leader.PeerUri, PeerProtocol.BootstrapPath))
+        {
+            Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
         using HttpResponseMessage answer = await bare.SendAsync(request);
         Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
         Assert.Contains("OtherProtocol", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
         // A peer of the previous or next program version is accepted if it supports this protocol. Any other gets an answer with the supported versions.
         using (PeerClient next = new(cluster.Configuration, TimeProvider.System, new ProtocolRange(1, 2)))
-            Assert.NotEmpty((await next.SendAsync(leader, HttpMethod.Get, PeerProtocol.FoundingPath, null, Eventually.Timeout, CancellationToken.None)).Bytes);
+            Assert.NotEmpty((await next.SendAsync(
+                leader, HttpMethod.Get, PeerProtocol.BootstrapPath, null, Eventually.Timeout, CancellationToken.None)).Bytes);
         using (PeerClient later = new(cluster.Configuration, TimeProvider.System, new ProtocolRange(2, 3)))
         {
-            PeerException refusal = await Assert.ThrowsAsync<PeerException>(() => later.SendAsync(leader, HttpMethod.Get, PeerProtocol.FoundingPath, null, Eventually.Timeout, CancellationToken.None));
+            PeerException refusal = await Assert.ThrowsAsync<PeerException>(() => later.SendAsync(
+                leader, HttpMethod.Get, PeerProtocol.BootstrapPath, null, Eventually.Timeout, CancellationToken.None));
             Assert.Equal("OtherProtocol", refusal.Code);
             Assert.Contains("protocol 2-3; this node supports 1", refusal.Message, StringComparison.Ordinal);
         }
@@ -269,7 +274,7 @@ public sealed class TableClusterTests
             {
                 foreach (TableNode node in nodes)
                 {
-                    FoundingReport report = node.Report();
+                    BootstrapReport report = node.Report();
                     Assert.True(report.Data is null || report.Description is not null, $"{report}");
                 }
 

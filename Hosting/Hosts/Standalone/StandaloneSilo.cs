@@ -68,7 +68,7 @@ internal sealed class StandaloneSilo : IAsyncDisposable
         // The first release has no cluster versions. It runs only in such silos, and only until the cluster version rises.
         if (Node.Service is { ClusterVersion: KeyValue.ClusterFormats.First })
         {
-            StoreSurvey nodes = await FoundingReport.CollectAsync(Node.Peers, Node.Peers.Configuration.Nodes, cancellationToken)
+            StoreSurvey nodes = await BootstrapReport.CollectAsync(Node.Peers, Node.Peers.Configuration.Nodes, cancellationToken)
                 .ConfigureAwait(false);
             host.Services.GetRequiredService<PlacementName>().IsOfFirstRelease = nodes.Reports.Any(static node => node.Version == 0);
         }

@@ -41,8 +41,8 @@ internal static class DuplicateNode
         if (announced.PeerUri == self.PeerUri) return;
         try
         {
-            FoundingReport report = await peers
-                .AskAsync<FoundingReport>(announced, PeerProtocol.FoundingPath, null, Timeout, cancellationToken).ConfigureAwait(false);
+            BootstrapReport report = await peers
+                .AskAsync<BootstrapReport>(announced, PeerProtocol.BootstrapPath, null, Timeout, cancellationToken).ConfigureAwait(false);
             if (report.Node == self.Name && report.NodeId is { } other && other != disk) throw Runs(self, announced.PeerUri.Authority);
         }
         catch (Exception e) when (e is PeerException or JsonException)
@@ -59,8 +59,10 @@ internal static class DuplicateNode
     {
         try
         {
-            PeerAnswer answer = await peers.AskAtAsync(address, self, PeerProtocol.FoundingPath, Timeout, cancellationToken).ConfigureAwait(false);
-            return JsonSerializer.Deserialize<FoundingReport>(answer.Bytes, PeerProtocol.Json) is { } report && report.Node == self.Name ? report.NodeId : null;
+            PeerAnswer answer = await peers.AskAtAsync(address, self, PeerProtocol.BootstrapPath, Timeout, cancellationToken)
+                .ConfigureAwait(false);
+            BootstrapReport? report = JsonSerializer.Deserialize<BootstrapReport>(answer.Bytes, PeerProtocol.Json);
+            return report is not null && report.Node == self.Name ? report.NodeId : null;
         }
         catch (Exception e) when (e is PeerException or JsonException)
         {

@@ -12,7 +12,7 @@ internal sealed record StoreSettings(NodeMode Mode, string Self, IReadOnlyList<s
     /// <summary>See <see cref="QuorleansOptions.MayCreateStore"/>.</summary>
     public bool MayCreateStore { get; init; } = true;
 
-    /// <summary>Whether the node uses TLS. Only then does it trust a <see cref="Greeting"/>.</summary>
+    /// <summary>Whether the node uses TLS. Only then does it trust a <see cref="Beacon"/>.</summary>
     public bool HasTls { get; init; }
 
     /// <summary>The reason why a new store would be insecure, if that forbids its creation; otherwise null.</summary>
@@ -22,24 +22,24 @@ internal sealed record StoreSettings(NodeMode Mode, string Self, IReadOnlyList<s
 /// <summary>The result of one round of questions to all known nodes.</summary>
 /// <param name="Reports">The reports of the own disk and of the nodes that responded.</param>
 /// <param name="Silent">The address and the error of each other node, by its name.</param>
-internal sealed record StoreSurvey(IReadOnlyList<FoundingReport> Reports, IReadOnlyDictionary<string, string> Silent)
+internal sealed record StoreSurvey(IReadOnlyList<BootstrapReport> Reports, IReadOnlyDictionary<string, string> Silent)
 {
-    /// <summary>The greetings that the node has received since its start.</summary>
-    public IReadOnlyList<Greeting> Greetings { get; init; } = [];
+    /// <summary>The beacons that the node has received since its start.</summary>
+    public IReadOnlyList<Beacon> Beacons { get; init; } = [];
 
     /// <summary>The time for which the node has listened.</summary>
     public TimeSpan Listened { get; init; }
 }
 
-/// <summary>A node's next action to get its store. <see cref="Of"/> is pure; <see cref="Founding"/> carries its result out.</summary>
+/// <summary>A node's next action to get its store. <see cref="Of"/> is pure; <see cref="Bootstrapper"/> carries its result out.</summary>
 /// <remarks>
 /// Two stores cannot be merged, so silence is no permission: every founder must report that it has no store. A single founder has nobody
 /// to ask. It creates a store nevertheless, because a first start must need no command; <see cref="WouldCreate"/> finds such settings.
 /// </remarks>
 internal abstract record StoreDecision
 {
-    /// <summary>The time for which a single founder with TLS listens for a <see cref="Greeting"/> before it creates a store.</summary>
-    public static readonly TimeSpan GreetingWait = TimeSpan.FromSeconds(5);
+    /// <summary>The time for which a single founder with TLS listens for a <see cref="Beacon"/> before it creates a store.</summary>
+    public static readonly TimeSpan BeaconWait = TimeSpan.FromSeconds(5);
 
     private const string Option = nameof(QuorleansOptions.MayCreateStore), JoinOption = nameof(QuorleansOptions.Join);
 
@@ -47,7 +47,7 @@ internal abstract record StoreDecision
     public static StoreDecision Of(StoreSettings settings, StoreSurvey survey)
     {
         if (survey.Reports.FirstOrDefault(report => report.Node == settings.Self)?.Description is { } own) return new Open(own);
-        if (settings.Nodes == 1 && survey.Greetings.FirstOrDefault(call => call.To.Length > 0 && call.To != settings.Self) is { } other)
+        if (settings.Nodes == 1 && survey.Beacons.FirstOrDefault(call => call.To.Length > 0 && call.To != settings.Self) is { } other)
         {
             return new Refuse(ClusterError.OtherCluster, $"This process has no data and would become node '{settings.Self}' of a new "
                 + $"store, but a running cluster knows its address as node '{other.To}'. To return to that cluster, set "
@@ -57,7 +57,7 @@ internal abstract record StoreDecision
         ClusterDescription[] stores =
         [
             .. survey.Reports.Select(static report => report.Description).OfType<ClusterDescription>()
-                .Concat(survey.Greetings.Where(call => call.To == settings.Self).Select(static call => call.Cluster))
+                .Concat(survey.Beacons.Where(call => call.To == settings.Self).Select(static call => call.Cluster))
                 .DistinctBy(static store => store.ClusterId),
         ];
         if (stores is [var only]) return new Join(only);
@@ -81,7 +81,7 @@ internal abstract record StoreDecision
 
         if (settings.Founders[0] != settings.Self) return new Wait($"for {settings.Founders[0]} to create the cluster");
         if (settings.Insecurity is { } insecurity) return new Refuse(ClusterError.Configuration, insecurity);
-        return settings is { Founders.Count: 1, HasTls: true } && survey.Listened < GreetingWait
+        return settings is { Founders.Count: 1, HasTls: true } && survey.Listened < BeaconWait
             ? new Wait("for a call from an existing cluster, before it creates a store")
             : new Create();
     }
@@ -91,12 +91,12 @@ internal abstract record StoreDecision
     {
         // Such a process knows other nodes only from its data directory.
         if (settings.Mode == NodeMode.Alone) settings = settings with { Founders = [settings.Self], Nodes = 1 };
-        FoundingReport[] empty = [.. settings.Founders.Select(static founder => new FoundingReport(founder, null, null, null, null))];
-        return Of(settings, new StoreSurvey(empty, new Dictionary<string, string>()) { Listened = GreetingWait }) is Create;
+        BootstrapReport[] empty = [.. settings.Founders.Select(static founder => new BootstrapReport(founder, null, null, null, null))];
+        return Of(settings, new StoreSurvey(empty, new Dictionary<string, string>()) { Listened = BeaconWait }) is Create;
     }
 
     /// <summary>Whether the responses to a request for a new store allow the first founder to write its description.</summary>
-    public static bool IsAgreed(StoreSettings settings, Guid clusterId, IReadOnlyList<FoundingReport> responses) => settings.Founders.All(
+    public static bool IsAgreed(StoreSettings settings, Guid clusterId, IReadOnlyList<BootstrapReport> responses) => settings.Founders.All(
         founder => responses.Any(one =>
             one.Node == founder && one.ClusterId == clusterId && one is { Description: null, NodeId: not null }));
 

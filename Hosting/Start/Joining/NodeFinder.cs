@@ -10,7 +10,7 @@ namespace Quorleans.Hosting;
 /// decides:
 /// <list type="number">
 /// <item>A folder with data has no process: this process becomes that node.</item>
-/// <item>There are seeds, or another folder has a store: a node of that cluster names and registers this one (<see cref="Admission"/>).
+/// <item>There are seeds, or another folder has a store: a node of that cluster names and registers this one (<see cref="NodeRegistrar"/>).
 /// The process waits until one answers, and never creates a store.</item>
 /// <item>Otherwise one process of the directory becomes n1, and may create the store (<see cref="StoreDecision"/>).</item>
 /// </list>
@@ -75,7 +75,7 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
             if (!plan.Seeds.Any(seed => seed.Peer == _port && LocalMachine.Is(seed))) return null;
         }
 
-        // Each process writes its address before it reads the others'. So one of any two knows the other's new one, and greets it.
+        // Each process writes its address before it reads the others'. So one of any two knows the other's new one, and sends it a beacon.
         _folders.SaveAddress(Describe(name, [.. kept.Select(AddressOf)]).ToMember());
         IEnumerable<MemberNode> saved = _folders.ListAddresses().Where(node => neighbours.Contains(node.Name));
         NodeAddresses all = new(

@@ -53,7 +53,7 @@ public sealed class PlacementNameTests : IDisposable
         await using WebApplication peer = builder.Build();
         peer.Run(http =>
         {
-            if (http.Request.Path != PeerProtocol.FoundingPath) http.Response.StatusCode = 503;
+            if (http.Request.Path != PeerProtocol.BootstrapPath) http.Response.StatusCode = 503;
             return http.Response.WriteAsync(reportOfPeer, http.RequestAborted);
         });
         await peer.StartAsync(Cancel);

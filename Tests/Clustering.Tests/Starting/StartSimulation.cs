@@ -47,7 +47,7 @@ internal sealed class StartSimulation
             else if (dice < 25) machine.Process = null;
             else if (dice < 45) machine.Side = _random.Next(4) / 3;
             else if (dice < 200 && machine.Process is null) (machine.Process, machine.Calls, machine.Rounds) = (Start(machine), [], 0);
-            else if (dice < 260) Greet(machine);
+            else if (dice < 260) SendBeacon(machine);
             else if (dice < 400) GiveVote(machine);
             else machine.Process?.MoveNext();
             if (_voters.Values.Count(disks => _machines.Any(one => HasVote(disks, one))) > 1) return false;
@@ -72,13 +72,13 @@ internal sealed class StartSimulation
 
     private Guid NewId() => new(++_ids, 0, 0, new byte[8]);
 
-    // Follows Founding.FindAsync. Other events happen at each yield.
+    // Follows Bootstrapper.FindAsync. Other events happen at each yield.
     private IEnumerator<bool> Start(Machine self)
     {
         StoreSettings settings = self.Settings;
         while (true)
         {
-            List<FoundingReport> reports = [];
+            List<BootstrapReport> reports = [];
             foreach (Machine other in Shuffled(_machines.Take(settings.Nodes).Where(other => other != self)))
             {
                 if (Reaches(self, other)) reports.Add(other.Disk);
@@ -87,7 +87,7 @@ internal sealed class StartSimulation
 
             StoreDecision decision = StoreDecision.Of(settings, new StoreSurvey([self.Disk, .. reports], new Dictionary<string, string>())
             {
-                Greetings = self.Calls, Listened = TimeSpan.FromSeconds(self.Rounds++),
+                Beacons = self.Calls, Listened = TimeSpan.FromSeconds(self.Rounds++),
             });
             yield return true;
             if (decision is StoreDecision.Refuse) self.Process = null;
@@ -100,7 +100,7 @@ internal sealed class StartSimulation
 
             if (decision is not StoreDecision.Create) continue;
             Guid id = self.Disk.ClusterId ?? NewId();
-            List<FoundingReport> responses = [Bind(self, id)];
+            List<BootstrapReport> responses = [Bind(self, id)];
             foreach (Machine other in Shuffled(_machines.Where(other => other != self && settings.Founders.Contains(other.Settings.Self))))
             {
                 yield return true;
@@ -119,22 +119,22 @@ internal sealed class StartSimulation
         return order;
     }
 
-    private FoundingReport Bind(Machine machine, Guid cluster) =>
+    private BootstrapReport Bind(Machine machine, Guid cluster) =>
         machine.Disk = machine.Disk.ClusterId == cluster ? machine.Disk : machine.Empty with { NodeId = NewId(), ClusterId = cluster };
 
-    private void Found(Machine machine, Guid id, List<FoundingReport> founders)
+    private void Found(Machine machine, Guid id, List<BootstrapReport> founders)
     {
         ClusterNode[] disks = [.. founders.Select(static one => new ClusterNode(one.Node, one.NodeId!.Value))];
         machine.Disk = machine.Disk with { ClusterId = id, Description = new() { ClusterId = id, Nodes = disks } };
         _voters[id] = [.. disks.Select(static disk => disk.NodeId)];
     }
 
-    private void Greet(Machine receiver)
+    private void SendBeacon(Machine receiver)
     {
         Machine sender = _machines[_random.Next(_machines.Length)];
         if (sender.Disk.Description is not { } store || !Reaches(sender, receiver)) return;
         NodeAddress from = new(sender.Settings.Self, "host", 0, 0, 0, 1);
-        receiver.Calls = [new Greeting(receiver.Settings.Self, from, store, new([], [], []), false)];
+        receiver.Calls = [new Beacon(receiver.Settings.Self, from, store, new([], [], []), false)];
     }
 
     // A majority gives a node a vote, and takes one away if there are too many.
@@ -151,13 +151,13 @@ internal sealed class StartSimulation
     {
         public StoreSettings Settings { get; } = settings;
 
-        public FoundingReport Empty => new(Settings.Self, null, null, null, null);
+        public BootstrapReport Empty => new(Settings.Self, null, null, null, null);
 
-        public FoundingReport Disk { get; set; } = new(settings.Self, null, null, null, null);
+        public BootstrapReport Disk { get; set; } = new(settings.Self, null, null, null, null);
 
         public IEnumerator<bool>? Process { get; set; }
 
-        public Greeting[] Calls { get; set; } = [];
+        public Beacon[] Calls { get; set; } = [];
 
         public int Rounds { get; set; }
 

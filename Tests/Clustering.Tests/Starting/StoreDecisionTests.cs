@@ -64,8 +64,8 @@ public sealed class StoreDecisionTests
     {
         ClusterDescription? own = survey.Reports.Single(report => report.Node == settings.Self).Description;
         HashSet<ClusterDescription> stores = [.. survey.Reports.Select(static report => report.Description).OfType<ClusterDescription>()];
-        if (survey.Greetings.Any(call => call.To == settings.Self)) stores.Add(StoreA);
-        bool isMisplaced = settings.Nodes == 1 && survey.Greetings.Any(static call => call.To == "n9");
+        if (survey.Beacons.Any(call => call.To == settings.Self)) stores.Add(StoreA);
+        bool isMisplaced = settings.Nodes == 1 && survey.Beacons.Any(static call => call.To == "n9");
         bool findsNothing = stores.Count == 0 && !isMisplaced;
         bool allRespond = !settings.Founders.Any(survey.Silent.ContainsKey);
         bool hasOrphan = survey.Reports.Any(static report => report.Data is not null);
@@ -106,11 +106,11 @@ public sealed class StoreDecisionTests
         let survey = Survey(disks)
         where !survey.Silent.ContainsKey(settings.Self)
         from receivers in (string[][])[[], [settings.Self], ["n9"], ["", settings.Self, "n9"]]
-        from listened in (TimeSpan[])[TimeSpan.Zero, StoreDecision.GreetingWait]
+        from listened in (TimeSpan[])[TimeSpan.Zero, StoreDecision.BeaconWait]
         select survey with
         {
             Listened = listened,
-            Greetings = [.. receivers.Select(static to => new Greeting(to, new("n8", "host", 0, 0, 0, 1), StoreA, new([], [], []), false))],
+            Beacons = [.. receivers.Select(static to => new Beacon(to, new("n8", "host", 0, 0, 0, 1), StoreA, new([], [], []), false))],
         };
 
     private static IEnumerable<Disk[]> Combine(int count) =>
@@ -118,7 +118,7 @@ public sealed class StoreDecisionTests
 
     private static StoreSurvey Survey(Disk[] disks) => new(
         [
-            .. disks.Zip(Names).Where(static node => node.First != Disk.Silent).Select(static node => new FoundingReport(
+            .. disks.Zip(Names).Where(static node => node.First != Disk.Silent).Select(static node => new BootstrapReport(
                 node.Second, null, null, node.First == Disk.OfStoreA ? StoreA : node.First == Disk.OfStoreB ? StoreB : null,
                 node.First == Disk.DataWithoutDescription ? "1.log" : null)),
         ],

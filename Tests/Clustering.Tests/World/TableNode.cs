@@ -14,7 +14,7 @@ internal sealed class TableNode : IAsyncDisposable
 {
     private readonly PeerClient _peers;
     private readonly PeerServer _server;
-    private readonly Founding _founding;
+    private readonly Bootstrapper _bootstrap;
     private readonly ConfiguredNode _self;
     private readonly CancellationTokenSource _stopping = new();
     private readonly NodeTransport _transport;
@@ -25,9 +25,9 @@ internal sealed class TableNode : IAsyncDisposable
         _self = configuration.Find(node);
         _peers = new PeerClient(configuration with { IsSilo = true, RaftTransport = RaftTransport.Direct }, TimeProvider.System);
         _peers.Learn(known);
-        _founding = new Founding(_peers, _self, NodeMode.Listed, TimeProvider.System);
+        _bootstrap = new Bootstrapper(_peers, _self, NodeMode.Listed, TimeProvider.System);
         Users = configuration.HasUsers ? new Authenticator(TimeProvider.System) : null;
-        _server = new PeerServer(_peers, new PeerService(_peers, _founding) { Node = () => _service, Users = Users }) { Time = time };
+        _server = new PeerServer(_peers, new PeerService(_peers, _bootstrap) { Node = () => _service, Users = Users }) { Time = time };
         _transport = new NodeTransport(_peers);
         _transport.ConnectGrains(new NoTransport(), static _ => true);
     }
@@ -44,20 +44,20 @@ internal sealed class TableNode : IAsyncDisposable
     public Task Opened { get; private set; } = Task.CompletedTask;
 
     /// <summary>The condition for which it waits.</summary>
-    public string? Waiting => _founding.Waiting;
+    public string? Waiting => _bootstrap.Waiting;
 
     public static async Task<TableNode> StartAsync(
         ClusterConfiguration configuration, string node, NodesAnswer known, TimeProvider? handshakeClock = null)
     {
         TableNode started = new(configuration, node, known, handshakeClock ?? TimeProvider.System);
-        started._founding.Load();
+        started._bootstrap.Load();
         await started._server.StartAsync(started._self, logging: null, CancellationToken.None);
         started.Opened = Task.Run(started.OpenAsync);
         return started;
     }
 
     /// <summary>Its report to others about the cluster's creation.</summary>
-    public FoundingReport Report() => _founding.Report();
+    public BootstrapReport Report() => _bootstrap.Report();
 
     /// <summary>The status of this node's replica of the group.</summary>
     public Task<ReplicaState?> StateAsync() => StateAsync(GroupNames.Members);
@@ -80,7 +80,7 @@ internal sealed class TableNode : IAsyncDisposable
 
     private async Task OpenAsync()
     {
-        ClusterDescription description = await _founding.FindAsync(static _ => { }, _stopping.Token);
+        ClusterDescription description = await _bootstrap.FindAsync(static _ => { }, _stopping.Token);
         // A new log fills its segments with zeros, and the table needs little space.
         NodeServiceOptions options = new() { Node = Name, DataDirectory = _self.Data, LogSegmentBytes = 2 << 20 };
         _service = await NodeService.OpenAsync(options, description, _transport, NullLogger.Instance);

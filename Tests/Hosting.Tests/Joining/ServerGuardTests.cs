@@ -14,7 +14,7 @@ public sealed class ServerGuardTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _silos.DisposeAsync();
 
     [Fact]
-    public async Task OnlyFounder_NamesTheSetting_AndWithItReturnsToItsCluster_ByAGreeting()
+    public async Task OnlyFounder_NamesTheSetting_AndWithItReturnsToItsCluster_ByABeacon()
     {
         await using StandaloneSilo second = Create("n2", nodes: 2);
         Guid cluster;
@@ -40,8 +40,8 @@ public sealed class ServerGuardTests : IAsyncDisposable
         await alone.Node.OpenAsync(Stop);
         NodeAddress from = new("n2", "127.0.0.1", 0, 0, 0, _silos.Port + PortClaims.Step);
         ClusterDescription other = new() { ClusterId = Guid.NewGuid(), Nodes = [new ClusterNode("n1", Guid.NewGuid())] };
-        Greeting greeting = new("n1", from, other, new NodeAddresses([], [], [from]), HasMajority: true);
-        await alone.Node.Peers.AskAsync<GreetingResponse>(alone.Node.Self!, PeerProtocol.GreetingPath, greeting, Eventually.Timeout, Stop);
+        Beacon beacon = new("n1", from, other, new NodeAddresses([], [], [from]), HasMajority: true);
+        await alone.Node.Peers.AskAsync<BeaconResponse>(alone.Node.Self!, PeerProtocol.BeaconPath, beacon, Eventually.Timeout, Stop);
         NodeEnd end = await ended.Task.WaitAsync(Eventually.Timeout, Stop);
         Assert.True(end.EndsProcess);
         Assert.Contains("has a second store", end.Reason, StringComparison.Ordinal);

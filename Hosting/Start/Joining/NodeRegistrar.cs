@@ -20,7 +20,7 @@ internal sealed record JoinResponse(string Node, NodeAddresses Nodes);
 /// </summary>
 /// <param name="peers">Has the list of nodes.</param>
 /// <param name="members">Changes the list.</param>
-internal sealed class Admission(PeerClient peers, MembersClient members)
+internal sealed class NodeRegistrar(PeerClient peers, MembersClient members)
 {
     /// <summary>Finds or registers the node of a process.</summary>
     /// <param name="request">The request.</param>

@@ -13,8 +13,13 @@ namespace Quorleans.Hosting;
 /// <param name="users">Receives the users; null if the cluster has none.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives disk errors.</param>
-internal sealed partial class NodeFollower(ConfiguredNode self, PeerClient peers, MembersClient members, Func<NodesAnswer?> local, Authenticator? users, TimeProvider time, ILogger logger)
+internal sealed partial class NodeListWatcher(
+    ConfiguredNode self, PeerClient peers, MembersClient members, Func<NodesAnswer?> local, Authenticator? users, TimeProvider time,
+    ILogger logger)
 {
+    /// <summary>The category of its log messages. Users' filters name it, so it does not follow the name of the class.</summary>
+    public const string LogCategory = "Quorleans.Hosting.NodeFollower";
+
     // A linearizable read costs messages between the group's nodes, so it is not done in every round.
     private const int RoundsPerQuery = 5;
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);

@@ -11,12 +11,13 @@ namespace Quorleans.Hosting;
 /// <param name="peers">Has the number of nodes.</param>
 /// <param name="silo">This silo.</param>
 /// <param name="time">The clock.</param>
-internal sealed class JoinTurn(MembersClient members, PeerClient peers, ILocalSiloDetails silo, TimeProvider time) : ILifecycleParticipant<ISiloLifecycle>
+internal sealed class JoinLock(MembersClient members, PeerClient peers, ILocalSiloDetails silo, TimeProvider time)
+    : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(3), Longest = TimeSpan.FromSeconds(15), Pause = TimeSpan.FromMilliseconds(40);
 
     /// <summary>Creates it from a silo's services.</summary>
-    public static JoinTurn Create(IServiceProvider services) =>
+    public static JoinLock Create(IServiceProvider services) =>
         new(services.GetRequiredService<MembersClient>(), services.GetRequiredService<PeerClient>(), services.GetRequiredService<ILocalSiloDetails>(), TimeProvider.System);
 
     // Not the silo's name, because an application may give several silos the same one.
@@ -29,15 +30,15 @@ internal sealed class JoinTurn(MembersClient members, PeerClient peers, ILocalSi
     public void Participate(ISiloLifecycle lifecycle)
     {
         // The last stage stops first, before Orleans writes that the silo is leaving.
-        lifecycle.Subscribe(nameof(JoinTurn), ServiceLifecycleStage.Last, _ => Task.CompletedTask, _ =>
+        lifecycle.Subscribe(nameof(JoinLock), ServiceLifecycleStage.Last, _ => Task.CompletedTask, _ =>
         {
             members.Leave();
             return Task.CompletedTask;
         });
         if (peers.Configuration.Nodes.Count == 0) return;
         // Orleans writes "joining" after the grain services, and "active" just before the stage of that name.
-        lifecycle.Subscribe(nameof(JoinTurn), ServiceLifecycleStage.RuntimeGrainServices + 1, TakeAsync, _ => Task.CompletedTask);
-        lifecycle.Subscribe(nameof(JoinTurn), ServiceLifecycleStage.Active, _ => EndAsync(), _ => Task.CompletedTask);
+        lifecycle.Subscribe(nameof(JoinLock), ServiceLifecycleStage.RuntimeGrainServices + 1, TakeAsync, _ => Task.CompletedTask);
+        lifecycle.Subscribe(nameof(JoinLock), ServiceLifecycleStage.Active, _ => EndAsync(), _ => Task.CompletedTask);
     }
 
     private async Task TakeAsync(CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ namespace Quorleans.Hosting;
 /// <param name="Description">The cluster's description, or null if the node does not have it.</param>
 /// <param name="Data">Without a description: a file that shows that the disk was used, or a <see cref="FormerFolder"/>; or null.</param>
 /// <param name="Version">The newest cluster version that the node supports; 0 for a program from before cluster versions.</param>
-internal sealed record FoundingReport(
+internal sealed record BootstrapReport(
     string Node, Guid? NodeId, Guid? ClusterId, ClusterDescription? Description, string? Data, int Version = 0)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
@@ -24,17 +24,17 @@ internal sealed record FoundingReport(
         PeerClient peers, IEnumerable<ConfiguredNode> nodes, CancellationToken cancellationToken, string? proposal = null)
     {
         SortedDictionary<string, string> silent = new(StringComparer.Ordinal);
-        FoundingReport?[] reports = await Task.WhenAll(nodes.Select(AskAsync)).ConfigureAwait(false);
-        return new StoreSurvey([.. reports.OfType<FoundingReport>()], silent);
+        BootstrapReport?[] reports = await Task.WhenAll(nodes.Select(AskAsync)).ConfigureAwait(false);
+        return new StoreSurvey([.. reports.OfType<BootstrapReport>()], silent);
 
-        async Task<FoundingReport?> AskAsync(ConfiguredNode node)
+        async Task<BootstrapReport?> AskAsync(ConfiguredNode node)
         {
             string problem;
             try
             {
                 PeerAnswer answer = await peers.SendAsync(node, proposal is null ? HttpMethod.Get : HttpMethod.Post,
-                    PeerProtocol.FoundingPath + proposal, null, Timeout, cancellationToken).ConfigureAwait(false);
-                FoundingReport? report = JsonSerializer.Deserialize<FoundingReport>(answer.Bytes, PeerProtocol.Json);
+                    PeerProtocol.BootstrapPath + proposal, null, Timeout, cancellationToken).ConfigureAwait(false);
+                BootstrapReport? report = JsonSerializer.Deserialize<BootstrapReport>(answer.Bytes, PeerProtocol.Json);
                 // The names of seeds are guesses.
                 if (report?.Node == node.Name || peers.HasSeeds) return report;
                 problem = $"it calls itself '{report?.Node}'";

@@ -11,7 +11,7 @@ namespace Quorleans.Hosting;
 /// <param name="host">This node, which is open and unlisted.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives the warning.</param>
-internal sealed partial class NeighbourWatch(NodeHost host, TimeProvider time, ILogger logger)
+internal sealed partial class IdleFolderMonitor(NodeHost host, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private readonly NodeFolders _folders = host.Plan.Join!.Folders;

@@ -13,7 +13,7 @@ namespace Quorleans.Hosting;
 /// <param name="self">This node.</param>
 /// <param name="mode">The source of its name.</param>
 /// <param name="time">The clock.</param>
-internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode mode, TimeProvider time)
+internal sealed class Bootstrapper(PeerClient peers, ConfiguredNode self, NodeMode mode, TimeProvider time)
 {
     /// <summary>The time between two rounds of questions.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -21,7 +21,7 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
     private readonly Lock _lock = new();
     private readonly ClusterConfiguration _initial = peers.Configuration;
     private volatile ClusterDescription? _description;
-    private Greeting? _forSelf, _forOther;
+    private Beacon? _forSelf, _forOther;
 
     /// <summary>The description, or null while the node has none.</summary>
     public ClusterDescription? Description => _description;
@@ -62,7 +62,7 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
     }
 
     /// <summary>Returns this node's report.</summary>
-    public FoundingReport Report()
+    public BootstrapReport Report()
     {
         lock (_lock)
         {
@@ -72,7 +72,7 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
             string? data = _description is not null ? null
                 : ClusterFile.FindData(self.Data) ?? (Settings.Founders.Contains(self.Name) ? FindFormer(identity?.ClusterId) : null);
             int version = _description is null && HighestVersion is { } highest ? highest.Value : KeyValue.ClusterFormats.Newest;
-            return new FoundingReport(self.Name, identity?.NodeId, identity?.ClusterId, _description, data, version);
+            return new BootstrapReport(self.Name, identity?.NodeId, identity?.ClusterId, _description, data, version);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
     /// <param name="clusterId">The new cluster's id.</param>
     /// <param name="by">The name of the requesting node.</param>
     /// <exception cref="ClusterException">This node is not a founder, or its directory belongs to another cluster.</exception>
-    public FoundingReport Prepare(Guid clusterId, string by)
+    public BootstrapReport Prepare(Guid clusterId, string by)
     {
         IReadOnlyList<string> founders = Settings.Founders;
         if (!founders.Contains(self.Name) || by != founders[0])
@@ -96,15 +96,15 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
         }
     }
 
-    /// <summary>Keeps a greeting for the next decision.</summary>
-    /// <returns>Whether the greeting is for this node.</returns>
-    public bool Invite(Greeting greeting)
+    /// <summary>Keeps a beacon for the next decision.</summary>
+    /// <returns>Whether the beacon is for this node.</returns>
+    public bool Invite(Beacon beacon)
     {
         lock (_lock)
         {
-            if (greeting.To == self.Name) _forSelf = greeting;
-            else if (greeting.To.Length > 0) _forOther = greeting;
-            return greeting.To == self.Name;
+            if (beacon.To == self.Name) _forSelf = beacon;
+            else if (beacon.To.Length > 0) _forOther = beacon;
+            return beacon.To == self.Name;
         }
     }
 
@@ -118,11 +118,11 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
         {
             // A node with a description need not ask anybody.
             IEnumerable<ConfiguredNode> others = peers.Configuration.Nodes.Where(node => _description is null && node.Name != self.Name);
-            StoreSurvey survey = await FoundingReport.CollectAsync(peers, others, cancellationToken).ConfigureAwait(false);
+            StoreSurvey survey = await BootstrapReport.CollectAsync(peers, others, cancellationToken).ConfigureAwait(false);
             lock (_lock)
             {
-                Greeting[] greetings = [.. ((Greeting?[])[_forSelf, _forOther]).OfType<Greeting>()];
-                survey = survey with { Reports = [Report(), .. survey.Reports], Greetings = greetings };
+                Beacon[] beacons = [.. ((Beacon?[])[_forSelf, _forOther]).OfType<Beacon>()];
+                survey = survey with { Reports = [Report(), .. survey.Reports], Beacons = beacons };
             }
 
             StoreDecision decision = StoreDecision.Of(Settings, survey with { Listened = time.GetElapsedTime(start) });
@@ -148,10 +148,10 @@ internal sealed class Founding(PeerClient peers, ConfiguredNode self, NodeMode m
     private async Task<ClusterDescription?> CreateAsync(CancellationToken cancellationToken)
     {
         Guid id = NodeDirectory.Peek(self.Data)?.ClusterId ?? Guid.NewGuid();
-        FoundingReport own = Prepare(id, self.Name);
-        StoreSurvey survey = await FoundingReport
+        BootstrapReport own = Prepare(id, self.Name);
+        StoreSurvey survey = await BootstrapReport
             .CollectAsync(peers, _initial.Founders.Skip(1), cancellationToken, $"?id={id}&by={self.Name}").ConfigureAwait(false);
-        FoundingReport[] reports = [own, .. survey.Reports];
+        BootstrapReport[] reports = [own, .. survey.Reports];
         Waiting = string.Join("; ", survey.Silent.Select(static one => $"{one.Key} at {one.Value}").Prepend("for the founders' consent"));
         // If a node has found another cluster's description meanwhile, the next round reads it from there.
         if (!StoreDecision.IsAgreed(Settings, id, reports)) return null;

@@ -4,7 +4,7 @@ using Quorleans.Raft.Storage;
 
 namespace Quorleans.Hosting;
 
-/// <summary>Handles the <see cref="Greeting"/>s of other nodes.</summary>
+/// <summary>Handles the <see cref="Beacon"/>s of other nodes.</summary>
 /// <remarks>
 /// <code>
 /// this node has         effect
@@ -16,10 +16,13 @@ namespace Quorleans.Hosting;
 /// </remarks>
 /// <param name="self">This node.</param>
 /// <param name="peers">Receives addresses.</param>
-/// <param name="founding">Has or awaits the cluster's description.</param>
+/// <param name="bootstrap">Has or awaits the cluster's description.</param>
 /// <param name="logger">Receives the addresses of other stores.</param>
-internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, Founding founding, ILogger logger)
+internal sealed partial class BeaconReceiver(ConfiguredNode self, PeerClient peers, Bootstrapper bootstrap, ILogger logger)
 {
+    /// <summary>The category of its log messages. Users' filters name it, so it does not follow the name of the class.</summary>
+    public const string LogCategory = "Quorleans.Hosting.Reception";
+
     private const string MarkName = ".second-store";
     private readonly RepeatedProblem _conflicts = new(leastGap: TimeSpan.FromMinutes(1), TimeProvider.System);
     private int _isStopped;
@@ -37,28 +40,28 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
         if (File.Exists(Path.Combine(node.Data, MarkName))) throw new ClusterException(ClusterError.OtherCluster, Explain(node));
     }
 
-    /// <summary>Handles a greeting.</summary>
+    /// <summary>Handles a beacon.</summary>
     /// <exception cref="PeerException">It is incomplete, or comes from another machine without TLS.</exception>
-    public GreetingResponse Receive(Greeting greeting, PeerSender sender)
+    public BeaconResponse Receive(Beacon beacon, PeerSender sender)
     {
-        if (!sender.HasTls && !sender.IsLoopback) throw new PeerException("Forbidden", "a greeting needs TLS", null, null);
-        if (greeting is not { To: not null, From.Host: not null, Cluster.Nodes: not null, Nodes.Nodes: { } nodes }
-            || nodes.Count > ClusterConfiguration.MaximumNodes || !nodes.Append(greeting.From).All(IsValid))
-            throw new PeerException("Invalid", "the greeting is malformed", null, null);
-        ClusterDescription? own = founding.Description;
-        bool isSame = own?.ClusterId == greeting.Cluster.ClusterId;
-        bool isInvited = own is null && sender.HasTls && founding.Invite(greeting);
-        if (isInvited || (isSame && (FollowsSenders || sender.HasTls) && greeting.From.Name != self.Name))
-            peers.Meet(greeting.Nodes, FollowsSenders ? greeting.From : null);
-        if (own is null || isSame || !sender.HasTls) return new GreetingResponse(false);
-        string address = FormattableString.Invariant($"{greeting.From.Host}:{greeting.From.Peer}");
+        if (!sender.HasTls && !sender.IsLoopback) throw new PeerException("Forbidden", "a beacon needs TLS", null, null);
+        if (beacon is not { To: not null, From.Host: not null, Cluster.Nodes: not null, Nodes.Nodes: { } nodes }
+            || nodes.Count > ClusterConfiguration.MaximumNodes || !nodes.Append(beacon.From).All(IsValid))
+            throw new PeerException("Invalid", "the beacon is malformed", null, null);
+        ClusterDescription? own = bootstrap.Description;
+        bool isSame = own?.ClusterId == beacon.Cluster.ClusterId;
+        bool isInvited = own is null && sender.HasTls && bootstrap.Invite(beacon);
+        if (isInvited || (isSame && (FollowsSenders || sender.HasTls) && beacon.From.Name != self.Name))
+            peers.Meet(beacon.Nodes, FollowsSenders ? beacon.From : null);
+        if (own is null || isSame || !sender.HasTls) return new BeaconResponse(false);
+        string address = FormattableString.Invariant($"{beacon.From.Host}:{beacon.From.Peer}");
         lock (_conflicts)
             if (_conflicts.IsDue(address)) LogOtherStore(logger, self.Name, address);
 
         // A recovered store has the initial disks of the cluster that it continues, and must outlive the nodes that it gave up.
-        bool isSecond = greeting.HasMajority && peers.Configuration.Nodes.Count == 1 && !own.Nodes.SequenceEqual(greeting.Cluster.Nodes);
+        bool isSecond = beacon.HasMajority && peers.Configuration.Nodes.Count == 1 && !own.Nodes.SequenceEqual(beacon.Cluster.Nodes);
         if (isSecond && Interlocked.Exchange(ref _isStopped, 1) == 0) Retire(address);
-        return new GreetingResponse(true);
+        return new BeaconResponse(true);
     }
 
     private static bool IsValid(NodeAddress? node) => node is { Name: not null, Peer: > 0 and <= System.Net.IPEndPoint.MaxPort }
@@ -78,7 +81,7 @@ internal sealed partial class Reception(ConfiguredNode self, PeerClient peers, F
         }
         catch (DiskException)
         {
-            // After a restart, the next greeting stops the node again.
+            // After a restart, the next beacon stops the node again.
         }
 
         // The host may end the process at once, so the mark comes first.

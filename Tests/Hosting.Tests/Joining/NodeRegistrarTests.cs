@@ -5,7 +5,7 @@ using Silo = Quorleans.Hosting.Tests.JoiningSilos.Silo;
 
 namespace Quorleans.Hosting.Tests;
 
-public sealed class AdmissionTests
+public sealed class NodeRegistrarTests
 {
     // The senders are values: no request leaves the process, and every registered address is one of the test's own ports.
     private static readonly IPAddress Elsewhere = IPAddress.Parse("198.51.100.7");
@@ -15,7 +15,7 @@ public sealed class AdmissionTests
     {
         await using JoiningSilos silos = new();
         Silo silo = await silos.Begin("a").StartedAsync();
-        Admission admission = new(silo.Node.Peers, silo.Node.Members);
+        NodeRegistrar registrar = new(silo.Node.Peers, silo.Node.Members);
         JoinRequest[] requests = [.. Enumerable.Range(1, 4).Select(i => new JoinRequest(null, "127.0.0.1", silos.Port + i))];
         await RefusedAsync(requests[0], new PeerSender(Elsewhere, HasTls: false), "only with TLS");
         await RefusedAsync(requests[0] with { Host = "localhost" }, default, "only with TLS");
@@ -30,14 +30,14 @@ public sealed class AdmissionTests
         await RefusedAsync(requests[0] with { Node = "other" }, default, $"is the address of node '{names[0]}'");
         await silo.Node.Members.ExecuteAsync(new RemoveNode(names[0]), TestContext.Current.CancellationToken);
         await RefusedAsync(requests[0] with { Node = names[0] }, default, "was removed");
-        Assert.Equal("n6", (await admission.AdmitAsync(requests[0], default)).Node);
+        Assert.Equal("n6", (await registrar.AdmitAsync(requests[0], default)).Node);
 
         Task<string[]> AdmitAsync(JoinRequest[] all) =>
-            Task.WhenAll(all.Select(async request => (await admission.AdmitAsync(request, default)).Node));
+            Task.WhenAll(all.Select(async request => (await registrar.AdmitAsync(request, default)).Node));
 
         async Task RefusedAsync(JoinRequest request, PeerSender sender, string reason)
         {
-            PeerException refusal = await Assert.ThrowsAsync<PeerException>(() => admission.AdmitAsync(request, sender));
+            PeerException refusal = await Assert.ThrowsAsync<PeerException>(() => registrar.AdmitAsync(request, sender));
             Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
         }
     }

@@ -10,26 +10,26 @@ namespace Quorleans.Hosting;
 /// <param name="Cluster">The cluster's description.</param>
 /// <param name="Nodes">All nodes, as the sender knows them.</param>
 /// <param name="HasMajority">Whether the sender has just read the membership table. A node that is left over cannot.</param>
-internal sealed record Greeting(string To, NodeAddress From, ClusterDescription Cluster, NodeAddresses Nodes, bool HasMajority);
+internal sealed record Beacon(string To, NodeAddress From, ClusterDescription Cluster, NodeAddresses Nodes, bool HasMajority);
 
-/// <summary>The response to a <see cref="Greeting"/>.</summary>
+/// <summary>The response to a <see cref="Beacon"/>.</summary>
 /// <param name="HasOtherStore">Whether the receiver has the same secret and service id, but another store.</param>
-internal sealed record GreetingResponse(bool HasOtherStore);
+internal sealed record BeaconResponse(bool HasOtherStore);
 
 /// <summary>
-/// Sends a <see cref="Greeting"/> twice a second to each node that is down. A node that has lost its disk finds its cluster by it, and
-/// nodes whose addresses have changed find each other without a majority. <see cref="Reception"/> handles the greetings.
+/// Sends a <see cref="Beacon"/> twice a second to each node that is down. A node that has lost its disk finds its cluster by it, and
+/// nodes whose addresses have changed find each other without a majority. <see cref="BeaconReceiver"/> handles the beacons.
 /// </summary>
 /// <param name="host">This node, which is open.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives the addresses of other stores.</param>
-internal sealed partial class Greeter(NodeHost host, TimeProvider time, ILogger logger)
+internal sealed partial class BeaconSender(NodeHost host, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500), Timeout = TimeSpan.FromSeconds(2);
     private readonly RepeatedProblem _conflicts = new(leastGap: TimeSpan.FromMinutes(1), time);
     private readonly Dictionary<(string, Uri), Task> _sending = [];
 
-    /// <summary>Sends greetings until it is cancelled. A silent node does not delay those to the others.</summary>
+    /// <summary>Sends beacons until it is cancelled. A silent node does not delay those to the others.</summary>
     public async Task RunAsync(BackgroundLoops loops, CancellationToken cancellationToken)
     {
         await new BackgroundLoop("the search for nodes that are down", StepAsync, time, logger) { RetryPause = Pause }
@@ -44,10 +44,10 @@ internal sealed partial class Greeter(NodeHost host, TimeProvider time, ILogger 
         foreach ((ConfiguredNode node, bool isMember) in FindReceivers())
         {
             if (!_sending.ContainsKey((node.Name, node.PeerUri)))
-                _sending[(node.Name, node.PeerUri)] = GreetAsync(node, isMember, cancellationToken);
+                _sending[(node.Name, node.PeerUri)] = NotifyAsync(node, isMember, cancellationToken);
         }
 
-        // Passes a greeting's unexpected exception to the loop.
+        // Passes a beacon's unexpected exception to the loop.
         await Task.WhenAll(ended.Select(static one => one.Value)).ConfigureAwait(false);
         return Pause;
     }
@@ -57,7 +57,7 @@ internal sealed partial class Greeter(NodeHost host, TimeProvider time, ILogger 
         ClusterConfiguration cluster = host.Peers.Configuration;
         string self = host.Self!.Name;
         // The settings of a node that has created the store alone let it create another one. It may return before Orleans misses its
-        // silo, so it is greeted even while it seems to be up.
+        // silo, so it gets beacons even while it seems to be up.
         string? creator = cluster is { SendsTls: true, Nodes.Count: > 1 } && host.Description!.Nodes is [{ } only] ? only.Name : null;
         ConfiguredNode[] others = [.. cluster.Nodes.Where(node => node.Name != self)];
         foreach (ConfiguredNode node in others.Where(node => node.Name == creator || !host.IsUp(node.Name))) yield return (node, true);
@@ -72,28 +72,28 @@ internal sealed partial class Greeter(NodeHost host, TimeProvider time, ILogger 
         }
     }
 
-    private async Task GreetAsync(ConfiguredNode node, bool isMember, CancellationToken cancellationToken)
+    private async Task NotifyAsync(ConfiguredNode node, bool isMember, CancellationToken cancellationToken)
     {
         ConfiguredNode self = host.Self!;
         NodeAddress from = new(self.Name, self.Host ?? self.Address.ToString(), 0, 0, 0, self.Peer);
-        Greeting greeting = new(node.Name, from, host.Description!, NodeAddresses.Of(host.Peers.Configuration), HasMajority: false);
+        Beacon beacon = new(node.Name, from, host.Description!, NodeAddresses.Of(host.Peers.Configuration), HasMajority: false);
         try
         {
-            if (!(await SendAsync(greeting).ConfigureAwait(false)).HasOtherStore) return;
+            if (!(await SendAsync(beacon).ConfigureAwait(false)).HasOtherStore) return;
             string address = host.Peers.PlaceOf(node).Authority;
             lock (_conflicts)
                 if (_conflicts.IsDue(address)) LogOtherStore(logger, self.Name, address);
             if (!isMember) return;
             await host.Members.ReadNodesAsync(cancellationToken).ConfigureAwait(false);
-            await SendAsync(greeting with { HasMajority = true }).ConfigureAwait(false);
+            await SendAsync(beacon with { HasMajority = true }).ConfigureAwait(false);
         }
         catch (Exception e) when (e is PeerException or JsonException or ClusterException)
         {
             // The node is down or runs an earlier program, or the membership table has no majority.
         }
 
-        Task<GreetingResponse> SendAsync(Greeting message) =>
-            host.Peers.AskAsync<GreetingResponse>(node, PeerProtocol.GreetingPath, message, Timeout, cancellationToken);
+        Task<BeaconResponse> SendAsync(Beacon message) =>
+            host.Peers.AskAsync<BeaconResponse>(node, PeerProtocol.BeaconPath, message, Timeout, cancellationToken);
     }
 
     [LoggerMessage(230, LogLevel.Critical, "Node {Node} expects a node of its cluster at {Address}, but the process there has another "

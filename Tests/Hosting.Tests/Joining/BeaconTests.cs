@@ -4,8 +4,8 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
-/// <summary>The receivers of greetings, and the stores that a greeting stops.</summary>
-public sealed class GreetingTests : IAsyncDisposable
+/// <summary>The receivers of beacons, and the stores that a beacon stops.</summary>
+public sealed class BeaconTests : IAsyncDisposable
 {
     private readonly JoiningSilos _silos = new();
 
@@ -14,7 +14,7 @@ public sealed class GreetingTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _silos.DisposeAsync();
 
     [Fact]
-    public async Task FirstNode_AtAnotherAddress_IsGreetedByTheNameInJoin()
+    public async Task FirstNode_AtAnotherAddress_GetsBeaconsByTheNameInJoin()
     {
         ConfiguredNode replacement = FirstNode(slot: 2);
         JoiningSilos.Silo first = await _silos.BeginSecured("a", 0).StartedAsync();
@@ -22,12 +22,12 @@ public sealed class GreetingTests : IAsyncDisposable
 
         // The replacement knows no other node, and no node knows its address.
         using PeerClient peers = Alone(replacement);
-        Founding founding = new(peers, replacement, NodeMode.Joining, TimeProvider.System);
-        Reception reception = new(replacement, peers, founding, NullLogger.Instance) { Stop = static _ => { } };
-        await using PeerServer server = new(peers, new PeerService(peers, founding) { Node = static () => null, Reception = reception });
+        Bootstrapper bootstrap = new(peers, replacement, NodeMode.Joining, TimeProvider.System);
+        BeaconReceiver receiver = new(replacement, peers, bootstrap, NullLogger.Instance) { Stop = static _ => { } };
+        await using PeerServer server = new(peers, new PeerService(peers, bootstrap) { Node = static () => null, Beacons = receiver });
         await server.StartAsync(replacement, logging: null, Stop);
         using CancellationTokenSource limit = new(Eventually.Timeout);
-        Assert.Equal(first.Node.Description!.ClusterId, (await founding.FindAsync(static _ => { }, limit.Token)).ClusterId);
+        Assert.Equal(first.Node.Description!.ClusterId, (await bootstrap.FindAsync(static _ => { }, limit.Token)).ClusterId);
     }
 
     [Theory]
@@ -39,16 +39,16 @@ public sealed class GreetingTests : IAsyncDisposable
         Directory.CreateDirectory(self.Data);
         using PeerClient peers = Alone(self);
         ClusterDescription other = NewCluster();
-        Founding founding = new(peers, self, NodeMode.Alone, TimeProvider.System);
+        Bootstrapper bootstrap = new(peers, self, NodeMode.Alone, TimeProvider.System);
 
         // `recover` changes only the id in the description.
-        founding.Know(isRecovered ? other with { ClusterId = Guid.NewGuid(), Nodes = [.. other.Nodes] } : NewCluster());
+        bootstrap.Know(isRecovered ? other with { ClusterId = Guid.NewGuid(), Nodes = [.. other.Nodes] } : NewCluster());
         bool isStopped = false;
-        Reception reception = new(self, peers, founding, NullLogger.Instance) { Stop = _ => isStopped = true };
+        BeaconReceiver receiver = new(self, peers, bootstrap, NullLogger.Instance) { Stop = _ => isStopped = true };
         NodeAddress from = new("n2", "127.0.0.1", 0, 0, 0, _silos.Port + PortClaims.Step);
-        Greeting greeting = new("n1", from, other, new NodeAddresses([], [], [from]), HasMajority: true);
-        Assert.True(reception.Receive(greeting, new PeerSender(null, HasTls: true)).HasOtherStore);
-        bool isRefused = Record.Exception(() => Reception.RefuseSecondStore(self)) is ClusterException;
+        Beacon beacon = new("n1", from, other, new NodeAddresses([], [], [from]), HasMajority: true);
+        Assert.True(receiver.Receive(beacon, new PeerSender(null, HasTls: true)).HasOtherStore);
+        bool isRefused = Record.Exception(() => BeaconReceiver.RefuseSecondStore(self)) is ClusterException;
         Assert.Equal((!isRecovered, !isRecovered), (isStopped, isRefused));
 
         static ClusterDescription NewCluster() => new() { ClusterId = Guid.NewGuid(), Nodes = [new ClusterNode("n1", Guid.NewGuid())] };
