@@ -20,7 +20,7 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (host.Plan.Connection is null) nodes.Missing = ReadTable;
-        host.Ended = OnEnded;
+        (host.Joining, host.Ended) = (RegisterAsync, OnEnded);
         lifecycle.Subscribe("Quorleans nodes", NodeHost.OpenStage + 1, static _ => Task.CompletedTask, _ => _stopping.CancelAsync());
     }
 
@@ -31,8 +31,8 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         _stopping.Dispose();
     }
 
-    /// <summary>Records which node this silo hosts.</summary>
-    public async Task RegisterAsync(CancellationToken cancellationToken)
+    // Records which node this silo hosts.
+    private async Task RegisterAsync(CancellationToken cancellationToken)
     {
         nodes.Learn([new(services.GetRequiredService<ILocalSiloDetails>().SiloAddress, host.Self!.Name)]);
         if (services.GetRequiredService<IMembershipTable>() is not RaftMembershipTable)

@@ -68,8 +68,7 @@ public static class QuorleansHostingExtensions
         BuildTimeStore.AddTo(services);
         services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
         services.AddSingleton<NodeHost>();
-        services.AddSingleton<ApplicationSilo>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ApplicationSilo>());
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
         AddNode(silo);
         SiloFence.AddTo(services);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();

@@ -35,7 +35,7 @@ public static class QuorleansSiloExtensions
         };
         SiloPlan plan = new SiloPlan(new ClusterConfiguration { Cluster = "", Nodes = [self], Members = [], Replicas = [] }, node.Name)
         {
-            Mode = NodeMode.CallerOpened, MapReduce = node.MapReduce ?? new MapReduceShare(new MapReduceOptions()),
+            Profile = HostProfile.CallerOpened, MapReduce = node.MapReduce ?? new MapReduceShare(new MapReduceOptions()),
         }.Validate(nameof(NodeOptions));
         silo.SetStoreOptions(node);
         silo.Services.AddSingleton(node).AddSingleton(services =>

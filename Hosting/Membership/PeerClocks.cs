@@ -15,7 +15,7 @@ internal sealed class PeerClocks(PeerClient? peers, MembersClient members, TimeP
     /// <summary>Creates the reader for a silo or a client that has a <see cref="SiloPlan"/> or a <see cref="NodeHost"/>.</summary>
     public static INodeClocks For(IServiceProvider host, TimeProvider machine)
     {
-        if (host.GetService<NodeHost>() is { Mode: NodeMode.Embedded or NodeMode.CallerOpened } local)
+        if (host.GetService<NodeHost>() is { Plan.Profile.ReadsPeerClocks: false } local)
             return new PeerClocks(null, local.Members, machine);
         return host.GetService<Clerk.ClerkConnection>() is { } store
             ? new Clerk.GatewayClocks(store)

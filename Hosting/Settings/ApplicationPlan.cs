@@ -32,7 +32,8 @@ internal static class ApplicationPlan
 
         SiloPlan plan = new SiloPlan(configuration, null)
         {
-            HasApplication = true, Connection = options.Connection, SpareThreads = options.SpareThreads,
+            Profile = HostProfile.Application(hasClusterFile: configuration.Source.Length > 0),
+            Connection = options.Connection, SpareThreads = options.SpareThreads,
             MemoryBudgetBytes = options.MemoryBudgetBytes, Zone = options.Zone,
             Autopilot = options.Autopilot == new AutopilotOptions() ? configuration.Autopilot : options.Autopilot with { },
             Backup = endpoints is null ? null : options.Backup.Resolve(root),
@@ -52,17 +53,18 @@ internal static class ApplicationPlan
         bool knowsAddress = options is { Address.Length: > 0, Node: null, HasSecret: true, Nodes.Count: > 0 };
         string? own = !knowsAddress ? options.Node : configuration.Nodes.FirstOrDefault(node => node.Peer == options.Port
             && node.ToMember().Address.Equals(options.Address, StringComparison.OrdinalIgnoreCase))?.Name;
-        if (joins || (knowsAddress ? own is null : options.Nodes.Count > 0 && !HasOwnNode(configuration, own)))
+        if (joins || (knowsAddress ? own is null : options.Nodes.Count > 0 && !OwnNode.IsIn(configuration, own)))
         {
             return plan with
             {
-                Mode = joins || knowsAddress ? NodeMode.Joining : NodeMode.Seeded,
+                Discovery = joins || knowsAddress ? PeerDiscovery.Joining : PeerDiscovery.Seeded,
                 Wanted = options.Node, Listening = ListeningOf(endpoints), LooksUpOwnName = looksUp,
                 Join = !options.HasSecret ? null : MakeJoin(options, endpoints, configuration, configuration.Nodes, folders),
             };
         }
 
-        plan = plan with { Node = Choose(own, configuration, ""), Mode = options.NamesCluster ? NodeMode.Listed : NodeMode.Alone };
+        PeerDiscovery discovery = options.NamesCluster ? PeerDiscovery.Listed : PeerDiscovery.Alone;
+        plan = plan with { Node = OwnNode.Choose(own, configuration, ""), Discovery = discovery };
         if (options.ClusterFile is not null) return Place(options, plan, root);
         JoinPlan? join = options.Nodes.Count > 0 ? null : MakeJoin(options, endpoints, configuration, [], folders);
         return plan with { LooksUpOwnName = looksUp, Join = join };
@@ -137,39 +139,6 @@ internal static class ApplicationPlan
         if (options.Sets.Port && options.Port != node.Peer)
             ignored.Add(FormattableString.Invariant($"{nameof(options.Port)} has no effect, because '{configuration.Source}' gives {node.Name} the peer port {node.Peer}."));
         return plan with { Configuration = configuration, Ignored = ignored, DataDirectory = folder };
-    }
-
-    /// <summary>Chooses this process's node.</summary>
-    /// <param name="node">Its name; null: the one at an address of this machine.</param>
-    /// <param name="configuration">The cluster.</param>
-    /// <param name="source">The seed that has sent the list; empty if it is the process's own.</param>
-    /// <exception cref="ClusterException">The cluster has no such node, or several.</exception>
-    public static string Choose(string? node, ClusterConfiguration configuration, string source)
-    {
-        if (node is not null && configuration.Nodes.Any(known => known.Name == node)) return node;
-        string names = string.Join(", ", configuration.Nodes.Select(static known => $"{known.Name} at {known.PeerUri.Authority}"));
-        if (node is not null && source.Length == 0) return configuration.Find(node).Name;
-        ConfiguredNode[] here = node is not null ? [] : configuration.Nodes.Count == 1 && source.Length == 0 ? [configuration.Nodes[0]] : [.. configuration.Nodes.Where(LocalMachine.Is)];
-        return here.Length switch
-        {
-            1 => here[0].Name,
-            0 when source.Length > 0 => throw Wrong($"the cluster of {source} has no node {(node is null ? "at an address of this machine" : $"'{node}'")} ({names}). "
-                + $"Give all processes a {nameof(QuorleansOptions.Secret)}, and this one registers itself. Without a secret, add this "
-                + $"machine with the console's command node add, or at the end of {nameof(QuorleansOptions.Nodes)} in all processes. "
-                + $"If it is one of these nodes, set {nameof(QuorleansOptions.Node)} to its name. "
-                + $"For a silo without a node set {nameof(QuorleansOptions.StoresData)} to false"),
-            0 => throw Wrong($"none of the nodes is at an address of this machine ({names}). Set {nameof(QuorleansOptions.Node)} to the node that this process is, or {nameof(QuorleansOptions.StoresData)} to false for a silo without a node"),
-            _ => throw Wrong($"several of the nodes are on this machine ({names}). Set {nameof(QuorleansOptions.Node)} to the node that this process is"),
-        };
-    }
-
-    /// <summary>Whether a list names this process's node, and not only others.</summary>
-    public static bool HasOwnNode(ClusterConfiguration configuration, string? node)
-    {
-        if (configuration.Nodes is not [{ } only]) return configuration.Nodes.Any(known => node is null ? LocalMachine.Is(known) : known.Name == node);
-        if (node is not null && node != only.Name) return false;
-        // A node that has started alone stays alone, even if its name cannot be looked up now.
-        return LocalMachine.Is(only) || (ClusterFile.Read(only.Data) is not null && NodesFile.Read(only.Data).Nodes.All(known => known.Name != only.Name));
     }
 
     private static IPAddress ListeningOf(EndpointOptions? endpoints) => endpoints?.SiloListeningEndpoint?.Address ?? endpoints?.AdvertisedIPAddress ?? IPAddress.Any;

@@ -6,7 +6,7 @@ using Quorleans.Grains.Raft;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// The settings of a silo and its node, or of an application's client. Each source of settings fills this model and calls
+/// The immutable description of a silo and its node, or of an application's client. Each source of settings fills it and calls
 /// <see cref="Validate"/>: <see cref="ApplicationPlan"/>, <see cref="NodeProcess"/>, <see cref="EmbeddedCluster"/> and
 /// <see cref="QuorleansSiloExtensions.AddQuorleans"/>. <see cref="NodeHost"/> and the services read nothing else.
 /// </summary>
@@ -17,8 +17,11 @@ namespace Quorleans.Hosting;
 /// </param>
 internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node)
 {
-    /// <summary>The path through the start. Default: the configuration lists <see cref="Node"/>, if there is one.</summary>
-    public NodeMode Mode { get; init; } = Node is null ? NodeMode.WithoutNode : NodeMode.Listed;
+    /// <summary>The behaviour that follows from the kind of host. Default: that of the server.</summary>
+    public HostProfile Profile { get; init; } = HostProfile.Server;
+
+    /// <summary>The source of the node's name and peers; null without a node. Default: the list, if <see cref="Node"/> is set.</summary>
+    public PeerDiscovery? Discovery { get => field ?? (Node is null ? null : PeerDiscovery.Listed); init; }
 
     /// <summary>The settings of a node that may register itself; null if the node must be in a list.</summary>
     public JoinPlan? Join { get; init; }
@@ -38,9 +41,6 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>Options that have no effect beside the others, each in a sentence.</summary>
     public IReadOnlyList<string> Ignored { get; init; } = [];
 
-    /// <summary>Whether the process runs an application's grains, or is its client.</summary>
-    public bool HasApplication { get; init; }
-
     /// <summary>See <see cref="QuorleansOptions.SpareThreads"/>.</summary>
     public int SpareThreads { get; init; }
 
@@ -49,9 +49,6 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
 
     /// <summary>The separate cluster that stores the data; null if the nodes of <see cref="Configuration"/> do.</summary>
     public ClerkConnectionOptions? Connection { get; init; }
-
-    /// <summary>The description that an embedded cluster gives its nodes; null: a node finds it on its disk or on other nodes.</summary>
-    public ClusterDescription? Description { get; init; }
 
     /// <summary>Whether a new cluster may have ports without TLS that other machines reach. Default: it may.</summary>
     public bool AllowsInsecure { get; init; } = true;
@@ -83,10 +80,10 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
     /// <summary>Whether the silo hosts a node.</summary>
-    public bool HostsNode => Mode != NodeMode.WithoutNode;
+    public bool HostsNode => Discovery is not null;
 
-    /// <summary>Whether all nodes are in this process.</summary>
-    public bool IsEmbedded => Mode == NodeMode.Embedded;
+    /// <summary>Whether the nodes of <see cref="Configuration"/> keep the membership table.</summary>
+    public bool HasTable => Profile.OwnsNode && Connection is null;
 
     /// <summary>The exception for wrong settings.</summary>
     /// <param name="origin">The source of the settings, such as <c>EmbeddedClusterOptions</c>.</param>
@@ -112,7 +109,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     {
         { IsSilo: true, TlsMode: not TlsMode.Require } =>
             $"TlsMode is {Configuration.TlsMode}, so this process accepts connections without TLS. Go on to Require.",
-        { HasApplicationTls: true, Secret: null } when Mode is NodeMode.Listed or NodeMode.Seeded =>
+        { HasApplicationTls: true, Secret: null } when Discovery is PeerDiscovery.Listed or PeerDiscovery.Seeded =>
             "The application uses Orleans' TLS, so keys and values travel only in grain calls. But the store's peer port has no TLS: "
             + "anyone who reaches it can read and change the list of silos and nodes. "
             + $"Set {QuorleansOptions.Section}:Secret to secure it.",
@@ -124,9 +121,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     public string? DescribeInsecurity(ClusterConfiguration cluster) =>
         cluster.Nodes.FirstOrDefault(static node => !node.IsLocal) is not { } open ? null
         : $"The ports of node '{open.Name}' at {open.Host ?? open.Address.ToString()} have no TLS, so anyone in its network can read and "
-            + "change the data. " + (HasApplication
-                ? $"Give all processes the same {QuorleansOptions.Section}:Secret (`quorleans secret new` makes one)."
-                : "Add \"secretFile\" (`quorleans secret new` makes one) or \"tls\" to the configuration.");
+            + $"change the data. {Profile.TlsRemedy}";
 
     private IEnumerable<string> FindProblems()
     {
@@ -135,8 +130,7 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
         if (!Enum.IsDefined(cluster.RaftTransport)) yield return "RaftTransport must be GrainCalls or Direct";
         if (!Enum.IsDefined(cluster.TlsMode)) yield return "TlsMode must be Require, Prefer or Allow";
         if (cluster is { TlsMode: not TlsMode.Require, Secret: null, Tls: null }) yield return "TlsMode is set without Secret";
-        // The check of users would also refuse the calls of the application's own grains.
-        if (HasApplication && (cluster.Tls is not null || cluster.HasUsers))
+        if (!Profile.SupportsUsers && (cluster.Tls is not null || cluster.HasUsers))
         {
             yield return $"'{cluster.Source}' has \"tls\" or \"users\", which the silos and clients of an application do not support; "
                 + "set Secret instead";

@@ -89,7 +89,7 @@ internal sealed partial class NodeHost
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         // A node that the caller has opened may outlive this silo.
-        if (Mode != NodeMode.CallerOpened) Service?.EndWatches();
+        if (Plan.Profile.OwnsNode) Service?.EndWatches();
         if (Plan.MapReduce is not null) await silo.GetRequiredService<TrackerService>().StopAsync(cancellationToken).ConfigureAwait(false);
         await silo.GetRequiredService<VersionService>().StopAsync().ConfigureAwait(false);
         await silo.GetRequiredService<ShardingService>().StopAsync().ConfigureAwait(false);

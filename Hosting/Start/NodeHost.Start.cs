@@ -16,6 +16,7 @@ namespace Quorleans.Hosting;
 //   PrepareToJoinAsync   AwaitMajority
 //   the silo's start     JoinSilo, StartServices
 //
+// A step reads the plan and the results of earlier steps, and returns its own result. HostProfile has the differences between hosts.
 // The silo's start runs all steps that are left. A host may call the first two methods earlier, to get errors without Orleans' messages.
 internal sealed partial class NodeHost
 {
@@ -40,24 +41,6 @@ internal sealed partial class NodeHost
                     + $"Run the process as the folder's owner, or give the folder to the user '{Environment.UserName}'.", cause);
             }
         }
-
-        async Task RunStepsAsync(CancellationToken stop)
-        {
-            CheckSettings();
-            if (!Plan.HostsNode)
-            {
-                if (Plan.Connection is null) Description = await FetchDescriptionAsync(stop).ConfigureAwait(false);
-                return;
-            }
-
-            ConfiguredNode self = Self = await ClaimIdentityAsync(stop).ConfigureAwait(false);
-            Bootstrapper bootstrap = await ListenForPeersAsync(self, stop).ConfigureAwait(false);
-            ClusterDescription store = Description = await DecideStoreAsync(bootstrap, stop).ConfigureAwait(false);
-            stop.ThrowIfCancellationRequested();
-            await OpenLogAsync(self, store, bootstrap.Settings).ConfigureAwait(false);
-            // The replicas elect their leaders from now on, even if the host calls PrepareToJoinAsync later.
-            Progress.Enter(StartStep.AwaitMajority);
-        }
     }
 
     /// <summary>Runs the steps up to <see cref="StartStep.AwaitMajority"/>, once. The silo may join afterwards.</summary>
@@ -70,90 +53,140 @@ internal sealed partial class NodeHost
         {
             await OpenAsync(cancellationToken).ConfigureAwait(false);
             if (!Plan.HostsNode) Progress.Enter(StartStep.AwaitMajority);
-            if (Plan.Connection is not null) return;
-            // An embedded cluster has waited for the table. Elsewhere the table may lose its majority again between two requests.
-            if (Plan.IsEmbedded) await AwaitMajorityAsync(cancellationToken).ConfigureAwait(false);
-            else await MembersClient.RepeatAsync(() => AwaitMajorityAsync(cancellationToken), Progress.Wait).ConfigureAwait(false);
+            if (Plan.HasTable) await AwaitMajorityAsync(Claim, _endpoint?.NodeList, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private void CheckSettings()
+    // Publishes each result at once: health checks read it while the next step waits, and CloseAsync releases it if that step fails.
+    private async Task RunStepsAsync(CancellationToken stop)
+    {
+        NodeClaim? listed = Claim;
+        CheckSettings(listed?.Self);
+        if (Plan.Discovery is not { } discovery)
+        {
+            if (Plan.HasTable) Description = await FetchDescriptionAsync(stop).ConfigureAwait(false);
+            return;
+        }
+
+        NodeClaim node = Claim = await ClaimIdentityAsync(listed, discovery, stop).ConfigureAwait(false);
+        PeerEndpoint endpoint = _endpoint = await ListenForPeersAsync(node, stop).ConfigureAwait(false);
+        ClusterDescription store = Description = await DecideStoreAsync(endpoint.Bootstrap, stop).ConfigureAwait(false);
+        stop.ThrowIfCancellationRequested();
+        NodeService service = await OpenLogAsync(node.Self, store).ConfigureAwait(false);
+        Serve(service);
+        StoreSettings settings = endpoint.Bootstrap.Settings;
+        if (Peers.Configuration.Nodes.Count == 1) CheckOnlyNode(node, service, settings.HasTls);
+        if (Plan.Profile.DiscoversPeers) _loops.AddRange(StartDiscovery(node, settings));
+        // The replicas elect their leaders from now on, even if the host calls PrepareToJoinAsync later.
+        Progress.Enter(StartStep.AwaitMajority);
+    }
+
+    private void CheckSettings(ConfiguredNode? listed)
     {
         Progress.Enter(StartStep.CheckSettings);
         if (Plan.DescribeOpenPorts() is { } ports) LogOpenPorts(_logger, ports);
         foreach (string ignored in Plan.Ignored) LogProblem(_logger, ignored);
         if (!Plan.HostsNode) return;
-        if (Mode != NodeMode.Alone) KeepThreadsReady();
-        string folder = Self is null ? Plan.Configuration.DataFolder : Path.GetDirectoryName(Self.Data) ?? "";
-        if (Self is null || !ClusterFile.Exists(Self.Data)) DataFolder.RefuseNodeFolder(folder);
+        if (Plan.Discovery != PeerDiscovery.Alone) KeepThreadsReady();
+        string folder = listed is null ? Plan.Configuration.DataFolder : Path.GetDirectoryName(listed.Data) ?? "";
+        if (listed is null || !ClusterFile.Exists(listed.Data)) DataFolder.RefuseNodeFolder(folder);
 
         // If a node has a path of its own, the folders here may belong to other programs, or to that node.
-        if ((Self is null || Path.GetFileName(Self.Data) == Self.Name)
+        if ((listed is null || Path.GetFileName(listed.Data) == listed.Name)
             && !Plan.Configuration.Nodes.Any(node => Path.GetDirectoryName(Path.GetDirectoryName(node.Data)) == folder))
-            DataFolder.RefuseFolderAbove(folder, Self?.Name ?? NodeFolders.FirstName);
-        if (Plan is { HasApplication: true, Configuration.Source: "" }) DataFolder.Create(folder);
+            DataFolder.RefuseFolderAbove(folder, listed?.Name ?? NodeFolders.FirstName);
+        if (Plan.Profile.CreatesDataFolder) DataFolder.Create(folder);
     }
 
-    private async Task<ConfiguredNode> ClaimIdentityAsync(CancellationToken cancellationToken)
+    private async Task<NodeClaim> ClaimIdentityAsync(NodeClaim? listed, PeerDiscovery discovery, CancellationToken cancellationToken)
     {
         Progress.Enter(StartStep.ClaimIdentity);
-        if (Self is { } listed) return listed;
-        if (Mode == NodeMode.Seeded)
+        if (listed is not null) return listed;
+        if (discovery == PeerDiscovery.Seeded)
         {
             // The seed's list replaces the configuration, so look the node up afterwards.
             if (await SeedList.FindNodeAsync(Plan, Peers, Progress.Wait, Time, cancellationToken).ConfigureAwait(false) is { } name)
-                return Peers.Configuration.Find(name);
-            Mode = NodeMode.Joining;
+                return new NodeClaim(Peers.Configuration.Find(name), discovery);
+            discovery = PeerDiscovery.Joining;
         }
 
-        return await new NodeFinder(Plan.Join!, Peers, Time).FindAsync(Progress.Wait, cancellationToken).ConfigureAwait(false);
+        NodeFinder finder = new(Plan.Join!, Peers, Time);
+        return new NodeClaim(await finder.FindAsync(Progress.Wait, cancellationToken).ConfigureAwait(false), discovery);
     }
 
-    private async Task<Bootstrapper> ListenForPeersAsync(ConfiguredNode self, CancellationToken cancellationToken)
+    private async Task<PeerEndpoint> ListenForPeersAsync(NodeClaim node, CancellationToken cancellationToken)
     {
         Progress.Enter(StartStep.ListenForPeers);
+        ConfiguredNode self = node.Self;
         BeaconReceiver.RefuseSecondStore(self);
+        Bootstrapper bootstrap = CreateBootstrapper(node);
+        ILogger beaconLog = _loggers.CreateLogger(BeaconReceiver.LogCategory);
+        PeerService service = new(Peers, bootstrap)
+        {
+            StopNotices = StopNotices, Users = Users, Node = () => Service,
+            Registrar = Plan.Profile.RegistersNodes ? new NodeRegistrar(Peers, Members) : null,
+            Beacons = Plan.Profile.DiscoversPeers
+                ? new BeaconReceiver(self, Peers, bootstrap, beaconLog) { FollowsSenders = node.IsUnlisted, Stop = EndProcess }
+                : null,
+        };
+        Peers.Local = (self.Name, service);
+        Peers.Refusals.Logger = _loggers.CreateLogger<ClusterCertificates>();
+        NodeListWatcher? nodeList = LoadCluster(node, bootstrap);
+        PeerServer? server = self.Peer == 0 ? null : await StartServerAsync(node, service, cancellationToken).ConfigureAwait(false);
+        CertificateMetrics? metrics = Peers.Certificates is { } certificates ? new(self.Name, certificates) : null;
+        return new PeerEndpoint(bootstrap, service, nodeList, server, metrics);
+    }
+
+    private Bootstrapper CreateBootstrapper(NodeClaim node)
+    {
         string? insecurity = Peers.Certificates is { AcceptsPlain: false } ? null : Plan.DescribeInsecurity(Peers.Configuration);
         if (insecurity is not null && Plan.AllowsInsecure && Peers is { Certificates: null, HasApplicationTls: false })
             LogInsecure(_logger, insecurity);
-        Bootstrapper bootstrap = new(Peers, self, Mode, Time)
+        return new Bootstrapper(Peers, node.Self, node.Discovery, Time)
         {
-            DataDirectory = Plan.DataDirectory, HighestVersion = new(() => Plan.HighestVersionOf(self)),
+            DataDirectory = Plan.DataDirectory, HighestVersion = new(() => Plan.HighestVersionOf(node.Self)),
             Insecurity = Plan.AllowsInsecure || insecurity is null ? null : $"{insecurity} Or start this first node with --insecure.",
         };
-        _responder = new PeerService(Peers, bootstrap)
+    }
+
+    // Reads the list of nodes and the description before any peer can ask for them. Returns null if the host has both.
+    private NodeListWatcher? LoadCluster(NodeClaim node, Bootstrapper bootstrap)
+    {
+        if (Plan.Profile.Store is { } known)
         {
-            StopNotices = StopNotices,
-            Users = Users, Node = () => Service, Registrar = Plan.HasApplication ? new NodeRegistrar(Peers, Members) : null,
-            Beacons = Plan.IsEmbedded ? null
-                : new BeaconReceiver(self, Peers, bootstrap, _loggers.CreateLogger(BeaconReceiver.LogCategory))
-            {
-                FollowsSenders = IsUnlisted, Stop = EndProcess,
-            },
-        };
-        Peers.Local = (self.Name, _responder);
-        Peers.Refusals.Logger = _loggers.CreateLogger<ClusterCertificates>();
-        if (Peers.Certificates is { } certificates) _certificateMetrics = new CertificateMetrics(self.Name, certificates);
-        if (Plan.Description is { } known) bootstrap.Know(known);
-        else
-        {
-            _nodeList = new(self, Peers, Members, () => Service?.Nodes, Users, Time, _loggers.CreateLogger(NodeListWatcher.LogCategory))
-            {
-                KeepsAll = Mode != NodeMode.Listed, IsUnlisted = IsUnlisted,
-            };
-            _nodeList.Load();
-            bootstrap.Load();
+            bootstrap.Know(known);
+            return null;
         }
 
-        if (self.Peer == 0) return bootstrap;
+        ILogger logger = _loggers.CreateLogger(NodeListWatcher.LogCategory);
+        NodeListWatcher nodeList = new(node.Self, Peers, Members, () => Service?.Nodes, Users, Time, logger)
+        {
+            KeepsAll = node.Discovery != PeerDiscovery.Listed, IsUnlisted = node.IsUnlisted,
+        };
+        nodeList.Load();
+        bootstrap.Load();
+        return nodeList;
+    }
+
+    private async Task<PeerServer> StartServerAsync(NodeClaim node, PeerService service, CancellationToken cancellationToken)
+    {
+        ConfiguredNode self = node.Self;
         // The node's name may have another address on other machines than on this one, so listen on both.
         IPAddress named = Plan.LooksUpOwnName ? await OwnAddress.LookUpAsync(self, cancellationToken).ConfigureAwait(false) : self.Address;
         // Processes on the same machine may join by localhost.
-        bool hasOnePublicAddress = IsUnlisted && named.Equals(self.Address) && !IPAddress.IsLoopback(named);
+        bool hasOnePublicAddress = node.IsUnlisted && named.Equals(self.Address) && !IPAddress.IsLoopback(named);
         if (hasOnePublicAddress && PortClaims.IsFree(IPAddress.Loopback, self.Peer)) named = IPAddress.Loopback;
-        _server = new PeerServer(Peers, _responder);
-        await _server.StartAsync(self, Plan.ConfigureLogging, cancellationToken, named).ConfigureAwait(false);
-        return bootstrap;
+        PeerServer server = new(Peers, service);
+        try
+        {
+            await server.StartAsync(self, Plan.ConfigureLogging, cancellationToken, named).ConfigureAwait(false);
+            return server;
+        }
+        catch
+        {
+            await server.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
     }
 
     private Task<ClusterDescription> DecideStoreAsync(Bootstrapper bootstrap, CancellationToken cancellationToken)
@@ -181,13 +214,12 @@ internal sealed partial class NodeHost
         }
     }
 
-    private async Task OpenLogAsync(ConfiguredNode self, ClusterDescription store, StoreSettings settings)
+    private async Task<NodeService> OpenLogAsync(ConfiguredNode self, ClusterDescription store)
     {
         Progress.Enter(StartStep.OpenLog);
         NodeServiceOptions options = new() { Node = self.Name, DataDirectory = self.Data };
-        MemoryBudget budget = new(NodeServiceOptions.ProcessHeapBytes, Plan.HasApplication);
-        if (Plan.IsEmbedded) budget = budget with { Nodes = Plan.Configuration.Nodes.Count, Copies = store.Nodes.Count };
-        options = budget.Apply(options, Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes);
+        long? budget = Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes;
+        options = Plan.Profile.Memory.Apply(options, budget);
         options = Plan.ConfigureNode?.Invoke(options) ?? options;
         NodeService service = await NodeService.OpenAsync(options, store, _transport, _logger).ConfigureAwait(false);
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);
@@ -195,37 +227,47 @@ internal sealed partial class NodeHost
             (Peers.Certificates?.Expiry, Users is { Secret: not null, HasUsers: false }, Peers.Certificates?.Secret is { IsWeak: true });
         service.Zone = Plan.Zone ?? self.Zone;
         service.LacksTracker = Plan.MapReduce is null;
-        Serve(service);
-        if (Plan.IsEmbedded) return;
-
-        bool isOnlyNode = Peers.Configuration.Nodes.Count == 1;
-        // The membership table would never respond. The server stays up nevertheless, because its pages show the problem.
-        if (isOnlyNode && Plan.HasApplication && service.Problem is { } problem)
-            throw new ClusterException(ClusterError.DataDirectory, problem);
-        if (isOnlyNode && Mode == NodeMode.Alone)
-        {
-            if (settings.HasTls) LogJoinAddress(_logger, self.Name, self.PeerUri.Authority);
-            if (service.IsNew && Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null) LogLonePod(_logger);
-        }
-
-        // These loops do not wait for the silo: nodes need them to find each other, and so to have a majority.
-        SecondStoreRisk risk = new(this, settings);
-        _loops.Add(new BeaconSender(this, Time, _logger).RunAsync(Loops, _stopping.Token));
-        _loops.Add(new BackgroundLoop("the check for new nodes", _ => CheckGrowthAsync(risk), Time, _logger)
-            .RunAsync(Loops, _stopping.Token));
-        if (IsUnlisted) _loops.Add(new IdleFolderMonitor(this, Time, _logger).RunAsync(Loops, _stopping.Token));
+        return service;
     }
 
-    private async Task AwaitMajorityAsync(CancellationToken cancellationToken)
+    private void CheckOnlyNode(NodeClaim node, NodeService service, bool hasTls)
     {
-        // The nodes of an embedded cluster have one list of nodes.
-        if (!Plan.IsEmbedded) await Members.WaitAsync(Progress.Wait, cancellationToken).ConfigureAwait(false);
-        if (Self is { } self && Service is { } service)
+        // The membership table would never respond.
+        if (Plan.Profile.FailsWithOnlyLog && service.Problem is { } problem)
+            throw new ClusterException(ClusterError.DataDirectory, problem);
+        if (node.Discovery != PeerDiscovery.Alone) return;
+        if (hasTls) LogJoinAddress(_logger, node.Self.Name, node.Self.PeerUri.Authority);
+        if (service.IsNew && Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null) LogLonePod(_logger);
+    }
+
+    // These loops do not wait for the silo: nodes need them to find each other, and so to have a majority.
+    private IEnumerable<Task> StartDiscovery(NodeClaim node, StoreSettings settings)
+    {
+        SecondStoreRisk risk = new(this, settings);
+        yield return new BeaconSender(this, Time, _logger).RunAsync(Loops, _stopping.Token);
+        BackgroundLoop growth = new("the check for new nodes", _ => CheckGrowthAsync(risk), Time, _logger);
+        yield return growth.RunAsync(Loops, _stopping.Token);
+        if (node.IsUnlisted) yield return new IdleFolderMonitor(this, Time, _logger).RunAsync(Loops, _stopping.Token);
+    }
+
+    private Task AwaitMajorityAsync(NodeClaim? node, NodeListWatcher? nodeList, CancellationToken cancellationToken)
+    {
+        // The table may lose its majority again between two requests.
+        return Plan.Profile.AwaitsMajority ? MembersClient.RepeatAsync(WaitAndAnnounceAsync, Progress.Wait) : AnnounceAsync();
+
+        async Task WaitAndAnnounceAsync()
         {
-            if (_nodeList is { } nodeList)
+            await Members.WaitAsync(Progress.Wait, cancellationToken).ConfigureAwait(false);
+            await AnnounceAsync().ConfigureAwait(false);
+        }
+
+        async Task AnnounceAsync()
+        {
+            if (node is not { Self: var self } || Service is not { } service) return;
+            if (nodeList is not null)
             {
                 await DuplicateNode.RefuseAsync(self, service.NodeId, Peers, Members, cancellationToken).ConfigureAwait(false);
-                if (IsUnlisted)
+                if (node.IsUnlisted)
                     await DuplicateNode.RefuseAnnouncedAsync(self, service.NodeId, Peers, Members, cancellationToken).ConfigureAwait(false);
                 await nodeList.RefreshAsync(cancellationToken).ConfigureAwait(false);
                 await nodeList.AnnounceAsync(cancellationToken).ConfigureAwait(false);
@@ -238,8 +280,8 @@ internal sealed partial class NodeHost
 
     private async Task JoinSiloAsync(IServiceProvider silo, CancellationToken cancellationToken)
     {
-        if (Mode == NodeMode.CallerOpened) _service = silo.GetRequiredService<NodeService>();
-        else await PrepareToJoinAsync(cancellationToken).ConfigureAwait(false);
+        if (Plan.Profile.OwnsNode) await PrepareToJoinAsync(cancellationToken).ConfigureAwait(false);
+        else _service = silo.GetRequiredService<NodeService>();
         // Orleans reads the membership table only once, and ends the silo if that fails.
         if (Plan.Connection is not null && silo.GetRequiredService<ClerkConnection>().Clerk is { } store)
             await StoreReader.WaitAsync(store, Progress.Wait, cancellationToken).ConfigureAwait(false);
@@ -251,8 +293,8 @@ internal sealed partial class NodeHost
         _transport.ConnectGrains(silo.GetRequiredService<IGrainFactory>(), silos);
         _opened.TrySetResult();
         if (Service is { } node) node.Checklist = ProductionChecklist.Inspect(this, silo);
-        if (!Plan.HostsNode || !HasTable) return;
-        if (silo.GetService<ApplicationSilo>() is { } application) await application.RegisterAsync(cancellationToken).ConfigureAwait(false);
+        if (!Plan.HostsNode || !Plan.HasTable) return;
+        if (Joining is { } joining) await joining(cancellationToken).ConfigureAwait(false);
         if (!silo.GetRequiredService<AutopilotService>().IsWanted
             && await SingleCopies.DescribeAsync(RequireService(), Peers.Configuration).ConfigureAwait(false) is { } copies)
             LogProblem(_logger, copies);
@@ -265,11 +307,11 @@ internal sealed partial class NodeHost
         Progress.Enter(StartStep.StartServices);
         NodeService node = RequireService();
         node.DescribeLoops = Loops.FindProblems;
-        if (_nodeList is { } nodeList) _loops.Add(nodeList.CreateLoop(OnRemoved).RunAsync(Loops, _stopping.Token));
+        if (_endpoint?.NodeList is { } nodeList) _loops.Add(nodeList.CreateLoop(OnRemoved).RunAsync(Loops, _stopping.Token));
         silo.GetRequiredService<ShardingService>().Start(Loops);
         silo.GetRequiredService<VersionService>().Start(Loops);
         _loops.Add(ReplicaCheck.Create(silo, Time, _logger).RunAsync(Loops, _stopping.Token));
-        if (HasTable)
+        if (Plan.HasTable)
         {
             AutopilotService autopilot = silo.GetRequiredService<AutopilotService>();
             node.DescribeAutopilot = autopilot.Describe;

@@ -17,10 +17,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
-    private CertificateMetrics? _certificateMetrics;
-    private NodeListWatcher? _nodeList;
-    private PeerService? _responder;
-    private PeerServer? _server;
+    private volatile PeerEndpoint? _endpoint;
     private Task? _opening, _preparing, _closing;
     private volatile NodeService? _service;
     private volatile bool _endsProcess;
@@ -34,9 +31,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public NodeHost(SiloPlan plan, PeerClient peers, MembersClient members, ILoggerFactory loggers)
     {
         (Plan, Peers, Members, _loggers, _logger) = (plan, peers, members, loggers, loggers.CreateLogger<NodeHost>());
-        (Mode, Progress) = (plan.Mode, new StartProgress(() => Name, Time, _logger));
-        _transport = new NodeTransport(peers) { LacksGrainCalls = plan.HasApplication ? LacksGrainCalls : null };
-        if (plan is { Node: { } node, Join: null }) Self = peers.Configuration.Find(node);
+        Progress = new StartProgress(() => Name, Time, _logger);
+        _transport = new NodeTransport(peers) { LacksGrainCalls = plan.Profile.FallsBackToPeerPort ? LacksGrainCalls : null };
+        if (plan is { Discovery: PeerDiscovery.Listed, Node: { } node }) Claim = new(peers.Configuration.Find(node), PeerDiscovery.Listed);
         if (plan.Configuration.HasUsers) Users = new Authenticator(TimeProvider.System) { Refresh = TryLearnUsersAsync };
     }
 
@@ -52,8 +49,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>The users; null if the cluster has none.</summary>
     public Authenticator? Users { get; }
 
-    /// <summary>The node's addresses and data directory; null in a silo without a node, and until a seed has named it.</summary>
-    public ConfiguredNode? Self { get; private set; }
+    /// <summary>The node of this process; null in a silo without a node. A node that is not listed has it after its claim.</summary>
+    public NodeClaim? Claim { get; private set; }
+
+    /// <summary>The addresses and the data directory of <see cref="Claim"/>.</summary>
+    public ConfiguredNode? Self => Claim?.Self;
 
     /// <summary>The node's log and replicas; null until they are open, and in a silo without a node.</summary>
     public NodeService? Service => _service;
@@ -70,14 +70,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>Called when the node was removed, its disk has failed, or its process must end. Must return at once.</summary>
     public Action<NodeEnd>? Ended { get; set; }
 
-    /// <summary>The plan's mode, or <see cref="NodeMode.Joining"/> once the seeds' list is known to lack this node.</summary>
-    public NodeMode Mode { get; private set; }
-
-    /// <summary>Whether the node is in no configured list, and finds its own name and address.</summary>
-    public bool IsUnlisted => Mode is NodeMode.Joining or NodeMode.Alone;
-
-    /// <summary>Whether the cluster's own nodes keep the membership table, and <see cref="Members"/> reaches it.</summary>
-    public bool HasTable => Mode != NodeMode.CallerOpened && Plan.Connection is null;
+    /// <summary>Called before the silo joins, once its node has a majority of the membership table. The start waits for it.</summary>
+    public Func<CancellationToken, Task>? Joining { get; set; }
 
     /// <summary>The subject of log messages.</summary>
     public string Name => Self is { } node ? $"Node {node.Name}" : Plan.HostsNode ? "This node" : "A silo without a node";
@@ -86,7 +80,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private static TimeProvider Time => TimeProvider.System;
 
     /// <summary>Reads the users from the membership table.</summary>
-    public Task LearnUsersAsync(CancellationToken cancellationToken) => _nodeList?.LearnUsersAsync(cancellationToken) ?? Task.CompletedTask;
+    public Task LearnUsersAsync(CancellationToken cancellationToken) =>
+        _endpoint?.NodeList?.LearnUsersAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Sets the files of a damaged log aside, and lets the node begin with an empty one.</summary>
     /// <returns>Null, or the reason for a failure.</returns>
@@ -127,13 +122,12 @@ internal sealed partial class NodeHost : IAsyncDisposable
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         await CloseAsync().ConfigureAwait(false);
         _transport.Dispose();
-        _certificateMetrics?.Dispose();
-        if (_server is not null) await _server.DisposeAsync().ConfigureAwait(false);
+        if (_endpoint is { } endpoint) await endpoint.DisposeAsync().ConfigureAwait(false);
     }
 
     private void Serve(NodeService service)
     {
-        (_service, _responder!.Raft) = (service, service.Raft);
+        (_service, _endpoint!.Service.Raft) = (service, service.Raft);
         if (service.Raft is { } raft) _ = WatchDiskAsync(raft);
     }
 
@@ -144,8 +138,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
         await opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Progress.Dispose();
         await Task.WhenAll(_loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_responder is not null) _responder.Raft = null;
-        if (Mode != NodeMode.CallerOpened && _service is { } service) await service.DisposeAsync().ConfigureAwait(false);
+        if (_endpoint is { } endpoint) endpoint.Service.Raft = null;
+        if (Plan.Profile.OwnsNode && _service is { } service) await service.DisposeAsync().ConfigureAwait(false);
         Plan.Join?.Folders.Dispose();
     }
 

@@ -14,7 +14,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(_ => { });
         Assert.Equal("n1", plan.Node);
-        Assert.Equal(NodeMode.Alone, plan.Mode);
+        Assert.Equal(PeerDiscovery.Alone, plan.Discovery);
         Assert.Empty(plan.Join!.Seeds);
         Assert.Equal(Path.Combine(Environment.CurrentDirectory, "quorleans", "n1"), plan.Configuration.Find("n1").Data);
         Assert.Equal("shop%2Feu", plan.Configuration.Cluster);
@@ -34,7 +34,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(static options => Name(options, "198.51.100.1", "127.0.0.1:99", "198.51.100.3", "198.51.100.4"));
         Assert.Equal("n2", plan.Node);
-        Assert.Equal(NodeMode.Listed, plan.Mode);
+        Assert.Equal(PeerDiscovery.Listed, plan.Discovery);
         Assert.Equal(["http://198.51.100.1:11115/", "http://127.0.0.1:99/", "http://198.51.100.3:11115/", "http://198.51.100.4:11115/"], plan.Configuration.Nodes.Select(static node => node.PeerUri.ToString()));
         Assert.Equal(["n1", "n2", "n3"], plan.Configuration.Members);
         Assert.Equal(["n1", "n2", "n3"], plan.Configuration.Replicas);
@@ -72,7 +72,7 @@ public sealed class SiloPlanTests
             options.StoresData = false;
         });
         Assert.Null(plan.Node);
-        Assert.Equal(NodeMode.WithoutNode, plan.Mode);
+        Assert.False(plan.HostsNode);
     }
 
     [Theory]
@@ -87,7 +87,7 @@ public sealed class SiloPlanTests
             Name(options, hosts);
             options.Node = node;
         });
-        Assert.Equal(NodeMode.Seeded, plan.Mode);
+        Assert.Equal(PeerDiscovery.Seeded, plan.Discovery);
         Assert.True(plan.HostsNode);
         Assert.Null(plan.Node);
     }
@@ -97,7 +97,7 @@ public sealed class SiloPlanTests
     {
         SiloPlan plan = Make(static options => Name(options, "127.0.0.1"));
         Assert.Equal("n1", plan.Node);
-        Assert.Equal(NodeMode.Listed, plan.Mode);
+        Assert.Equal(PeerDiscovery.Listed, plan.Discovery);
     }
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class SiloPlanTests
             Name(options, "198.51.100.1");
             options.StoresData = false;
         }).Configuration;
-        ClusterException error = Assert.Throws<ClusterException>(() => ApplicationPlan.Choose(node, all, "198.51.100.1:11115"));
+        ClusterException error = Assert.Throws<ClusterException>(() => OwnNode.Choose(node, all, "198.51.100.1:11115"));
         Assert.Contains(problem, error.Message, StringComparison.Ordinal);
         Assert.Contains("node add", error.Message, StringComparison.Ordinal);
     }

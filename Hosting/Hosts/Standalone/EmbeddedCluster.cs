@@ -119,7 +119,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     }
 
     private StandaloneSilo CreateSilo(string node, Action<NodeEnd> ended) => new(
-        _plan with { Mode = NodeMode.Embedded, Node = node, Description = Description },
+        _plan with { Node = node, Profile = HostProfile.Embedded(Description, _nodes.Count) },
         silo => Options.ConfigureSilo?.Invoke(node, silo), ended)
     {
         Control = new NodeControl(abrupt => StopNodeAsync(node, abrupt), other => StartNodeAsync(other)),

@@ -41,7 +41,7 @@ internal sealed class DirectoryGrain : Grain, IDirectoryGrain
             ? ServiceProvider.GetService<RaftMembershipTable>()?.FindLastRead(silo)
             : null;
         // Without a secret, the peer port is on the loopback, where a client on another machine would look in vain.
-        bool isHidden = ServiceProvider.GetRequiredService<NodeHost>().IsUnlisted && node.IsLocal && row is not null
+        bool isHidden = ServiceProvider.GetRequiredService<NodeHost>().Claim is { IsUnlisted: true } && node.IsLocal && row is not null
             && !System.Net.IPAddress.IsLoopback(row.SiloAddress.Endpoint.Address);
         if (isHidden) layout = new(node.Name, layout.IsInitial, host, node.Gateway, host, 0);
         return layout with

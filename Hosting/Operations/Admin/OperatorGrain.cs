@@ -108,7 +108,8 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
     // Reads the list afterwards, so that the next command finds the change on this node.
     private async Task ChangeListAsync(Func<NodeRegistry, Task> change)
     {
-        if (host.Plan.IsEmbedded) throw Wrong("An embedded cluster has a fixed list of nodes; it gets more with Quorleans.Silo --nodes N.");
+        if (!host.Plan.Profile.DiscoversPeers)
+            throw Wrong("An embedded cluster has a fixed list of nodes; it gets more with Quorleans.Silo --nodes N.");
         if (host.Self is { Peer: 0 })
             throw Wrong($"{host.Name} has no peer port, so its cluster has no list of nodes. See docs/hosting.md.");
         using NodeRegistry list = new(host.Peers, host.Members);

@@ -13,15 +13,15 @@ internal sealed class AutopilotGrain(AutopilotService autopilot, NodeHost host, 
     private const string NoTable = "This silo does not keep the membership table, which the autopilot needs.";
 
     /// <inheritdoc/>
-    public Task<AutopilotStatus> Plan() => host.HasTable
+    public Task<AutopilotStatus> Plan() => host.Plan.HasTable
         ? Task.Run(autopilot.PlanAsync)
         : Task.FromResult(new AutopilotStatus { State = AutopilotStatus.Off, Detail = NoTable });
 
     /// <inheritdoc/>
     public Task<string?> Switch(bool isOn, bool forgetsManual) =>
-        host.HasTable ? Task.Run(() => autopilot.SwitchAsync(isOn, forgetsManual)) : Task.FromResult<string?>(NoTable);
+        host.Plan.HasTable ? Task.Run(() => autopilot.SwitchAsync(isOn, forgetsManual)) : Task.FromResult<string?>(NoTable);
 
     /// <inheritdoc/>
     public Task<string?> Clear(Guid damage) =>
-        Task.Run(() => host.HasTable ? autopilot.ClearAsync(damage) : host.ClearAsync(damage));
+        Task.Run(() => host.Plan.HasTable ? autopilot.ClearAsync(damage) : host.ClearAsync(damage));
 }

@@ -32,7 +32,7 @@ internal sealed partial class AutopilotService(
     private TimeSpan _rest;
 
     /// <summary>Whether the autopilot is on by its option or by default, so that nobody needs to be told to switch it on.</summary>
-    public bool IsWanted => _options.Enabled ?? (IsOfNewCluster && !host.Plan.IsEmbedded);
+    public bool IsWanted => _options.Enabled ?? (IsOfNewCluster && host.Plan.Profile.PrefersAutopilot);
 
     private NodeService Node => host.RequireService();
 

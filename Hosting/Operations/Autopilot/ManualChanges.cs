@@ -70,7 +70,7 @@ internal sealed partial class ManualChanges(NodeHost host, RecordStore records, 
 
     private async Task NoteAsync(Mark[] marks)
     {
-        if (marks.Length == 0 || !host.HasTable) return;
+        if (marks.Length == 0 || !host.Plan.HasTable) return;
         await Task.Run(() => WriteAsync(marks)).WaitAsync(LongestWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -18,9 +18,8 @@ public static class ServingGroups
         IServiceProvider silo, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        // The nodes of an embedded cluster are in one process, which serves without one of them.
-        bool isEmbedded = silo.GetService<SiloPlan>() is { IsEmbedded: true };
-        Readiness readiness = await ReadinessSurvey.CheckAsync(silo, judgesNode: !isEmbedded, cancellationToken).ConfigureAwait(false);
+        bool judgesNode = silo.GetService<SiloPlan>()?.Profile.NeedsNodeToServe ?? true;
+        Readiness readiness = await ReadinessSurvey.CheckAsync(silo, judgesNode, cancellationToken).ConfigureAwait(false);
         return (readiness.Good, readiness.Bad);
     }
 }

@@ -11,9 +11,9 @@ namespace Quorleans.Hosting;
 /// </remarks>
 /// <param name="peers">Asks the other nodes.</param>
 /// <param name="self">This node.</param>
-/// <param name="mode">The source of its name.</param>
+/// <param name="discovery">The source of its name.</param>
 /// <param name="time">The clock.</param>
-internal sealed class Bootstrapper(PeerClient peers, ConfiguredNode self, NodeMode mode, TimeProvider time)
+internal sealed class Bootstrapper(PeerClient peers, ConfiguredNode self, PeerDiscovery discovery, TimeProvider time)
 {
     /// <summary>The time between two rounds of questions.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -39,7 +39,8 @@ internal sealed class Bootstrapper(PeerClient peers, ConfiguredNode self, NodeMo
     public string? Waiting { get; private set; }
 
     /// <summary>The settings for the decision, without the nodes that were added or removed since the start.</summary>
-    public StoreSettings Settings => new(mode, self.Name, [.. _initial.Founders.Select(static node => node.Name)], _initial.Nodes.Count)
+    public StoreSettings Settings => new(
+        discovery, self.Name, [.. _initial.Founders.Select(static node => node.Name)], _initial.Nodes.Count)
     {
         MayCreateStore = _initial.MayCreateStore, HasTls = _initial.SendsTls, Insecurity = Insecurity,
     };

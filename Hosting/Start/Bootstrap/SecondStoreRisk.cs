@@ -20,12 +20,12 @@ internal sealed class SecondStoreRisk(NodeHost host, StoreSettings settings)
         ConfiguredNode[] others = [.. host.Peers.Configuration.Nodes.Where(node => node.Name != settings.Self)];
         if (others.Length == 0) Warning = null;
         if (!_wouldCreate || Warning is not null || others.Length == 0 || !OutlivesFounders(others)) return false;
-        string loss = settings.Mode == NodeMode.Alone || settings.Founders.Count == 1
+        string loss = settings.Discovery == PeerDiscovery.Alone || settings.Founders.Count == 1
             ? "it loses its disk"
             : $"{string.Join(", ", settings.Founders)} all lose their disks";
         string forbid = $"{QuorleansOptions.Section}:{nameof(QuorleansOptions.MayCreateStore)} to false";
         string remedy = host.Plan.Configuration.Source is { Length: > 0 } file ? $"\"mayCreateStore\": false in '{file}'"
-            : settings.Mode != NodeMode.Alone ? forbid
+            : settings.Discovery != PeerDiscovery.Alone ? forbid
             : $"{forbid}, or {QuorleansOptions.Section}:{nameof(QuorleansOptions.Join)} to "
                 + string.Join(',', others.Take(2).Select(static node => node.PeerUri.Authority));
         Warning = $"Node {settings.Self} could create a second store if {loss} while the other nodes are down or cut off. "
@@ -36,7 +36,7 @@ internal sealed class SecondStoreRisk(NodeHost host, StoreSettings settings)
     private bool OutlivesFounders(ConfiguredNode[] others)
     {
         // Beside several founders, a single further node is never a majority.
-        if (settings.Mode != NodeMode.Alone)
+        if (settings.Discovery != PeerDiscovery.Alone)
             return settings.Founders.Count == 1 || others.Count(node => !settings.Founders.Contains(node.Name)) > 1;
         // The nodes of one data directory lose their disk together. A new one records its address there before its silo starts.
         string[] neighbours = [.. host.Plan.Join!.Folders.ListAddresses().Select(static node => node.Name)];

@@ -35,7 +35,7 @@ internal static class SeedList
             if (!peers.HasSeeds) return Choose(plan, plan.Wanted, peers, peers.Configuration, seeds);
             if (FindKept(plan) is { } kept) return Choose(plan, kept.Node, peers, kept.All, seeds);
             // The name of a new container appears in the DNS some seconds after the container has started.
-            if (ApplicationPlan.HasOwnNode(plan.Configuration, plan.Wanted))
+            if (OwnNode.IsIn(plan.Configuration, plan.Wanted))
                 return Choose(plan, plan.Wanted, peers, plan.Configuration, "");
             waiting($"It asks {seeds} for the list of nodes, because {nameof(QuorleansOptions.Nodes)} does not name this machine, and gets "
                 + $"no answer ({string.Join("; ", problems)}). {way}");
@@ -51,7 +51,7 @@ internal static class SeedList
 
     private static string Choose(SiloPlan plan, string? node, PeerClient peers, ClusterConfiguration all, string source)
     {
-        string name = ApplicationPlan.Choose(node, all, source);
+        string name = OwnNode.Choose(node, all, source);
         // A node that has a name instead of an address listens where its silo does.
         peers.Use(all with { Nodes = [.. all.Nodes.Select(known => known.Name == name && known.Host is not null ? known with { Address = plan.Listening } : known)] });
         return name;

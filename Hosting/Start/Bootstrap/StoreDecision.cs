@@ -3,11 +3,11 @@ using Quorleans.Grains.Raft;
 namespace Quorleans.Hosting;
 
 /// <summary>The settings that decide whether a node may create a store.</summary>
-/// <param name="Mode">The source of the node's name.</param>
+/// <param name="Discovery">The source of the node's name.</param>
 /// <param name="Self">The node.</param>
 /// <param name="Founders">The initial nodes of a new store. The first one creates it.</param>
 /// <param name="Nodes">The number of nodes that the process knows at its start.</param>
-internal sealed record StoreSettings(NodeMode Mode, string Self, IReadOnlyList<string> Founders, int Nodes)
+internal sealed record StoreSettings(PeerDiscovery Discovery, string Self, IReadOnlyList<string> Founders, int Nodes)
 {
     /// <summary>See <see cref="QuorleansOptions.MayCreateStore"/>.</summary>
     public bool MayCreateStore { get; init; } = true;
@@ -90,7 +90,7 @@ internal abstract record StoreDecision
     public static bool WouldCreate(StoreSettings settings)
     {
         // Such a process knows other nodes only from its data directory.
-        if (settings.Mode == NodeMode.Alone) settings = settings with { Founders = [settings.Self], Nodes = 1 };
+        if (settings.Discovery == PeerDiscovery.Alone) settings = settings with { Founders = [settings.Self], Nodes = 1 };
         BootstrapReport[] empty = [.. settings.Founders.Select(static founder => new BootstrapReport(founder, null, null, null, null))];
         return Of(settings, new StoreSurvey(empty, new Dictionary<string, string>()) { Listened = BeaconWait }) is Create;
     }
@@ -102,16 +102,16 @@ internal abstract record StoreDecision
 
     // A process that has learned of further nodes from a seed or from its data directory knows that a store exists.
     private static bool MayFound(StoreSettings settings) => settings is { MayCreateStore: true, Founders.Count: > 0 }
-        and ({ Mode: NodeMode.Listed } or { Mode: NodeMode.Alone or NodeMode.Seeded, Nodes: 1 }
-            or { Mode: NodeMode.Seeded, Founders.Count: > 1 });
+        and ({ Discovery: PeerDiscovery.Listed } or { Discovery: PeerDiscovery.Alone or PeerDiscovery.Seeded, Nodes: 1 }
+            or { Discovery: PeerDiscovery.Seeded, Founders.Count: > 1 });
 
     private static StoreDecision AwaitCluster(StoreSettings settings, StoreSurvey survey)
     {
         string forbids = $"{Option} is false, so it creates no store; if there is none yet, start it once without that setting";
         return settings switch
         {
-            { Nodes: 1, Mode: NodeMode.Joining } => new Wait($"for a call from its cluster, because {JoinOption} names only this process. "
-                + $"To create a new store, start it once without {JoinOption}"),
+            { Nodes: 1, Discovery: PeerDiscovery.Joining } => new Wait($"for a call from its cluster, because {JoinOption} names only "
+                + $"this process. To create a new store, start it once without {JoinOption}"),
             { Nodes: 1, HasTls: true } => new Wait($"for a call from its cluster. {forbids}"),
             { Nodes: 1 } => new Refuse(ClusterError.DataDirectory, $"Node '{settings.Self}' has no data, and its settings name no other "
                 + $"node. Check that its data directory is the right one, and is mounted. {forbids}."),

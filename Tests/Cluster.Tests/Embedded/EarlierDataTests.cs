@@ -60,7 +60,7 @@ public sealed class EarlierDataTests
         {
             await using EmbeddedCluster first = new(new() { DataDirectory = folder.Path, SiloPort = 0, GatewayPort = 0 });
             ClusterDescription decided = ClusterFile.AddMembers(folder.Path, first.Description, first.Configuration.MemberNodes);
-            SiloPlan plan = new(first.Configuration, "n2") { Mode = NodeMode.Embedded, Description = decided };
+            SiloPlan plan = new(first.Configuration, "n2") { Profile = HostProfile.Embedded(decided, first.Nodes.Count) };
             await using StandaloneSilo n2 = new(plan);
             await n2.OpenAsync(cancel);
         }

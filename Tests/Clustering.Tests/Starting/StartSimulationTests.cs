@@ -35,18 +35,18 @@ public sealed class StartSimulationTests
 
     private static StoreSettings[] SettingsOf(string name) => name switch
     {
-        "three listed hosts" => All(NodeMode.Listed, founders: 3, nodes: 3),
-        "five hosts" => All(NodeMode.Listed, founders: 3, nodes: 5),
+        "three listed hosts" => All(PeerDiscovery.Listed, founders: 3, nodes: 3),
+        "five hosts" => All(PeerDiscovery.Listed, founders: 3, nodes: 5),
         "five hosts that create no store" => [.. SettingsOf("five hosts").Select(static one => one with { MayCreateStore = false })],
-        "one founder among three listed hosts" => All(NodeMode.Listed, founders: 1, nodes: 3),
-        "Join on all" => All(NodeMode.Joining, founders: 1, nodes: 3),
-        "a first process without Join" => [.. All(NodeMode.Alone, founders: 1, nodes: 1), .. SettingsOf("Join on all")[1..]],
+        "one founder among three listed hosts" => All(PeerDiscovery.Listed, founders: 1, nodes: 3),
+        "Join on all" => All(PeerDiscovery.Joining, founders: 1, nodes: 3),
+        "a first process without Join" => [.. All(PeerDiscovery.Alone, founders: 1, nodes: 1), .. SettingsOf("Join on all")[1..]],
         _ => [.. SettingsOf("a first process without Join").Select(static one => one with { MayCreateStore = false })],
     };
 
-    private static StoreSettings[] All(NodeMode mode, int founders, int nodes)
+    private static StoreSettings[] All(PeerDiscovery discovery, int founders, int nodes)
     {
         string[] names = ["n1", "n2", "n3", "n4", "n5"];
-        return [.. names[..nodes].Select(node => new StoreSettings(mode, node, names[..founders], nodes) { HasTls = true })];
+        return [.. names[..nodes].Select(node => new StoreSettings(discovery, node, names[..founders], nodes) { HasTls = true })];
     }
 }

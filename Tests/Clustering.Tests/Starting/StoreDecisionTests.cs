@@ -44,14 +44,14 @@ public sealed class StoreDecisionTests
     [InlineData("Listed", 3, 5, true, true)]
     [InlineData("Seeded", 1, 3, true, false)]
     [InlineData("Joining", 1, 3, true, false)]
-    public void WouldCreate_FollowsTheSettings(string mode, int founders, int nodes, bool mayCreate, bool expected) => Assert.Equal(
+    public void WouldCreate_FollowsTheSettings(string source, int founders, int nodes, bool mayCreate, bool expected) => Assert.Equal(
         expected,
-        StoreDecision.WouldCreate(new(Enum.Parse<NodeMode>(mode), "n1", Names[..founders], nodes) { MayCreateStore = mayCreate }));
+        StoreDecision.WouldCreate(new(Enum.Parse<PeerDiscovery>(source), "n1", Names[..founders], nodes) { MayCreateStore = mayCreate }));
 
     [Fact]
     public void Wait_NamesTheSilentFounder_AndTheOptionThatForbidsAStore()
     {
-        StoreSettings settings = new(NodeMode.Listed, "n1", Names[..3], 3);
+        StoreSettings settings = new(PeerDiscovery.Listed, "n1", Names[..3], 3);
         StoreSurvey survey = Survey([Disk.Empty, Disk.Empty, Disk.Silent]);
         Assert.StartsWith("for n3 at host (down), to create", ReasonOf(settings), StringComparison.Ordinal);
         Assert.Contains("MayCreateStore is false", ReasonOf(settings with { MayCreateStore = false }), StringComparison.Ordinal);
@@ -69,16 +69,16 @@ public sealed class StoreDecisionTests
         bool findsNothing = stores.Count == 0 && !isMisplaced;
         bool allRespond = !settings.Founders.Any(survey.Silent.ContainsKey);
         bool hasOrphan = survey.Reports.Any(static report => report.Data is not null);
-        bool knowsCluster = settings.Mode switch
+        bool knowsCluster = settings.Discovery switch
         {
-            NodeMode.Joining => true,
-            NodeMode.Alone => settings.Nodes > 1,
-            NodeMode.Seeded => settings.Nodes > 1 && settings.Founders.Count == 1,
+            PeerDiscovery.Joining => true,
+            PeerDiscovery.Alone => settings.Nodes > 1,
+            PeerDiscovery.Seeded => settings.Nodes > 1 && settings.Founders.Count == 1,
             _ => false,
         };
         bool isCreator = findsNothing && allRespond && !hasOrphan && settings is { MayCreateStore: true, Self: "n1" } && !knowsCluster;
         bool listens = settings is { Founders.Count: 1, HasTls: true } && survey.Listened == TimeSpan.Zero;
-        bool isUnreachable = settings is { MayCreateStore: false, Nodes: 1, HasTls: false, Mode: not NodeMode.Joining };
+        bool isUnreachable = settings is { MayCreateStore: false, Nodes: 1, HasTls: false, Discovery: not PeerDiscovery.Joining };
         bool isHopeless = !findsNothing || (allRespond && hasOrphan) || isUnreachable || (isCreator && settings.Insecurity is not null);
         return decision switch
         {
@@ -92,11 +92,11 @@ public sealed class StoreDecisionTests
     }
 
     private static IEnumerable<StoreSettings> AllSettings() =>
-        from mode in (NodeMode[])[NodeMode.Listed, NodeMode.Seeded, NodeMode.Joining, NodeMode.Alone]
+        from discovery in (PeerDiscovery[])[PeerDiscovery.Listed, PeerDiscovery.Seeded, PeerDiscovery.Joining, PeerDiscovery.Alone]
         from size in ((int Founders, int Nodes)[])[(1, 1), (1, 2), (2, 2), (3, 3), (3, 4)]
         from self in Names.Take(size.Nodes).Where(static name => name != "n3")
         from flags in Enumerable.Range(0, 8)
-        select new StoreSettings(mode, self, Names[..size.Founders], size.Nodes)
+        select new StoreSettings(discovery, self, Names[..size.Founders], size.Nodes)
         {
             MayCreateStore = (flags & 1) != 0, HasTls = (flags & 2) != 0, Insecurity = (flags & 4) != 0 ? "no TLS" : null,
         };

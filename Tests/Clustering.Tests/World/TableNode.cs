@@ -25,7 +25,7 @@ internal sealed class TableNode : IAsyncDisposable
         _self = configuration.Find(node);
         _peers = new PeerClient(configuration with { IsSilo = true, RaftTransport = RaftTransport.Direct }, TimeProvider.System);
         _peers.Learn(known);
-        _bootstrap = new Bootstrapper(_peers, _self, NodeMode.Listed, TimeProvider.System);
+        _bootstrap = new Bootstrapper(_peers, _self, PeerDiscovery.Listed, TimeProvider.System);
         Users = configuration.HasUsers ? new Authenticator(TimeProvider.System) : null;
         _server = new PeerServer(_peers, new PeerService(_peers, _bootstrap) { Node = () => _service, Users = Users }) { Time = time };
         _transport = new NodeTransport(_peers);

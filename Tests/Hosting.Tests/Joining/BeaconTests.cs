@@ -22,7 +22,7 @@ public sealed class BeaconTests : IAsyncDisposable
 
         // The replacement knows no other node, and no node knows its address.
         using PeerClient peers = Alone(replacement);
-        Bootstrapper bootstrap = new(peers, replacement, NodeMode.Joining, TimeProvider.System);
+        Bootstrapper bootstrap = new(peers, replacement, PeerDiscovery.Joining, TimeProvider.System);
         BeaconReceiver receiver = new(replacement, peers, bootstrap, NullLogger.Instance) { Stop = static _ => { } };
         await using PeerServer server = new(peers, new PeerService(peers, bootstrap) { Node = static () => null, Beacons = receiver });
         await server.StartAsync(replacement, logging: null, Stop);
@@ -39,7 +39,7 @@ public sealed class BeaconTests : IAsyncDisposable
         Directory.CreateDirectory(self.Data);
         using PeerClient peers = Alone(self);
         ClusterDescription other = NewCluster();
-        Bootstrapper bootstrap = new(peers, self, NodeMode.Alone, TimeProvider.System);
+        Bootstrapper bootstrap = new(peers, self, PeerDiscovery.Alone, TimeProvider.System);
 
         // `recover` changes only the id in the description.
         bootstrap.Know(isRecovered ? other with { ClusterId = Guid.NewGuid(), Nodes = [.. other.Nodes] } : NewCluster());
