@@ -140,7 +140,7 @@ internal sealed class UserAddCommand : UserAdminCommand
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetRequiredValue(Context.Options.Timeout));
         try
         {
-            (ClusterUser user, UserReport report) = UserApi.Make(wanted);
+            (ClusterUser user, UserReport report) = UserAdministration.Make(wanted);
             if (user.Role != (int)UserRole.Operate) throw ClientException.Usage("--as-node needs --role operate");
             ClusterConfiguration cluster = ClusterConfigurationFile.Read(config, Context.Options.SecurityOf(parsed).Secret);
             using NodeRegistry registry = new(RequireUsers(cluster, config).ForNode(node), timeout);

@@ -151,7 +151,8 @@ public sealed class ConnectionTests : IDisposable
             """));
         await using NodeProcess node = new(new NodeProcessOptions { Configuration = ClusterConfigurationFile.Read(config), Node = "a" });
         await node.StartAsync();
-        await node.UserAdministration.ChangeAsync(new PutUser(UserApi.Make(new UserReport("ann",
+        await node.UserAdministration.ChangeAsync(
+            new PutUser(UserAdministration.Make(new UserReport("ann",
             "write", "a long password")).User), default);
 
         IConfiguration settings = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>

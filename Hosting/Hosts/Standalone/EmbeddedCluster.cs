@@ -11,7 +11,7 @@ namespace Quorleans.Hosting;
 /// A whole cluster in this process: several nodes, each in an Orleans silo of its own, on loopback. Any of them can be stopped and
 /// started again. The nodes have the same transport and membership table as those of a cluster of processes.
 /// </summary>
-public sealed class EmbeddedCluster : IAsyncDisposable
+public sealed class EmbeddedCluster : IAsyncDisposable, INodeControl
 {
     private const int DefaultReplicas = 3;
     private const int MaximumNodes = 9;
@@ -122,7 +122,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         _plan with { Node = node, Profile = HostProfile.Embedded(Description, _nodes.Count) },
         silo => Options.ConfigureSilo?.Invoke(node, silo), ended)
     {
-        Control = new NodeControl(abrupt => StopNodeAsync(node, abrupt), other => StartNodeAsync(other)),
+        Control = this,
     };
 
     // The description names the founding nodes. Nodes that were added later have directories beside theirs.
@@ -142,6 +142,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
 
     /// <summary>The current nodes.</summary>
     public IReadOnlyList<NodeStatus> Nodes => [.. _nodes.Select(static node => node.Status)];
+
+    bool INodeControl.EndsWithNode => false;
 
     /// <summary>The nodes' gateways for clients, whether the nodes run or not.</summary>
     public IReadOnlyList<IPEndPoint> Gateways => [.. _nodes.Select(static node => node.Status.Gateway)];

@@ -8,7 +8,7 @@ namespace Quorleans.Hosting;
 /// starts the process again.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeProcess : IAsyncDisposable
+public sealed class NodeProcess : IAsyncDisposable, INodeControl
 {
     private readonly TaskCompletionSource<NodeEnd> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _one = new(1, 1);
@@ -31,10 +31,7 @@ public sealed class NodeProcess : IAsyncDisposable
         }.Validate(nameof(NodeProcessOptions));
         Node = plan.Configuration.Find(options.Node);
         _status = new NodeStatus(Node.Name, NodeState.Stopped, Node.GatewayEndPoint, Node.Silo, Node.Data, null);
-        _silo = new StandaloneSilo(plan, options.ConfigureSilo, OnEnd)
-        {
-            Control = new NodeControl(abrupt => abrupt ? AdminApi.KillSelfAsync() : StopAsync(), StartAsync: null),
-        };
+        _silo = new StandaloneSilo(plan, options.ConfigureSilo, OnEnd) { Control = this };
         _ = _silo.BuildAsync();
     }
 
@@ -68,6 +65,10 @@ public sealed class NodeProcess : IAsyncDisposable
 
     /// <summary>Completes with the reason when the node has ended. The host must then end the process.</summary>
     public Task<NodeEnd> Ended => _ended.Task;
+
+    IReadOnlyList<NodeStatus> INodeControl.Nodes => [Status];
+
+    bool INodeControl.EndsWithNode => true;
 
     /// <summary>Starts it; ends when its silo is a member of the cluster. Waits for other nodes without a timeout; <see cref="Status"/> names them.</summary>
     /// <param name="cancellationToken">Gives up.</param>
@@ -121,6 +122,30 @@ public sealed class NodeProcess : IAsyncDisposable
         _isOver = true;
         _one.Release();
         await _silo.DisposeAsync().ConfigureAwait(false);
+    }
+
+    // Not cancelled when the caller disconnects, because a stop must complete once it has begun.
+    async Task INodeControl.StopNodeAsync(string node, bool abrupt, CancellationToken cancellationToken)
+    {
+        RequireSelf(node);
+        if (abrupt)
+        {
+            // The server has completed its response, but the socket may still have to send it.
+            await Task.Delay(TimeSpan.FromMilliseconds(100), CancellationToken.None).ConfigureAwait(false);
+            System.Diagnostics.Process.GetCurrentProcess().Kill();
+        }
+        else await StopAsync(CancellationToken.None).ConfigureAwait(false);
+    }
+
+    Task INodeControl.StartNodeAsync(string node, CancellationToken cancellationToken)
+    {
+        RequireSelf(node);
+        throw new ClusterException(ClusterError.WrongState, $"Node '{node}' runs already, as a process of its own.");
+    }
+
+    private void RequireSelf(string node)
+    {
+        if (node != Node.Name) throw new ClusterException(ClusterError.UnknownNode, $"This process is node '{Node.Name}', not '{node}'.");
     }
 
     private async Task JoinAsync(CancellationToken cancellationToken)

@@ -40,7 +40,7 @@ internal sealed class StandaloneSilo : IAsyncDisposable
     public NodeHost Node { get; }
 
     /// <summary>Stops and starts nodes for the CLI.</summary>
-    public NodeControl? Control { get; init; }
+    public INodeControl? Control { get; init; }
 
     /// <summary>The silo's services; waits until the silo is built.</summary>
     public IServiceProvider Services => _host.Value.GetAwaiter().GetResult().Services;

@@ -33,12 +33,7 @@ public static class AdminApi
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(cluster);
-        endpoints.MapGet(NodesPath, () => Results.Json(cluster.Nodes.Select(NodeReport.Of)));
-        endpoints.MapPost(NodesPath + "/{node}/stop", (HttpContext http, string node, bool? abrupt) =>
-            Run(http, node, () => cluster.StopNodeAsync(node, abrupt ?? false, http.RequestAborted), () => Status(cluster, node)));
-        endpoints.MapPost(NodesPath + "/{node}/start", (HttpContext http, string node) =>
-            Run(http, node, () => cluster.StartNodeAsync(node, http.RequestAborted), () => Status(cluster, node)));
-        return endpoints;
+        return endpoints.MapNodes(cluster);
     }
 
     /// <summary>Adds the API to the web application of a node in its own process. A stop ends the process; its supervisor starts it again.</summary>
@@ -49,64 +44,66 @@ public static class AdminApi
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(process);
-        endpoints.MapGet(NodesPath, () => Results.Json((NodeReport[])[NodeReport.Of(process.Status)]));
+        return endpoints.MapNodes(process);
+    }
+
+    /// <summary>Adds the API for the nodes of any host.</summary>
+    internal static IEndpointRouteBuilder MapNodes(this IEndpointRouteBuilder endpoints, INodeControl control)
+    {
+        endpoints.MapGet(NodesPath, () => Results.Json(control.Nodes.Select(NodeReport.Of)));
         endpoints.MapPost(NodesPath + "/{node}/stop", (HttpContext http, string node, bool? abrupt) =>
-            Run(http, node, () => StopAsync(http, process, node, abrupt ?? false), () => abrupt == true ? process.Status with { State = NodeState.Stopped } : process.Status));
-        endpoints.MapPost(NodesPath + "/{node}/start", (HttpContext http, string node) => Run(http, node, () => StartAsync(process, node), () => process.Status));
+            ChangeNodeAsync(http, node, () => StopAsync(http, control, node, abrupt ?? false)));
+        endpoints.MapPost(NodesPath + "/{node}/start", (HttpContext http, string node) => ChangeNodeAsync(http, node, async () =>
+        {
+            await control.StartNodeAsync(node, http.RequestAborted);
+            return Find(control, node)!;
+        }));
         return endpoints;
     }
 
-    private static Task StopAsync(HttpContext http, NodeProcess process, string node, bool abrupt)
-    {
-        RequireSelf(process, node);
-        // Not cancelled when the caller disconnects, because a stop must complete once it has begun.
-        if (!abrupt) return process.StopAsync(CancellationToken.None);
-        http.Response.OnCompleted(static () =>
-        {
-            _ = KillSelfAsync();
-            return Task.CompletedTask;
-        });
-        return Task.CompletedTask;
-    }
-
-    /// <summary>Ends this process like a crash.</summary>
-    internal static async Task KillSelfAsync()
-    {
-        // The server has completed the answer, but the socket may still have to send it.
-        await Task.Delay(TimeSpan.FromMilliseconds(100));
-        System.Diagnostics.Process.GetCurrentProcess().Kill();
-    }
-
-    private static Task StartAsync(NodeProcess process, string node)
-    {
-        RequireSelf(process, node);
-        throw new ClusterException(ClusterError.WrongState, $"Node '{node}' runs already, as a process of its own.");
-    }
-
-    private static void RequireSelf(NodeProcess process, string node)
-    {
-        if (node != process.Node.Name) throw new ClusterException(ClusterError.UnknownNode, $"This process is node '{process.Node.Name}', not '{node}'.");
-    }
-
-    private static NodeStatus Status(EmbeddedCluster cluster, string node) => cluster.Nodes.Single(status => status.Node == node);
-
-    private static async Task<IResult> Run(HttpContext http, string node, Func<Task> action, Func<NodeStatus> status)
+    /// <summary>Makes a change, if the request has the <see cref="Header"/>, and responds with its result or its refusal.</summary>
+    internal static async Task<IResult> ChangeAsync<T>(HttpContext http, Func<Task<T>> change, Func<ClusterError, int> statusOf)
     {
         if (!http.Request.Headers.ContainsKey(Header))
             return Failure(StatusCodes.Status403Forbidden, $"The request must have the header '{Header}'.");
         try
         {
-            await action();
-            return Results.Json(NodeReport.Of(status()));
+            return Results.Json(await change());
         }
         catch (ClusterException e)
         {
-            return Failure(e.Error switch
+            return Failure(statusOf(e.Error), e.Message);
+        }
+    }
+
+    private static async Task<NodeStatus> StopAsync(HttpContext http, INodeControl control, string node, bool abrupt)
+    {
+        if (abrupt && control.EndsWithNode && Find(control, node) is { } status)
+        {
+            http.Response.OnCompleted(() =>
+            {
+                _ = control.StopNodeAsync(node, abrupt, CancellationToken.None);
+                return Task.CompletedTask;
+            });
+            return status with { State = NodeState.Stopped };
+        }
+
+        await control.StopNodeAsync(node, abrupt, http.RequestAborted);
+        return Find(control, node)!;
+    }
+
+    private static NodeStatus? Find(INodeControl control, string node) => control.Nodes.FirstOrDefault(status => status.Node == node);
+
+    private static async Task<IResult> ChangeNodeAsync(HttpContext http, string node, Func<Task<NodeStatus>> change)
+    {
+        try
+        {
+            return await ChangeAsync(http, async () => NodeReport.Of(await change()), static error => error switch
             {
                 ClusterError.UnknownNode => StatusCodes.Status404NotFound,
                 ClusterError.WrongState => StatusCodes.Status409Conflict,
                 _ => StatusCodes.Status500InternalServerError,
-            }, e.Message);
+            });
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

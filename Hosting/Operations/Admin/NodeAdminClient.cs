@@ -38,11 +38,8 @@ public sealed class NodeAdminClient : IDisposable
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <exception cref="ClusterException">The other side refused.</exception>
     /// <exception cref="HttpRequestException">Nothing answers there.</exception>
-    public async Task<IReadOnlyList<NodeReport>> ListAsync(CancellationToken cancellationToken = default)
-    {
-        using HttpResponseMessage response = await _http.GetAsync(AdminApi.NodesPath, cancellationToken);
-        return await ReadAsync<List<NodeReport>>(response, cancellationToken);
-    }
+    public Task<IReadOnlyList<NodeReport>> ListAsync(CancellationToken cancellationToken = default) =>
+        SendAsync<IReadOnlyList<NodeReport>>(HttpMethod.Get, AdminApi.NodesPath, null, cancellationToken);
 
     /// <summary>The state of the cluster, from the node at this address.</summary>
     /// <param name="cancellationToken">Ends the waiting.</param>
@@ -64,25 +61,16 @@ public sealed class NodeAdminClient : IDisposable
     }
 
     /// <summary>The users.</summary>
-    internal async Task<IReadOnlyList<UserReport>> ListUsersAsync(CancellationToken cancellationToken)
-    {
-        using HttpResponseMessage response = await _http.GetAsync(UserApi.Path, cancellationToken);
-        return await ReadAsync<List<UserReport>>(response, cancellationToken);
-    }
+    internal Task<IReadOnlyList<UserReport>> ListUsersAsync(CancellationToken cancellationToken) =>
+        SendAsync<IReadOnlyList<UserReport>>(HttpMethod.Get, UserApi.Path, null, cancellationToken);
 
     /// <summary>Adds or changes a user.</summary>
-    internal async Task<UserReport> PutUserAsync(UserReport user, CancellationToken cancellationToken)
-    {
-        using HttpResponseMessage response = await _http.PostAsJsonAsync(UserApi.Path, user, cancellationToken);
-        return await ReadAsync<UserReport>(response, cancellationToken);
-    }
+    internal Task<UserReport> PutUserAsync(UserReport user, CancellationToken cancellationToken) =>
+        SendAsync<UserReport>(HttpMethod.Post, UserApi.Path, user, cancellationToken);
 
     /// <summary>Removes a user.</summary>
-    internal async Task<UserReport> RemoveUserAsync(string user, CancellationToken cancellationToken)
-    {
-        using HttpResponseMessage response = await _http.PostAsync(new Uri($"{UserApi.Path}/{Uri.EscapeDataString(user)}/remove", UriKind.Relative), null, cancellationToken);
-        return await ReadAsync<UserReport>(response, cancellationToken);
-    }
+    internal Task<UserReport> RemoveUserAsync(string user, CancellationToken cancellationToken) =>
+        SendAsync<UserReport>(HttpMethod.Post, $"{UserApi.Path}/{Uri.EscapeDataString(user)}/remove", null, cancellationToken);
 
     /// <summary>Stops a node and waits until it is down.</summary>
     /// <param name="node">Its name.</param>
@@ -104,10 +92,15 @@ public sealed class NodeAdminClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    private async Task<NodeReport> PostAsync(string path, CancellationToken cancellationToken)
+    private Task<NodeReport> PostAsync(string path, CancellationToken cancellationToken) =>
+        SendAsync<NodeReport>(HttpMethod.Post, path, null, cancellationToken);
+
+    private async Task<T> SendAsync<T>(HttpMethod method, string path, UserReport? body, CancellationToken cancellationToken)
     {
-        using HttpResponseMessage response = await _http.PostAsync(new Uri(path, UriKind.Relative), content: null, cancellationToken);
-        return await ReadAsync<NodeReport>(response, cancellationToken);
+        using HttpRequestMessage request = new(method, new Uri(path, UriKind.Relative));
+        if (body is not null) request.Content = JsonContent.Create(body);
+        using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
+        return await ReadAsync<T>(response, cancellationToken);
     }
 
     private static async Task<T> ReadAsync<T>(HttpResponseMessage response, CancellationToken cancellationToken)

@@ -22,21 +22,24 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
     /// <inheritdoc/>
     public Task<OperatorReply> StopNode(bool abrupt) => ReplyAsync(() =>
     {
-        Func<bool, Task> stop = ServiceProvider.GetService<NodeControl>()?.StopAsync ?? StopOfApplication(abrupt);
+        Func<Task> stop = ServiceProvider.GetService<INodeControl>() is { } control
+            ? () => control.StopNodeAsync(host.Self!.Name, abrupt, CancellationToken.None)
+            : StopOfApplication(abrupt);
         LogStop(logger, host.Name);
         // The silo's stop waits for this call.
         _ = Task.Run(async () =>
         {
             await Task.Delay(TimeForReply);
-            await stop(abrupt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await stop().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         });
         return Task.CompletedTask;
     });
 
     /// <inheritdoc/>
-    public Task<OperatorReply> StartNode(string node) => ReplyAsync(() => ServiceProvider.GetService<NodeControl>()?.StartAsync is { } start
-        ? start(node)
-        : throw Wrong($"Node {host.Peers.Configuration.Find(node).Name} is a process of its own: start it on its machine."));
+    public Task<OperatorReply> StartNode(string node) => ReplyAsync(() =>
+        ServiceProvider.GetService<INodeControl>() is { EndsWithNode: false } control
+            ? control.StartNodeAsync(node, CancellationToken.None)
+            : throw Wrong($"Node {host.Peers.Configuration.Find(node).Name} is a process of its own: start it on its machine."));
 
     /// <inheritdoc/>
     public Task<OperatorReply> AddNode(string node, string address, int siloPort, int gateway, int http, int peer) => ReplyAsync(() =>
@@ -98,11 +101,11 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
         }
     }
 
-    private Func<bool, Task> StopOfApplication(bool abrupt)
+    private Func<Task> StopOfApplication(bool abrupt)
     {
         if (abrupt) throw Wrong($"{host.Name} is part of an application, which the CLI stops only gracefully. Kill its process instead.");
         IHostApplicationLifetime application = ServiceProvider.GetRequiredService<IHostApplicationLifetime>();
-        return _ => Task.Run(application.StopApplication);
+        return () => Task.Run(application.StopApplication);
     }
 
     // Reads the list afterwards, so that the next command finds the change on this node.

@@ -17,7 +17,7 @@ internal sealed class UserAdministration(NodeHost host)
     public async Task<UserReport> PutAsync(UserReport user, CancellationToken cancellationToken)
     {
         _ = Users;
-        (ClusterUser made, UserReport report) = await Task.Run(() => UserApi.Make(user), cancellationToken);
+        (ClusterUser made, UserReport report) = await Task.Run(() => Make(user), cancellationToken);
         if (made.Role != (int)UserRole.Operate) RequireOperator(except: user.Name);
         await ChangeAsync(new PutUser(made), cancellationToken);
         return report;
@@ -39,6 +39,21 @@ internal sealed class UserAdministration(NodeHost host)
         if (await host.Members.ExecuteAsync(change, cancellationToken).ConfigureAwait(false) == MembersStatus.Full)
             throw Wrong($"There are {MembersLimits.MaxUsers} users; more are not possible. Remove one first.");
         await host.LearnUsersAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Checks the request for a user, and hashes the password. This takes long.</summary>
+    /// <returns>The user, and the response to the request.</returns>
+    /// <exception cref="ClusterException">The name, the role or the password is not allowed.</exception>
+    public static (ClusterUser User, UserReport Report) Make(UserReport user)
+    {
+        if (!Enum.TryParse(user.Role, ignoreCase: true, out UserRole role) || !Enum.IsDefined(role))
+            throw Wrong($"There is no role '{user.Role}'; the roles are read, write and operate.");
+        if (user.Name.Length is 0 or > 64 || user.Name.Any(static c => c is ':' or '/' || char.IsControl(c)))
+            throw Wrong("A user's name has 1 to 64 characters, without colons and slashes.");
+        if (user.Password is { Length: < Password.Shortest }) throw Wrong($"A password has {Password.Shortest} characters or more.");
+        string? created = user.Password is null ? Password.Create() : null;
+        byte[] verifier = Password.Hash(created ?? user.Password!);
+        return (new ClusterUser(user.Name, (int)role, verifier), new UserReport(user.Name, Authenticator.Name(role), created));
     }
 
     private static UserReport Describe(ClusterUser user) => new(user.Name, Authenticator.Name((UserRole)user.Role));

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Quorleans.KeyValue.Members;
 
 namespace Quorleans.Hosting;
 
@@ -43,35 +42,8 @@ internal static class UserApi
             Path + "/{name}/remove", (HttpContext http, string name) => RunAsync(http, () => users.RemoveAsync(name, http.RequestAborted)));
     }
 
-    /// <summary>Checks the request for a user, and hashes the password. This takes long.</summary>
-    /// <returns>The user, and the response to the request.</returns>
-    /// <exception cref="ClusterException">The name, the role or the password is not allowed.</exception>
-    public static (ClusterUser User, UserReport Report) Make(UserReport user)
-    {
-        if (!Enum.TryParse(user.Role, ignoreCase: true, out UserRole role) || !Enum.IsDefined(role))
-            throw Wrong($"There is no role '{user.Role}'; the roles are read, write and operate.");
-        if (user.Name.Length is 0 or > 64 || user.Name.Any(static c => c is ':' or '/' || char.IsControl(c)))
-            throw Wrong("A user's name has 1 to 64 characters, without colons and slashes.");
-        if (user.Password is { Length: < Password.Shortest }) throw Wrong($"A password has {Password.Shortest} characters or more.");
-        string? created = user.Password is null ? Password.Create() : null;
-        byte[] verifier = Password.Hash(created ?? user.Password!);
-        return (new ClusterUser(user.Name, (int)role, verifier), new UserReport(user.Name, Authenticator.Name(role), created));
-    }
-
-    private static ClusterException Wrong(string message) => new(ClusterError.WrongState, message);
-
-    private static async Task<IResult> RunAsync(HttpContext http, Func<Task<UserReport>> action)
-    {
-        if (!http.Request.Headers.ContainsKey(AdminApi.Header)) return Results.Json(new AdminFailure($"The request must have the header '{AdminApi.Header}'."), statusCode: StatusCodes.Status403Forbidden);
-        try
-        {
-            return Results.Json(await action());
-        }
-        catch (ClusterException e)
-        {
-            return Results.Json(new AdminFailure(e.Message), statusCode: StatusCodes.Status409Conflict);
-        }
-    }
+    private static Task<IResult> RunAsync(HttpContext http, Func<Task<UserReport>> change) =>
+        AdminApi.ChangeAsync(http, change, static _ => StatusCodes.Status409Conflict);
 }
 
 /// <summary>A user, as the API describes it.</summary>
