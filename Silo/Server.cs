@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using Orleans.Dashboard;
-using Quorleans.Grains.Raft;
 using Quorleans.Hosting;
 using Quorleans.Raft.Storage;
 
@@ -38,7 +37,7 @@ internal static class Server
         using IdleMemory memory = new();
         try
         {
-            return options.Config is null ? await RunAsync(builder, options, stop) : await NodeServer.RunAsync(builder, options, stop);
+            return await RunAsync(builder, options, stop);
         }
         catch (Exception e) when (stop.IsCancellationRequested && IsCancellation(e))
         {
@@ -68,36 +67,67 @@ internal static class Server
     private static async Task<int> RunAsync(WebApplicationBuilder builder, ServerOptions options, CancellationToken stop)
     {
         long start = Stopwatch.GetTimestamp();
-        await using var cluster = new EmbeddedCluster(new EmbeddedClusterOptions
-        {
-            DataDirectory = Path.GetFullPath(options.Data),
-            Nodes = options.Nodes,
-            Replicas = options.Replicas,
-            SiloPort = options.SiloPort,
-            GatewayPort = options.GatewayPort,
-            MemoryBudgetBytes = options.MemoryBudgetBytes,
-            MapReduce = options.MapReduce,
-            Backup = options.Backup,
-            ConfigureNode = options.Configure,
-            ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
-            ConfigureSilo = (_, silo) =>
-            {
-                if (options.Dashboard) silo.AddDashboard();
-            },
-        });
-        await using WebApplication app = ServerWeb.Build(builder, options, cluster);
-        LoopbackPorts.RequireFree(IPAddress.Loopback, options.Http, "The HTTP server (--http)");
-        // Start the cluster first, because the web application's Orleans client needs a gateway.
-        await cluster.StartAsync(stop);
-        await app.StartAsync(stop);
-        await Console.Out.WriteLineAsync(Greeting(options, cluster, Stopwatch.GetElapsedTime(start)));
+        await using INodeControl nodes = options.Config is null
+            ? CreateCluster(builder, options)
+            : await CreateNodeAsync(builder, options, stop);
+        NodeProcess? process = nodes as NodeProcess;
+        if (process?.Node is { } at) LoopbackPorts.RequireFree(at.Address, at.Http, $"The HTTP server of node '{at.Name}'");
+        else LoopbackPorts.RequireFree(IPAddress.Loopback, options.Http, "The HTTP server (--http)");
 
+        // While a single node waits for others, its pages name them. The pages of a whole cluster have a client, which needs a gateway.
+        Task starting = process is null ? Task.CompletedTask : Task.Run(() => nodes.StartAsync(stop), CancellationToken.None);
+        await using WebApplication app = ServerWeb.Build(builder, options, nodes);
+        if (process is null) await nodes.StartAsync(stop);
+        await app.StartAsync(stop);
+        // The disk may fail while the node waits.
+        if (process is not null && await Task.WhenAny(starting, process.Ended) != starting) return await NodeExit.EndAsync(process);
+        await starting;
+        await Console.Out.WriteLineAsync(Banner.Of(nodes, options, Stopwatch.GetElapsedTime(start)));
+
+        if (process is not null) return await NodeExit.WaitAsync(process, app, stop);
         await app.WaitForShutdownAsync(stop);
         using var timeout = new CancellationTokenSource(StopTimeout);
         await app.StopAsync(timeout.Token);
-        await cluster.StopAsync(timeout.Token);
+        await nodes.StopAsync(timeout.Token);
         return await StoppedAsync();
     }
+
+    private static EmbeddedCluster CreateCluster(WebApplicationBuilder builder, ServerOptions options) => new(new EmbeddedClusterOptions
+    {
+        DataDirectory = Path.GetFullPath(options.Data),
+        Nodes = options.Nodes,
+        Replicas = options.Replicas,
+        SiloPort = options.SiloPort,
+        GatewayPort = options.GatewayPort,
+        MemoryBudgetBytes = options.MemoryBudgetBytes,
+        MapReduce = options.MapReduce,
+        Backup = options.Backup,
+        ConfigureNode = options.Configure,
+        ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
+        ConfigureSilo = (_, silo) =>
+        {
+            if (options.Dashboard) silo.AddDashboard();
+        },
+    });
+
+    /// <summary>Creates the node of <c>--config</c> and <c>--node</c>, without starting it.</summary>
+    /// <exception cref="ClusterException">The configuration is wrong.</exception>
+    public static async Task<NodeProcess> CreateNodeAsync(WebApplicationBuilder builder, ServerOptions options, CancellationToken stop) =>
+        new(new NodeProcessOptions
+        {
+            Configuration = await NodeRegistry.FindAsync(ClusterConfigurationFile.Read(options.Config!), options.Node!, stop),
+            Node = options.Node!,
+            MapReduce = options.MapReduce,
+            Backup = options.Backup,
+            AllowsInsecure = options.Insecure,
+            ConfigureNode = options.Configure,
+            ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
+            ConfigureSilo = silo =>
+            {
+                // An idle node would spend more time on these statistics than on its own work.
+                if (options.Dashboard) silo.AddDashboard(static dashboard => dashboard.CounterUpdateIntervalMs = 5000);
+            },
+        });
 
     /// <summary>Prints the last message.</summary>
     public static async Task<int> StoppedAsync()
@@ -105,14 +135,6 @@ internal static class Server
         await Console.Out.WriteLineAsync("Stopped.");
         return ExitStatus.Stopped;
     }
-
-    /// <summary>Says where the data is, and whether this start created the store.</summary>
-    /// <param name="path">The data directory.</param>
-    /// <param name="nodes">The nodes that keep their data in it.</param>
-    public static string DescribeData(string path, IReadOnlyList<NodeService?> nodes) =>
-        !nodes.All(static node => node is { IsNew: true }) ? $"{path} (opened the existing store)"
-        : nodes.Any(static node => node!.IsFounder) ? $"{path} (created a new store)"
-        : $"{path} (joined the existing store)";
 
     private static string? Describe(Exception error, ServerOptions options) => error switch
     {
@@ -126,22 +148,5 @@ internal static class Server
     {
         await (error ?? Console.Error).WriteLineAsync($"quorleans: {message}");
         return status;
-    }
-
-    private static string Greeting(ServerOptions options, EmbeddedCluster cluster, TimeSpan took)
-    {
-        string dashboard = options.Dashboard ? $"http://127.0.0.1:{options.Http}/dashboard" : "off";
-        IEnumerable<NodeService?> nodes = cluster.Nodes.Select(node => cluster.GetServices(node.Node)?.GetService<NodeService>());
-        bool isInCheckout = File.Exists(Path.Combine(AppContext.BaseDirectory, "../../../../Client/Quorleans.Client.csproj"));
-        string cli = isInCheckout ? "dotnet run -c Release --project Client --" : "quorleans";
-        return FormattableString.Invariant($"""
-            Quorleans is up: {cluster.Nodes.Count} nodes in {took.TotalSeconds:F1} s.
-              clients    {string.Join(", ", cluster.Gateways)}
-              dashboard  {dashboard}
-              health     http://127.0.0.1:{options.Http}/readyz
-              data       {DescribeData(cluster.Options.DataDirectory, [.. nodes])}
-            Try in another terminal:  {cli} put hello world
-            Stop with Ctrl+C.
-            """);
     }
 }

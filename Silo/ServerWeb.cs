@@ -3,89 +3,140 @@ using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry.Metrics;
 using Orleans.Dashboard;
-using Quorleans.Grains.Raft;
 using Quorleans.Hosting;
 
 namespace Quorleans.Silo;
 
-/// <summary>The pages of the silo executable: dashboard, health, metrics, administration. On loopback only.</summary>
+/// <summary>
+/// The server's pages: status, dashboard, health, metrics and administration. A single node serves them at its HTTP address, and an
+/// embedded cluster on loopback.
+/// </summary>
 internal static class ServerWeb
 {
-    public static WebApplication Build(WebApplicationBuilder builder, ServerOptions options, EmbeddedCluster cluster)
+    private const string DashboardPath = "/dashboard", Ready = "ready", MayStop = "may-stop";
+
+    public static WebApplication Build(WebApplicationBuilder builder, ServerOptions options, INodeControl nodes)
     {
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, options.Http));
-        AddCommon(builder);
+        NodeProcess? process = nodes as NodeProcess;
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(
+            process?.Node.ListeningAddress ?? IPAddress.Loopback, process?.Node.Http ?? options.Http,
+            port => process?.Certificates?.Secure(port, isOpen: true)));
+        builder.Services.AddSingleton<IHostLifetime, ManualHostLifetime>();
+        builder.Services.AddOpenTelemetry().WithMetrics(static metrics => metrics
+            // Each instrument reserves memory for as many combinations of tags; 2,000 by default.
+            .AddView(static _ => new MetricStreamConfiguration { CardinalityLimit = 200 })
+            .AddMeter("Quorleans", "Quorleans.*", "Microsoft.Orleans", "System.Runtime")
+            .AddPrometheusExporter());
         IHealthChecksBuilder health = builder.Services.AddHealthChecks();
-        foreach (NodeStatus node in cluster.Nodes)
-            health.AddCheck($"node {node.Node}", () => CheckNode(cluster, node.Node), tags: [ReadyTag]);
-        health.AddAsyncCheck("groups", () => CheckGroupsAsync(cluster), tags: [ReadyTag]);
-        if (options.Dashboard)
-        {
-            // A separate client, which follows the gateways: the pages work as long as any silo does.
+        foreach (NodeStatus node in nodes.Nodes) health.AddCheck($"node {node.Node}", () => CheckNode(nodes, node.Node), tags: [Ready]);
+        health.AddAsyncCheck("groups", () => CheckGroupsAsync(nodes), tags: [Ready]);
+        if (process is not null) health.AddAsyncCheck(MayStop, stop => CheckStopAsync(process, stop), tags: [MayStop]);
+        // A separate client, which follows the gateways: the dashboard works as long as any silo does.
+        if (options.Dashboard && nodes is EmbeddedCluster cluster)
             builder.UseOrleansClient(client => client.UseEmbeddedCluster(cluster).AddDashboard());
-        }
 
         WebApplication app = builder.Build();
-        app.UseHostNames(options.HostNames);
-        MapCommon(app);
-        app.MapQuorleansAdmin(cluster);
+        app.UseHostNames(process is null ? options.HostNames : [process.Node.HttpUri.Host, .. options.HostNames]);
+        if (process?.Certificates is not null) app.Use(RequireCertificate);
+        if (process?.Users is { } users) app.UseUsers(users);
+        if (options.Dashboard) UseDashboard(app, process);
+        app.UseRouting();
+        MapChecks(app, "/healthz", tag: null);
+        MapChecks(app, "/readyz", Ready);
+        if (process is not null) MapChecks(app, "/may-stop", MayStop);
+        app.MapPrometheusScrapingEndpoint("/metrics");
+        app.MapNodes(nodes);
+        if (process?.Users is not null) app.MapQuorleansUsers(process.UserAdministration);
         app.MapQuorleansStatus(new ClusterObserver(
-            () => AnySilo(cluster), () => [.. cluster.Nodes.Select(static node => new NodeOverview(node.Node, node.State.ToString(), null, node.Detail, null))],
-            () => cluster.Nodes.FirstOrDefault(static node => node.State == NodeState.Running)?.Node ?? cluster.Nodes[0].Node, cluster: null, TimeProvider.System));
-        if (options.Dashboard) app.UseLateRoutes(DashboardPath, static routes => routes.MapOrleansDashboard(DashboardPath));
+            () => AnySilo(nodes), () => ListExpected(nodes), () => NameOf(nodes), process?.Cluster.Cluster, TimeProvider.System));
         return app;
     }
 
-    /// <summary>The path of Orleans' dashboard.</summary>
-    public const string DashboardPath = "/dashboard";
-
-    /// <summary>Marks the checks of <c>/readyz</c>.</summary>
-    public const string ReadyTag = "ready";
-
-    /// <summary>The services that the pages of an embedded cluster and of a single node need.</summary>
-    public static void AddCommon(WebApplicationBuilder builder)
+    private static void UseDashboard(WebApplication app, NodeProcess? process)
     {
-        builder.Services.AddSingleton<IHostLifetime, ManualHostLifetime>();
-        builder.Services.AddOpenTelemetry().WithMetrics(static metrics => metrics
-            .AddView(static _ => new MetricStreamConfiguration { CardinalityLimit = 200 }) // each instrument reserves memory for as many combinations of tags; 2,000 by default
-            .AddMeter("Quorleans", "Quorleans.*", "Microsoft.Orleans", "System.Runtime")
-            .AddPrometheusExporter());
+        if (process is not null)
+        {
+            // The dashboard's services are the silo's, which has a host of its own.
+            app.Use((http, next) =>
+            {
+                if (!http.Request.Path.StartsWithSegments(DashboardPath)) return next(http);
+                http.RequestServices = process.Services;
+                if (process.Status.State == NodeState.Running) return next(http);
+                http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+                return http.Response.WriteAsync($"The silo of node {process.Node.Name} is not up ({process.Status.State}); see /readyz.");
+            });
+        }
+
+        app.UseLazyRoutes(DashboardPath, routes =>
+            (process is null ? routes : new ServicesOf(routes, process.Services)).MapOrleansDashboard(DashboardPath));
     }
 
-    /// <summary>The pages of both.</summary>
-    public static void MapCommon(WebApplication app)
+    // Probes of Kubernetes and load balancers have no certificate. The handshake has already checked each certificate that was sent.
+    private static Task RequireCertificate(HttpContext http, RequestDelegate next)
     {
-        app.MapHealthChecks("/healthz", new HealthCheckOptions { Predicate = static _ => false, ResponseWriter = WriteAsync });
-        MapChecks(app, "/readyz", ReadyTag);
-        app.MapPrometheusScrapingEndpoint("/metrics");
+        // A connection without TLS gets here only if the TlsMode admits it.
+        if (!PeerServer.IsTls(http)) return next(http);
+        if (http.Connection.ClientCertificate is not null || http.Request.Path.Value is "/healthz" or "/readyz" or "/may-stop")
+            return next(http);
+        http.Response.StatusCode = StatusCodes.Status403Forbidden;
+        http.Response.ContentType = "text/plain; charset=utf-8";
+        return http.Response.WriteAsync("This page needs a client certificate of the cluster. "
+            + "`quorleans secret issue` or Samples/cluster/make-certs.sh makes one, also for browsers.\n");
     }
 
-    /// <summary>Serves the checks that have a tag.</summary>
-    public static void MapChecks(WebApplication app, string path, string tag) =>
-        app.MapHealthChecks(path, new HealthCheckOptions { Predicate = check => check.Tags.Contains(tag), ResponseWriter = WriteAsync });
+    private static void MapChecks(WebApplication app, string path, string? tag) => app.MapHealthChecks(
+        path, new HealthCheckOptions { Predicate = check => tag is not null && check.Tags.Contains(tag), ResponseWriter = WriteAsync });
 
-    private static HealthCheckResult CheckNode(EmbeddedCluster cluster, string name)
+    private static IServiceProvider? AnySilo(INodeControl nodes) =>
+        nodes.Nodes.Select(node => nodes.GetServices(node.Node)).FirstOrDefault(static services => services is not null);
+
+    private static string NameOf(INodeControl nodes) =>
+        (nodes.Nodes.FirstOrDefault(static node => node.State == NodeState.Running) ?? nodes.Nodes[0]).Node;
+
+    private static NodeOverview[] ListExpected(INodeControl nodes)
     {
-        NodeStatus status = cluster.Nodes.Single(node => node.Node == name);
+        NodeOverview[] own = [.. nodes.Nodes.Select(static one => new NodeOverview(one.Node, $"{one.State}", null, one.Detail, null))];
+        if (nodes is not NodeProcess process) return own;
+        return
+        [
+            .. from node in process.Cluster.Nodes
+               let known = node.Name == own[0].Name ? own[0] : new NodeOverview(node.Name, "", null, null, null)
+               select known with { Address = node.HttpUri.ToString() },
+        ];
+    }
+
+    private static HealthCheckResult CheckNode(INodeControl nodes, string name)
+    {
+        NodeStatus status = nodes.Nodes.Single(node => node.Node == name);
         string text = status.Detail is null ? status.State.ToString() : $"{status.State}: {status.Detail}";
         if (status.State != NodeState.Running) return HealthCheckResult.Unhealthy(text);
-        // A silo may run although its replicas have stopped, because of a failed disk or an unusable log. The other nodes serve.
-        return cluster.GetServices(name)?.GetService<NodeService>()?.Problem is { } problem ? HealthCheckResult.Degraded(problem) : HealthCheckResult.Healthy(text);
+        // A silo may run although its replicas have stopped. If the process needs them to serve, the check of the groups fails instead.
+        return nodes.GetServices(name)?.GetService<NodeHost>() is { Plan.Profile.NeedsNodeToServe: false, Service.Problem: { } problem }
+            ? HealthCheckResult.Degraded(problem)
+            : HealthCheckResult.Healthy(text);
     }
 
-    private static Task<HealthCheckResult> CheckGroupsAsync(EmbeddedCluster cluster) =>
-        AnySilo(cluster) is { } silo
-            ? CheckGroupsAsync(silo)
-            : Task.FromResult(HealthCheckResult.Unhealthy("no node is up"));
-
-    private static IServiceProvider? AnySilo(EmbeddedCluster cluster) => cluster.Nodes.Select(node => cluster.GetServices(node.Node)).FirstOrDefault(static services => services is not null);
-
-    /// <summary>Whether the shard controller answers and every group that owns shards has a leader, as a silo sees it.</summary>
-    public static async Task<HealthCheckResult> CheckGroupsAsync(IServiceProvider silo)
+    private static async Task<HealthCheckResult> CheckGroupsAsync(INodeControl nodes)
     {
-        (IReadOnlyList<string> good, IReadOnlyList<string> bad) = await ServingGroups.FindAsync(silo);
-        return bad.Count > 0 ? HealthCheckResult.Unhealthy(string.Join("; ", bad)) : HealthCheckResult.Healthy(string.Join("; ", good));
+        if (AnySilo(nodes) is { } silo)
+        {
+            (IReadOnlyList<string> good, IReadOnlyList<string> bad) = await ServingGroups.FindAsync(silo);
+            return Judge(good, bad);
+        }
+
+        return HealthCheckResult.Unhealthy(nodes is NodeProcess process
+            ? string.Join("; ", (await ReadinessSurvey.CheckStartingAsync(process.Service)).Bad)
+            : "no node is up");
     }
+
+    private static async Task<HealthCheckResult> CheckStopAsync(NodeProcess process, CancellationToken cancellationToken)
+    {
+        Readiness verdict = await StoreHealthCheck.CheckStopAsync(process.Services, cancellationToken);
+        return Judge(verdict.Good, verdict.Bad);
+    }
+
+    private static HealthCheckResult Judge(IReadOnlyList<string> good, IReadOnlyList<string> bad) =>
+        bad.Count > 0 ? HealthCheckResult.Unhealthy(string.Join("; ", bad)) : HealthCheckResult.Healthy(string.Join("; ", good));
 
     private static Task WriteAsync(HttpContext http, HealthReport report) => http.Response.WriteAsJsonAsync(new
     {
@@ -97,4 +148,14 @@ internal static class ServerWeb
             detail = entry.Value.Description ?? entry.Value.Exception?.Message,
         }),
     });
+
+    /// <summary>The routes of one application, with the services of another.</summary>
+    private sealed class ServicesOf(IEndpointRouteBuilder routes, IServiceProvider services) : IEndpointRouteBuilder
+    {
+        public IServiceProvider ServiceProvider => services;
+
+        public ICollection<EndpointDataSource> DataSources => routes.DataSources;
+
+        public IApplicationBuilder CreateApplicationBuilder() => routes.CreateApplicationBuilder();
+    }
 }

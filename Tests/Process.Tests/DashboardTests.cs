@@ -65,12 +65,12 @@ public sealed class DashboardTests
     }
 
     [Fact]
-    public async Task LateRoutes_AreMappedOnce_AndOnlyForTheirPath()
+    public async Task LazyRoutes_AreMappedOnce_AndOnlyForTheirPath()
     {
         await using WebApplication host = WebApplication.CreateSlimBuilder().Build();
         ApplicationBuilder app = new(host.Services);
         int mapped = 0;
-        app.UseLateRoutes("/late", routes =>
+        app.UseLazyRoutes("/late", routes =>
         {
             mapped++;
             routes.MapGet("/late/page", static http => Results.Accepted().ExecuteAsync(http));

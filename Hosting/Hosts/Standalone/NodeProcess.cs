@@ -124,6 +124,12 @@ public sealed class NodeProcess : IAsyncDisposable, INodeControl
         await _silo.DisposeAsync().ConfigureAwait(false);
     }
 
+    IServiceProvider? INodeControl.GetServices(string node)
+    {
+        RequireSelf(node);
+        return _status.State == NodeState.Running ? Services : null;
+    }
+
     // Not cancelled when the caller disconnects, because a stop must complete once it has begun.
     async Task INodeControl.StopNodeAsync(string node, bool abrupt, CancellationToken cancellationToken)
     {

@@ -122,8 +122,8 @@ internal sealed class HostedCluster : ClusterPlaces, IAsyncDisposable
         public static async Task<Node> BeginAsync(ServerOptions options)
         {
             WebApplicationBuilder builder = ServerConfiguration.CreateBuilder();
-            NodeProcess node = await NodeServer.CreateAsync(builder, options, CancellationToken.None);
-            Node begun = new(node, NodeWeb.Build(builder, options, node));
+            NodeProcess node = await Server.CreateNodeAsync(builder, options, CancellationToken.None);
+            Node begun = new(node, ServerWeb.Build(builder, options, node));
             await begun._pages.StartAsync();
             return begun;
         }
