@@ -174,12 +174,8 @@ internal sealed partial class AutopilotService(
     private async Task<ClusterView> SurveyAsync(AutopilotRecord record, CancellationToken stopping)
     {
         ClusterConfiguration cluster = host.Peers.Configuration;
-        NodeOverview[] expected = [.. cluster.Nodes.Select(static node => node.Name).Union(silos.Nodes)
-            .Select(static node => new NodeOverview(node, "", null, null, null))];
-        ClusterSurvey survey = new(
-            node => NodeCalls.AskNodeAsync(silo, node), (group, node) => NodeCalls.AskReplicaAsync(silo, group, node, stopping), time);
-        ClusterReports reports = await survey
-            .CollectAsync(Node.Node, expected, [], NodeCalls.AskControllerAsync(silo, Node, null, stopping)).ConfigureAwait(false);
+        NodeOverview[] expected = [.. cluster.Nodes.Select(static node => new NodeOverview(node.Name, "", null, null, null))];
+        ClusterReports reports = await NodeCalls.SurveyAsync(silo, Node.Node, expected, time, null, stopping).ConfigureAwait(false);
         string[] founders = [.. host.Description!.Nodes.Concat(host.Description.Members).Select(static node => node.Name)];
         return AutopilotViews.Of(reports, cluster.Removed, founders) with
         {

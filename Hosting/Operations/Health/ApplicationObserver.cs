@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Quorleans.Clerk;
-using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.Hosting;
 
@@ -47,14 +46,9 @@ internal static class ApplicationObserver
         // A list of jobs would start their coordinator in an application that runs none.
         bool hasJobs = host.GetService<SiloPlan>() is { MapReduce: not null, Connection: null };
         bool isUp = host.GetService<ReadinessMonitor>() is { State: NodeState.Running };
-        Task<IReadOnlyList<JobView>?>? jobs = hasJobs && isUp ? ClusterObserver.ListJobsAsync(host) : null;
-        return await AssessAsync(host).ConfigureAwait(false) with
-        {
-            Cluster = host.GetService<IOptions<ClusterOptions>>()?.Value.ServiceId ?? ClusterOptions.DefaultServiceId,
-            Jobs = jobs is null ? null : await jobs.ConfigureAwait(false),
-            IsOfApplication = true,
-            OmitsJobs = !hasJobs,
-        };
+        string cluster = host.GetService<IOptions<ClusterOptions>>()?.Value.ServiceId ?? ClusterOptions.DefaultServiceId;
+        return await ClusterObserver.CompleteAsync(AssessAsync(host), cluster, hasJobs && isUp ? host : null).ConfigureAwait(false)
+            with { IsOfApplication = true, OmitsJobs = !hasJobs };
     }
 
     private static async Task<ClusterOverview> AssessAsClientAsync(IServiceProvider client) =>

@@ -1,8 +1,6 @@
 using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
-using Quorleans.Grains.Placement;
-using Quorleans.Grains.Raft;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.Hosting;
@@ -66,41 +64,23 @@ public sealed class ClusterObserver
             return ClusterAssessment.Of(none);
         }
 
-        IEnumerable<NodeOverview> unlisted = services.GetRequiredService<SiloLocator>().Nodes
-            .Except(expected.Select(static node => node.Name)).Select(static node => new NodeOverview(node, "", null, null, null));
-        ClusterSurvey survey = new(
-            node => NodeCalls.AskNodeAsync(services, node, timeout),
-            (group, node) => NodeCalls.AskReplicaAsync(services, group, node, CancellationToken.None, timeout), time);
-        ClusterReports reports = await survey
-            .CollectAsync(name.Length > 0 ? name : null, [.. expected, .. unlisted], [], AskControllerAsync(services, timeout))
-            .ConfigureAwait(false);
-        return ClusterAssessment.Of(reports);
+        return ClusterAssessment.Of(
+            await NodeCalls.SurveyAsync(services, name.Length > 0 ? name : null, expected, time, timeout, default).ConfigureAwait(false));
     }
 
-    private static async Task<ClusterOverview> MakeAsync(
-        IReadOnlyList<NodeOverview> expected, IServiceProvider? silo, string name, string? cluster, TimeProvider time, TimeSpan timeout)
+    /// <summary>Completes an assessment with the cluster's name and, if a silo is given, its newest jobs.</summary>
+    internal static async Task<ClusterOverview> CompleteAsync(Task<ClusterOverview> assessment, string? cluster, IServiceProvider? silo)
     {
-        Task<IReadOnlyList<JobView>?>? jobs = silo is null ? null : ListJobsAsync(silo);
-        ClusterOverview overview = await AssessAsync(silo, expected, name, time, timeout).ConfigureAwait(false);
-        return overview with { Cluster = cluster, Jobs = jobs is null ? null : await jobs.ConfigureAwait(false) };
+        IReadOnlyList<JobView>? jobs = silo is null ? null : await ListJobsAsync(silo).ConfigureAwait(false);
+        return await assessment.ConfigureAwait(false) with { Cluster = cluster, Jobs = jobs };
     }
 
-    private static async Task<ControllerReport> AskControllerAsync(IServiceProvider silo, TimeSpan? timeout)
-    {
-        try
-        {
-            NodeService? node = silo.GetRequiredService<NodeHost>().Service;
-            return await NodeCalls.AskControllerAsync(silo, node, null, default, timeout).ConfigureAwait(false);
-        }
-        catch (ObjectDisposedException)
-        {
-            // The silo has stopped meanwhile.
-            return default;
-        }
-    }
+    private static Task<ClusterOverview> MakeAsync(
+        IReadOnlyList<NodeOverview> expected, IServiceProvider? silo, string name, string? cluster, TimeProvider time, TimeSpan timeout) =>
+        CompleteAsync(AssessAsync(silo, expected, name, time, timeout), cluster, silo);
 
-    /// <summary>The newest jobs; null if their coordinator does not answer.</summary>
-    internal static async Task<IReadOnlyList<JobView>?> ListJobsAsync(IServiceProvider silo)
+    // Returns null if their coordinator does not answer.
+    private static async Task<IReadOnlyList<JobView>?> ListJobsAsync(IServiceProvider silo)
     {
         using CancellationTokenSource limit = new(NodeCalls.Timeout);
         try

@@ -13,9 +13,38 @@ internal static class NodeCalls
     /// <summary>The default time for an answer.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Asks a node for its report.</summary>
-    public static Task<NodeDetails> AskNodeAsync(IServiceProvider silo, string node, TimeSpan? timeout = null) =>
-        Reach<INodeGrain>(silo, node, node).GetDetails().WaitAsync(timeout ?? Timeout);
+    /// <summary>Runs a <see cref="ClusterSurvey"/> of the expected nodes, and of all others whose silos are active.</summary>
+    /// <param name="silo">The silo's services.</param>
+    /// <param name="self">Its node, or null.</param>
+    /// <param name="expected">The nodes that must run.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="timeout">The time for each answer; null for the default.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public static Task<ClusterReports> SurveyAsync(
+        IServiceProvider silo, string? self, IReadOnlyList<NodeOverview> expected, TimeProvider time, TimeSpan? timeout,
+        CancellationToken cancellationToken)
+    {
+        IEnumerable<NodeOverview> unlisted = silo.GetRequiredService<SiloLocator>().Nodes
+            .Except(expected.Select(static node => node.Name)).Select(static node => new NodeOverview(node, "", null, null, null));
+        ClusterSurvey survey = new(
+            node => Reach<INodeGrain>(silo, node, node).GetDetails().WaitAsync(timeout ?? Timeout, CancellationToken.None),
+            (group, node) => AskReplicaAsync(silo, group, node, cancellationToken, timeout), time);
+        return survey.CollectAsync(self, [.. expected, .. unlisted], [], TryAskControllerAsync());
+
+        async Task<ControllerReport> TryAskControllerAsync()
+        {
+            try
+            {
+                NodeService? node = silo.GetRequiredService<NodeHost>().Service;
+                return await AskControllerAsync(silo, node, null, cancellationToken, timeout).ConfigureAwait(false);
+            }
+            catch (ObjectDisposedException)
+            {
+                // The silo has stopped meanwhile.
+                return default;
+            }
+        }
+    }
 
     /// <summary>Asks a node about its replica of a group.</summary>
     public static Task<ReplicaStatus> AskReplicaAsync(
