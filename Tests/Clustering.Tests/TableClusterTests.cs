@@ -185,7 +185,9 @@ public sealed class TableClusterTests
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
         MembersClient client = cluster.Client();
+#pragma warning disable CS0618 // Released programs may use it.
         RaftGatewayList gateways = new(client, cluster.Peers(), TimeProvider.System);
+#pragma warning restore CS0618
         await gateways.InitializeGatewayListProvider();
         string[] configured = [.. cluster.Configuration.Nodes.Select(static node => $"gwy.tcp://127.0.0.1:{node.Gateway}/0")];
         Assert.Equal(configured, (await gateways.GetGateways()).Select(static uri => uri.ToString()));

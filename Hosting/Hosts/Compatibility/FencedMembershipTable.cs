@@ -10,6 +10,7 @@ namespace Quorleans.Hosting;
 /// <param name="shared">The cluster's table.</param>
 /// <param name="siloName">The silo.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[Obsolete("Use EmbeddedCluster, whose StopNodeAsync cuts a silo off from the membership table.")]
 public sealed class FencedMembershipTable(ProcessMembershipTable shared, string siloName) : IMembershipTable
 {
     private volatile ProcessMembershipTable _table = shared;

@@ -12,6 +12,7 @@ namespace Quorleans.Hosting;
 /// <param name="peers">Receives the added and removed nodes, so that the table is still found after it has moved.</param>
 /// <param name="time">The clock.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[Obsolete("Use UseQuorleansClustering.")]
 public sealed class RaftGatewayList(MembersClient members, PeerClient peers, TimeProvider time) : IGatewayListProvider
 {
     private readonly TableGatewayList _list = new ConfiguredDirectory(members, peers, time).Table;

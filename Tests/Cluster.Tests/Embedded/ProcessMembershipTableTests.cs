@@ -80,7 +80,9 @@ public sealed class ProcessMembershipTableTests
     [Fact]
     public async Task AFencedSilo_WritesIntoItsOwnCopyOnly()
     {
+#pragma warning disable CS0618 // Released programs may use it.
         var fenced = new FencedMembershipTable(_table, "n1");
+#pragma warning restore CS0618
         Assert.True(await InsertAsync(Entry(1)));
         Assert.True(await InsertAsync(Entry(2)));
         MembershipTableData seen = await fenced.ReadRow(Entry(1).SiloAddress);
