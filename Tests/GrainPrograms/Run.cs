@@ -25,7 +25,7 @@ internal sealed class Run
     private readonly ConcurrentDictionary<object, bool> _ended = [];
     private IGrainContext? _context;
     private Task _control = Task.CompletedTask;
-    private int _calls, _open, _deliveries, _repeats, _streams = GrainProgram.Streams;
+    private int _calls, _open, _deliveries, _delivered, _repeats, _streams = GrainProgram.Streams;
     private bool _isEnding;
 
     private Run(World world, GrainProgram program)
@@ -147,7 +147,15 @@ internal sealed class Run
         IBatchContainer batch = (IBatchContainer)call.Request.GetArgument(2)!;
         _firstTokens.TryAdd(World.NumberOf(batch.StreamId), batch.SequenceToken);
         Interlocked.Increment(ref _deliveries);
-        await call.Invoke();
+        try
+        {
+            await call.Invoke();
+        }
+        finally
+        {
+            Interlocked.Increment(ref _delivered);
+        }
+
         if (Interlocked.Exchange(ref _repeats, 0) == 0) return;
         Model.Note("the response to a delivery is lost");
         _context!.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationRequested, "The event is repeated."));
@@ -362,6 +370,9 @@ internal sealed class Run
         await _control;
         await Task.WhenAll([.. _used.ToArray().Select(stream => SendAsync(stream, null))]);
         foreach (int stream in _used) await UntilAsync($"the events of stream {stream} are handled", () => _ended.ContainsKey(stream));
+
+        // The inbox writes after the last handler, too. That write may still send the events of unsaved changes.
+        await UntilAsync("the deliveries end", () => Volatile.Read(ref _delivered) == Volatile.Read(ref _deliveries));
         await RestAsync();
         await UntilAsync("the timers end", () => Volatile.Read(ref _open) == 0 && !Store.IsBusy);
         (string Provider, int Index)[] outputs;
