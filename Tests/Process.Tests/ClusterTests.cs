@@ -92,9 +92,10 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         await cluster[leader!].SignalAsync("STOP");
         try
         {
-            // The client does not wait for the paused process.
+            Task evicted = IsDeadAsync(client, leader!);
             await client.Clerk.PutAsync("paused"u8.ToArray(), "yes"u8.ToArray());
-            await IsDeadAsync(client, leader!);
+            Assert.False(evicted.IsCompleted, "The client has waited for the eviction of the paused process.");
+            await evicted;
         }
         finally
         {

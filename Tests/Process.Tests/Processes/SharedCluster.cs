@@ -18,14 +18,16 @@ public sealed class SharedCluster : IAsyncDisposable
         _cluster.DisableAutopilot();
     }
 
-    /// <summary>The cluster, with every node up.</summary>
+    /// <summary>The cluster, with every node up. It starts the nodes that a test has ended, and fails if one has ended by itself.</summary>
     internal async Task<ClusterProcesses> AllUpAsync()
     {
         foreach (string node in _cluster.Nodes.Where(_cluster.Has))
         {
-            // A test that failed may have left it paused; one that has ended by itself is forgotten.
+            // A test that failed may have left it paused.
             if (!_cluster[node].HasExited) await _cluster[node].SignalAsync("CONT");
-            if (_cluster[node].HasExited) await _cluster.KillAsync(node);
+            if (!_cluster[node].HasExited) continue;
+            (int status, string error) = await _cluster.WaitEndAsync(node);
+            Assert.Fail($"{node} has ended by itself, with status {status}:\n{error}");
         }
 
         await _cluster.BeginAsync([.. _cluster.Nodes.Where(node => !_cluster.Has(node))]);
