@@ -5,7 +5,11 @@ using Quorleans.GuestApplication;
 
 // An application as a user of the package writes it. Everything about the cluster comes from the configuration, here the command line.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder.UseOrleans(static silo => silo.UseQuorleans().AddMemoryStreams(NewsGrain.Provider));
+builder.UseOrleans(silo => silo.AddMemoryStreams(NewsGrain.Provider).UseQuorleans(options =>
+{
+    if (builder.Configuration.GetValue<int?>("ElectionTicks") is { } ticks)
+        options.ConfigureNode = node => node with { Raft = node.Raft with { ElectionTicks = ticks } };
+}));
 if (builder.Configuration.GetValue<bool>("FastFailureDetection")) builder.UseOrleans(static silo => silo.UseQuorleansFailureDetection());
 WebApplication app = builder.Build();
 
@@ -31,11 +35,8 @@ app.MapPost("/events/{name}/subscribe", static (string name, IGrainFactory grain
 app.MapPost("/events/pause", static () => EventGrain.IsPaused = true);
 app.MapPost("/blocks/{grains:int}/{milliseconds:int}", static (int grains, int milliseconds, IGrainFactory factory) =>
     Task.WhenAll(Enumerable.Range(0, grains).Select(i => factory.GetGrain<IGreeterGrain>($"{Environment.ProcessId}-{i}").Block(milliseconds))));
-app.MapGet("/threads/spare", static () =>
-{
-    ThreadPool.GetMinThreads(out int workers, out _);
-    return workers - Environment.ProcessorCount;
-});
+app.MapGet("/terms/{group}/{node}", static async (string group, string node, IGrainFactory grains) =>
+    (await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").GetState()).Term);
 // A word for each replica of a node: the group, and from its leader "=" and the voters, with "?" for one that does not answer.
 app.MapGet("/groups/{node}", static async (string node, IGrainFactory grains) => string.Join(' ',
     from replica in (await grains.GetGrain<INodeGrain>(node).GetDetails()).Replicas

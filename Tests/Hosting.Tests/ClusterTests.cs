@@ -16,11 +16,10 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
 
     // One test for all: to start and kill three processes takes most of the time.
     [Fact]
-    public async Task NothingIsLostOrDoubled_WhileGrainsBlockThreads_AndCopiesAreKilled_AndAllStopTogether()
+    public async Task NothingIsLostOrDoubled_WhileCopiesAreKilled_AndAllStopTogether()
     {
         await using GuestCluster cluster = new(_folder.Path);
         await cluster.StartAsync(0, 1, 2);
-        await ThreadsAreLeftWhileGrainsBlockAsync(cluster);
         await ASiloWithoutNodeUsesTheDataOfTheOthersAsync(cluster);
         Changes[] kinds =
         [
@@ -62,14 +61,22 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
         foreach (int copy in (int[])[0, 1, 2]) Assert.Equal(0, await cluster[copy].Process.WaitAsync());
     }
 
-    private static async Task ThreadsAreLeftWhileGrainsBlockAsync(GuestCluster cluster)
+    // Without spare threads, the pool needs more than five seconds to get past the blocked ones. No busy machine delays Raft that long.
+    [Fact]
+    public async Task TheLeaderStays_WhileGrainsBlockThreads()
     {
-        // Below its minimum the pool starts a thread at once, so Raft's grain calls do not wait for the blocked ones.
+        await using GuestCluster cluster = new(_folder.Path)
+        {
+            Settings = ["ElectionTicks=150", "Orleans:Quorleans:Autopilot:Enabled=false"],
+        };
+        await cluster.StartAsync(0, 1, 2);
         GuestProcess[] copies = [cluster[0], cluster[1], cluster[2]];
-        foreach (GuestProcess copy in copies) Assert.Equal("16", await copy.TryGetAsync("/threads/spare"));
-        Task blocked = Task.WhenAll(copies.Select(static copy => copy.BlockAsync(12, TimeSpan.FromSeconds(2))));
-        Assert.True(await cluster[0].TryMarkAsync("b", "1"));
-        await blocked;
+        foreach (GuestProcess copy in copies) Assert.True(await copy.TryMarkAsync("b", "before"));
+        string? term = await cluster[0].TryGetAsync("/terms/g1/n1");
+        Assert.NotNull(term);
+        await Task.WhenAll(copies.Select(static copy => copy.BlockAsync(Environment.ProcessorCount + 12, TimeSpan.FromSeconds(5))));
+        Assert.True(await cluster[0].TryMarkAsync("b", "after"));
+        Assert.Equal(term, await cluster[0].TryGetAsync("/terms/g1/n1"));
     }
 
     private async Task ASiloWithoutNodeUsesTheDataOfTheOthersAsync(GuestCluster cluster)
