@@ -52,6 +52,9 @@ internal sealed class ShopProcesses(string program) : IAsyncDisposable
         await shop.DisposeAsync();
     }));
 
+    /// <summary>The process that has printed a text, or -1.</summary>
+    public int FindOutput(string text) => Array.FindIndex(_shops, shop => shop?.Output.Contains(text, StringComparison.Ordinal) == true);
+
     public Task<JsonElement> GetAsync(int copy, string path) => _http.GetFromJsonAsync<JsonElement>(Page(copy, path));
 
     /// <summary>Puts tea into a customer's cart, and orders it.</summary>

@@ -15,13 +15,7 @@ public sealed class ShopStreamTests
         string[] customers = ["ann", "bob", "cem", "dora", "eva", "finn"];
         await using ShopProcesses shop = new(Programs.Shop) { PackingSeconds = 3600 };
         await shop.StartAsync(0, 1, 2);
-        foreach ((int i, string customer) in customers.Index())
-        {
-            // A request may exceed the timeout of the shop's Clerk. A repetition adds a piece of tea, but never a second order.
-            foreach (string step in (string[])["items/Tea", "checkout"])
-                await Eventually.Holds(step, () => shop.TryPostAsync(i % ShopProcesses.Copies, $"/carts/{customer}/{step}"));
-        }
-
+        foreach ((int i, string customer) in customers.Index()) Assert.True(await shop.TryOrderAsync(i % ShopProcesses.Copies, customer));
         Assert.Empty(await PackedAsync());
         await shop.KillAsync(0, 1, 2);
         shop.PackingSeconds = 0;
@@ -33,18 +27,25 @@ public sealed class ShopStreamTests
             [.. (await shop.GetAsync(0, "/orders")).EnumerateArray().Select(CustomerOf).Order(StringComparer.Ordinal)];
     }
 
+    // The same check finds the fault of a shop without outbox and inbox.
     [SlowFact]
-    public async Task EveryAcknowledgedOrder_IsShippedOnce_WhileProcessesAreKilled() => Assert.Empty(await FindFaultsAsync(Programs.Shop));
-
-    [SlowFact]
-    public async Task WithSeparateCalls_OrdersAreShippedTwiceOrNever() => Assert.NotEmpty(await FindFaultsAsync(Programs.UnsafeShop));
-
-    private static string CustomerOf(JsonElement order) => order.GetProperty("customer").GetString()!;
+    public async Task WithSeparateCalls_AnOrderIsShippedTwice_WhenTheWarehouseDiesBeforeItsResponse()
+    {
+        await using ShopProcesses shop = new(Programs.UnsafeShop);
+        await shop.StartAsync(0, 1, 2);
+        Assert.True(await shop.TryOrderAsync(0, "ann"));
+        int victim = -1;
+        await Eventually.Holds("the order is shipped", () => (victim = shop.FindOutput("The warehouse waits for its end.")) >= 0);
+        await shop.KillAsync(victim);
+        await shop.StartAsync(victim);
+        Assert.Matches("^ann has [2-9] parcels$", Assert.Single(await FindFaultsAsync(shop, ["ann"])));
+    }
 
     // Each order has a customer of its own. The orders between two kills are placed while the killed process starts again.
-    private static async Task<string[]> FindFaultsAsync(string program)
+    [SlowFact]
+    public async Task EveryAcknowledgedOrder_IsShippedOnce_WhileProcessesAreKilled()
     {
-        await using ShopProcesses shop = new(program);
+        await using ShopProcesses shop = new(Programs.Shop);
         await shop.StartAsync(0, 1, 2);
         ConcurrentQueue<string> acknowledged = [];
         (int last, int allowed, bool isOver) = (0, 0, false);
@@ -70,6 +71,24 @@ public sealed class ShopStreamTests
             await load;
         }
 
+        Assert.Empty(await FindFaultsAsync(shop, acknowledged));
+
+        async Task OrderAsync()
+        {
+            using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(20));
+            while (await pace.WaitForNextTickAsync() && !Volatile.Read(ref isOver))
+            {
+                if (acknowledged.Count >= Volatile.Read(ref allowed)) continue;
+                string customer = $"c{Interlocked.Increment(ref last)}";
+                if (await shop.TryOrderAsync(Random.Shared.Next(ShopProcesses.Copies), customer)) acknowledged.Enqueue(customer);
+            }
+        }
+    }
+
+    private static string CustomerOf(JsonElement order) => order.GetProperty("customer").GetString()!;
+
+    private static async Task<string[]> FindFaultsAsync(ShopProcesses shop, IEnumerable<string> acknowledged)
+    {
         // The queues are not read at one moment, so only two equal looks show that no event was on its way between them.
         string[] shipments = [];
         await Eventually.Holds("no event waits", async () =>
@@ -88,17 +107,6 @@ public sealed class ShopStreamTests
         ];
 
         static string Name(string shipment) => shipment.Split(' ')[0];
-
-        async Task OrderAsync()
-        {
-            using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(20));
-            while (await pace.WaitForNextTickAsync() && !Volatile.Read(ref isOver))
-            {
-                if (acknowledged.Count >= Volatile.Read(ref allowed)) continue;
-                string customer = $"c{Interlocked.Increment(ref last)}";
-                if (await shop.TryOrderAsync(Random.Shared.Next(ShopProcesses.Copies), customer)) acknowledged.Enqueue(customer);
-            }
-        }
     }
 
     private static async Task<bool> IsIdleAsync(ShopProcesses shop)

@@ -27,6 +27,13 @@ internal static class SeparateCalls
             List<Func<Task>> sends = Sends.Value = [];
             await context.Invoke();
             foreach (Func<Task> send in sends) await send();
+
+            // The first order stops between its shipment and the response, where the test kills the process.
+            string root = context.TargetContext.ActivationServices.GetRequiredService<IHostEnvironment>().ContentRootPath;
+            if (context.Grain is not WarehouseGrain || sends.Count == 0 || File.Exists(Path.Combine(root, "shipped"))) return;
+            await File.WriteAllTextAsync(Path.Combine(root, "shipped"), "");
+            Console.WriteLine("The warehouse waits for its end.");
+            await new TaskCompletionSource().Task;
         }
     }
 }
