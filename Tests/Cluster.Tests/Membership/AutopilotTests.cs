@@ -178,9 +178,11 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         return Service<IGrainFactory>(cluster, node).GetGrain<IAutopilotGrain>(node);
     }
 
-    private static Task<TimeSpan> SwitchAsync(RunningCluster cluster, bool isOn, bool forgetsManual = false) =>
-        Eventually.Holds("the autopilot is switched", async () => await (await PlannerAsync(cluster)).Switch(isOn, forgetsManual) is null,
-            Expected.FailedCall);
+    private static async Task SwitchAsync(RunningCluster cluster, bool isOn, bool forgetsManual = false)
+    {
+        await UntilAsync(cluster, "the planner has a plan", static status => status.Planner is not null);
+        Assert.Null(await (await PlannerAsync(cluster)).Switch(isOn, forgetsManual));
+    }
 
     private static async Task<AutopilotStatus> UntilAsync(RunningCluster cluster, string what, Func<AutopilotStatus, bool> condition)
     {

@@ -63,6 +63,10 @@ public sealed class IndexBuildTests(OneNode node)
         Silo old = _application.Start();
         int[] lengths = [.. Enumerable.Range(Silo.ValueBytes - 400, 200), 4 * Silo.ValueBytes];
         await Task.WhenAll(lengths.Select(length => old.PutAsync($"u{length}", new() { Age = 1, Notes = new('n', length) })));
+
+        // The range must cross the size from which a state is stored in parts.
+        string[] keys = await _application.KeysAsync();
+        Assert.InRange(keys.Count(static key => key.EndsWith("/0000", StringComparison.Ordinal)), 2, lengths.Length - 1);
         Silo silo = await _application.ReadyAsync(ByAge);
         Assert.Equal(lengths.Length, await silo.States.FindAllAsync(ByAge, 1).CountAsync());
         Assert.Equal(lengths[^1], (await silo.ReadAsync($"u{lengths[^1]}")).State!.Notes!.Length);

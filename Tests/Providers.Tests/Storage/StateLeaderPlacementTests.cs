@@ -38,7 +38,7 @@ public sealed class StateLeaderPlacementTests : IDisposable
     [Fact]
     public async Task NewGrains_FollowTheLeader_OrElseTheDefaultPlacement_AndActiveOnesStay()
     {
-        await using EmbeddedCluster cluster = await StartAsync(new AutopilotOptions(), withoutClass: "n3");
+        await using EmbeddedCluster cluster = await StartAsync(new AutopilotOptions(), withoutClass: "n3", hasDefaults: true);
         await cluster.LeadAsync("n2");
         await NewGrainsGoToAsync(cluster, "n2");
         RequestContext.Set(
@@ -83,14 +83,14 @@ public sealed class StateLeaderPlacementTests : IDisposable
         $"new grains go to {node}",
         async () => (await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => NewGrain(cluster).Write()))).All(silo => silo == node));
 
-    private async Task<EmbeddedCluster> StartAsync(AutopilotOptions autopilot, string? withoutClass = null)
+    private async Task<EmbeddedCluster> StartAsync(AutopilotOptions autopilot, string? withoutClass = null, bool hasDefaults = false)
     {
         EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
             DataDirectory = _directory.Path, Nodes = 3, SiloPort = 0, GatewayPort = 0, Autopilot = autopilot,
             ConfigureSilo = (node, silo) =>
             {
-                LongTimeouts.ForSilo(silo);
+                if (!hasDefaults) LongTimeouts.ForSilo(silo);
                 silo.AddQuorleansGrainStorageAsDefault();
                 silo.Services.AddQuorleansClerk(LongTimeouts.ForClerk).AddSingleton<PlacementStrategy, PreferLocalPlacement>();
                 if (node == withoutClass) silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.Remove(typeof(NearGrain)));
