@@ -91,7 +91,8 @@ internal sealed class NodeFolders(string path) : IDisposable
     /// <summary>The last addresses of the nodes that have run here, also of those whose folders are gone.</summary>
     public IReadOnlyList<MemberNode> ListAddresses() =>
     [
-        .. List($".*{AddressSuffix}", folders: false).Order(StringComparer.Ordinal)
+        .. List($"*{AddressSuffix}", folders: false).Where(static file => file.Length > AddressSuffix.Length && file[0] == '.')
+            .Order(StringComparer.Ordinal)
             .Select(file => Try(() => JsonSerializer.Deserialize<SavedAddress>(File.ReadAllBytes(PathOf(file)), PeerProtocol.Json))
                 is { Host: { } host, Port: > 0 and <= IPEndPoint.MaxPort } saved && Uri.CheckHostName(host) != UriHostNameType.Unknown
                 ? new MemberNode(file[1..^AddressSuffix.Length], host, 0, 0, 0, saved.Port)
