@@ -35,6 +35,7 @@ internal sealed class SiloFence(
     /// <summary>Adds the service to an application's silo.</summary>
     public static void AddTo(IServiceCollection services) => services
         .AddSingleton<SiloFence>()
+        .AddSingleton<IIncomingGrainCallFilter, EvictedCallFilter>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<SiloFence>())
         .AddSingleton(static provider => new ClerkOwner(() =>
             provider.GetRequiredService<SiloFence>().IdOf(provider.GetRequiredService<ILocalSiloDetails>().SiloAddress)));
@@ -69,6 +70,17 @@ internal sealed class SiloFence(
 
         static async Task WaitAsync(Task fencing) =>
             await fencing.WaitAsync(LongestWait, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Whether the table or gossip has told this silo of another one's death.</summary>
+    public bool IsDead(SiloAddress silo)
+    {
+        lock (_lock)
+        {
+            if (_known.Contains(silo)) return true;
+        }
+
+        return services.GetRequiredService<ISiloStatusOracle>().IsDeadSilo(silo);
     }
 
     /// <inheritdoc/>

@@ -2,9 +2,11 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
+using Orleans.Runtime.Services;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers;
+using Quorleans.Providers.Streams.Appending;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -30,6 +32,26 @@ public sealed class EvictionTests
         QuorleansStorageException refusal =
             await Assert.ThrowsAsync<QuorleansStorageException>(() => storage.WriteStateAsync("items", grain, state));
         Assert.Equal((ClerkError.Evicted, OperationOutcome.DidNotHappen), (refusal.Error, refusal.Outcome));
+    }
+
+    [Fact]
+    public async Task EvictedSilo_GetsNoLivingOneToWriteItsEventsOrReminders()
+    {
+        await using SecuredSilos silos = new(3);
+        await silos.StartAllAsync(static _ => { }, Survive);
+        (IServiceProvider witness, IServiceProvider victim) = (silos.ServicesOf(0), silos.ServicesOf(2));
+        IQueueAppenderGrain appender = victim.GetRequiredService<IGrainFactory>().GetGrain<IQueueAppenderGrain>("n1");
+        IReminderService reminders = new Reminders(victim).At(witness.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+        Func<Task>[] writes =
+        [
+            () => appender.Append("events", "", []),
+            () => reminders.RegisterOrUpdateReminder(GrainId.Create("cart", "ann"), "care", TimeSpan.FromDays(1), TimeSpan.FromDays(1)),
+        ];
+        foreach (Func<Task> write in writes) await write();
+
+        await EvictAsync(witness, victim);
+        foreach (Func<Task> write in writes)
+            Assert.Equal(ClerkError.Evicted, (await Assert.ThrowsAsync<QuorleansStorageException>(write)).Error);
     }
 
     [Fact]
@@ -109,6 +131,11 @@ public sealed class EvictionTests
         Assert.Empty((await living.ScanAsync(new ScanRequest())).Items);
         await living.PutAsync(Keys[0], "v");
         Assert.Equal("v", await evicted.GetStringAsync(Keys[0]));
+    }
+
+    private sealed class Reminders(IServiceProvider services) : GrainServiceClient<IReminderService>(services)
+    {
+        public IReminderService At(SiloAddress silo) => GetGrainService(silo);
     }
 
     private sealed class Survivor : IFatalErrorHandler
