@@ -46,7 +46,7 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
     {
         ArgumentNullException.ThrowIfNull(options);
         byte[] name = Key(key);
-        DateTimeOffset now = time.GetUtcNow();
+        DateTimeOffset now = time.GetLatestNow();
         // On a machine whose clock is behind, the application computes dates that have passed by the cluster's clock.
         if (time is ClusterClock && options is { AbsoluteExpirationRelativeToNow: null, AbsoluteExpiration: { } end } && end <= now
             && end - TimeProvider.System.GetUtcNow() is { Ticks: > 0 } left)
@@ -101,7 +101,7 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
         {
             // Another process may have set the entry anew. That counts as a refresh.
             if (hasLease) await RenewAsync(key, name, entry, token).ConfigureAwait(false);
-            else await clerk.TransactAsync(Txn.If(When.Version(name, CompareOperator.Equal, found.Version)).Then(Put(name, entry.Refresh(NowMs))), token).ConfigureAwait(false);
+            else await clerk.TransactAsync(Rewrite(name, found.Version, entry), token).ConfigureAwait(false);
         }
         catch (ClerkException)
         {
@@ -120,6 +120,9 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
     }
 
     private TransactionStep Put(byte[] name, in CacheEntry entry) => entry.TimeToLive(NowMs) is { } timeToLive ? Do.Put(name, entry.Stored, timeToLive) : Do.Put(name, entry.Stored);
+
+    private Txn Rewrite(byte[] name, long version, in CacheEntry entry) => Txn.If(When.Version(name, CompareOperator.Equal, version))
+        .Then(Put(name, entry.Refresh(time.GetLatestNow().ToUnixTimeMilliseconds())));
 
     private bool HasLease(in CacheEntry entry) => entry.Slides && entry.Stored.Length > maxRewrittenBytes;
 

@@ -134,6 +134,23 @@ public sealed class DistributedCacheTests(OneNode cluster)
     }
 
     [Fact]
+    public async Task Entries_OfASlowClock_Live_WhileNoMajorityAgreesOnTheTime()
+    {
+        NodeClocks nodes = new(TimeProvider.System) { Silent = { "n1" } };
+        nodes.Set(TimeSpan.FromHours(-1), "n3");
+        using ClusterClock right = await nodes.OpenAsync("n2"), slow = await nodes.OpenAsync("n3");
+        QuorleansDistributedCache reader = new(cluster.Clerk, "doubt", right), writer = new(cluster.Clerk, "doubt", slow);
+        TimeSpan life = TimeSpan.FromMinutes(15);
+        foreach (DistributedCacheEntryOptions options in
+            (DistributedCacheEntryOptions[])[new() { AbsoluteExpirationRelativeToNow = life }, new() { SlidingExpiration = life }])
+        {
+            await writer.SetAsync("k", [7], options);
+            await writer.RefreshAsync("k");
+            Assert.Equal(Bytes(7), await reader.GetAsync("k"));
+        }
+    }
+
+    [Fact]
     public async Task Entries_AreCompatibleWithTheFirstRelease()
     {
         QuorleansDistributedCache cache = Create("formats");
