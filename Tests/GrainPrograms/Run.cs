@@ -227,7 +227,7 @@ internal sealed class Run
 
         // A failing event holds the queues' positions, so no mark is old. The small crowd has none, so that old marks can be folded.
         bool isLarge = count > 100;
-        foreach (Task next in subscriptions.Where(_ => isLarge)) await UntilAsync("a subscription begins", () => next.IsCompleted);
+        if (isLarge) await UntilNoneAsync("subscriptions", subscriptions, static one => one.IsCompleted);
         Input[] inputs = [.. streams.Select((_, i) => Next(fails: isLarge && i < 32))];
         foreach ((int stream, Input input) in streams.Zip(inputs))
         {
@@ -236,8 +236,7 @@ internal sealed class Run
         }
 
         // The grain never rests meanwhile, because the failing events are repeated.
-        foreach (Input input in inputs.Where(input => isLarge && !input.FailsUntilTheEnd))
-            await UntilAsync("the events behind the failing ones are handled", () => input.Attempts > 0);
+        if (isLarge) await UntilNoneAsync("events behind the failing ones", inputs, static one => one.Attempts > 0 || one.FailsUntilTheEnd);
     }
 
     private Task SendAsync(int stream, Input? input)
@@ -359,6 +358,13 @@ internal sealed class Run
         }
     }
 
+    // The items finish in any order. The deadline begins again with each, so that it does not depend on their number.
+    private async Task UntilNoneAsync<T>(string what, IEnumerable<T> items, Predicate<T> isDone)
+    {
+        for (List<T> left = [.. items]; left.Count > 0 && Model.Violation is null;)
+            await UntilAsync($"one of the last {left.Count} {what} is done", () => left.RemoveAll(isDone) > 0);
+    }
+
     // A last event in each stream shows that no earlier one is still to come.
     private async Task FinishAsync()
     {
@@ -369,7 +375,7 @@ internal sealed class Run
         if (Model.Violation is not null) return;
         await _control;
         await Task.WhenAll([.. _used.ToArray().Select(stream => SendAsync(stream, null))]);
-        foreach (int stream in _used) await UntilAsync($"the events of stream {stream} are handled", () => _ended.ContainsKey(stream));
+        await UntilNoneAsync("streams", _used, stream => _ended.ContainsKey(stream));
 
         // The inbox writes after the last handler, too. That write may still send the events of unsaved changes.
         await UntilAsync("the deliveries end", () => Volatile.Read(ref _delivered) == Volatile.Read(ref _deliveries));
