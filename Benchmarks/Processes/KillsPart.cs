@@ -7,7 +7,10 @@ internal sealed class KillsPart(ProcessesOptions options)
 {
     private static readonly TimeSpan Calm = TimeSpan.FromMilliseconds(300);
 
-    public async Task<IReadOnlyList<Mark>> RunAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<Mark>> RunAsync(CancellationToken cancellationToken) => (await MeasureAsync(cancellationToken)).Marks;
+
+    /// <summary>Also returns the milliseconds without a write after each kill.</summary>
+    public async Task<(List<double> Gaps, Mark[] Marks)> MeasureAsync(CancellationToken cancellationToken)
     {
         int rounds = options.Rounds ?? 50;
         await using ProcessBench bench = await ProcessBench.StartAsync(options, cancellationToken);
@@ -38,13 +41,13 @@ internal sealed class KillsPart(ProcessesOptions options)
         }
 
         foreach (string error in prober.Errors.Take(3)) options.Say($"a caller saw: {error}");
-        return
+        return (gaps,
         [
             Mark.AtMost(FormattableString.Invariant($"kill -9 of the leader's process, {rounds} times: next acknowledged write after, median"), Percentiles.Of(gaps, 50), 600, "ms"),
             Mark.AtMost("… at most", gaps.Max(), 1500, "ms"),
             Mark.AtMost("… errors that callers saw", prober.Errors.Count, 0, ""),
             options.OneClient ? Mark.Beside("… afterwards calls", FormattableString.Invariant($"{calls}")) : Mark.Is("… afterwards calls go by the nodes' own gateways again", FormattableString.Invariant($"{calls - detours} of {calls}"), detours == 0 && calls > 0),
             Mark.Beside("… killed process ready again after, median and most", FormattableString.Invariant($"{Percentiles.Of(starts, 50):F0} and {starts.Max():F0} ms")),
-        ];
+        ]);
     }
 }

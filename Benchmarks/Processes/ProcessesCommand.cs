@@ -16,10 +16,15 @@ internal sealed class ProcessesCommand : Command
         ("kills", static (options, cancellation) => new KillsPart(options).RunAsync(cancellation)),
         ("stops", static (options, cancellation) => new StopsPart(options).RunAsync(cancellation)),
         ("rolling", static (options, cancellation) => new RollingPart(options).RunAsync(cancellation)),
+        ("recovery", static (options, cancellation) => new RecoveryPart(options).RunAsync(cancellation)),
     ];
 
     private readonly Option<string[]> _only = new("--only") { Description = $"Only these: {string.Join(", ", Parts.Select(static part => part.Name))}.", HelpName = "NAME", AllowMultipleArgumentsPerToken = true };
-    private readonly Option<int?> _rounds = new("--rounds") { Description = "How many rounds: by default 3 starts of each kind, 50 kills, 3 pauses of each length, 1 rolling restart.", HelpName = "N" };
+    private readonly Option<int?> _rounds = new("--rounds")
+    {
+        Description = "The rounds: by default 3 starts of each kind, 50 kills, 3 pauses of each length, 1 rolling restart, 5 recoveries.",
+        HelpName = "N",
+    };
     private readonly Option<int> _clients = new("--clients") { Description = "How many clients write during rolling restarts.", HelpName = "N", DefaultValueFactory = static _ => 32 };
     private readonly Option<int> _keys = new("--keys") { Description = "How many keys a process starts with.", HelpName = "N", DefaultValueFactory = static _ => 1_000_000 };
     private readonly Option<bool> _oneClient = new("--one-client") { Description = "Connect as a client that was told gateways only, without connections to single nodes: for comparison." };
