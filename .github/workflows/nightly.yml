@@ -5,13 +5,22 @@ on:
   workflow_dispatch:
 jobs:
   linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [seeds, programs, chaos, upgrades, crashes, mutants, recovery, platforms]
     runs-on: ubuntu-latest
     timeout-minutes: 300
+    # Network namespaces and mounts need root, and Debian has the libraries for arm64 in its ordinary sources.
+    container:
+      image: debian:bookworm
+      options: --privileged --init
     steps:
+      - run: apt-get update && apt-get install -y ca-certificates curl git libicu72 openssl perl procps
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - run: .ci/nightly
+      - run: git config --global --add safe.directory "$PWD" && .ci/nightly ${{ matrix.part }}
