@@ -101,6 +101,9 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>Records that the state's new object has the changes of all events.</summary>
     public void ConfirmChanges() => _confirmed = Added;
 
+    /// <summary>Records that a read or a clear has replaced that object.</summary>
+    public void ForgetConfirmation() => _confirmed = 0;
+
     /// <summary>The events, for a migration of the activation.</summary>
     public (string Provider, byte[] Record)[] Export() => [.. _events.Select(static one => (one.Provider.Name, one.Record.Value))];
 

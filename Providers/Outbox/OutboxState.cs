@@ -251,6 +251,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     private void Adopt(Operation operation, Func<StateImage?> kept)
     {
         _memory.Adopt(operation.Use, kept);
+        _mailbox.ForgetConfirmation();
         operation.Use.Reset();
         _handler?.Changes.Restart(_memory.Image());
         _handler?.Changes.OthersRun();

@@ -185,6 +185,38 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
     }
 
     [Fact]
+    public async Task Event_IsNotSent_IfAClearDropsItsChange_AfterARollbackHasKeptIt()
+    {
+        int calls = 0;
+        await SendAsync(async (grain, coin) =>
+        {
+            if (++calls == 1) await PauseAsync();
+            grain.Purse.State.Coins.Add(coin);
+            if (calls == 1) throw new InvalidDataException("Once.");
+        });
+        await _waits.Task;
+        Func<Task> endClear = null!;
+        await cluster.RunAsync(_name, async grain =>
+        {
+            await AddAsync(grain, 5);
+            endClear = await cluster.HoldAsync(grain.Purse.ClearStateAsync);
+        }, interleaves: true);
+        await cluster.RunAsync(_name, grain =>
+        {
+            grain.Add(grain.Purse, 7);
+            return Task.CompletedTask;
+        }, interleaves: true);
+        _resumes.SetResult();
+        await cluster.RunAsync(_name, _ => endClear(), interleaves: true);
+
+        // The grain follows the stream of its own events.
+        await cluster.Stream(_name).OnNextAsync(2);
+        await Eventually.Holds("both are handled", async () => (await cluster.StoredAsync(_name)).Contains(2));
+        await cluster.RunAsync(_name, static grain => grain.SendAsync(grain.Purse, 3));
+        await HasAsync(1, 2, 3, 3);
+    }
+
+    [Fact]
     public async Task Grain_ThatKeepsTheObjectInAField_LosesNoEventAfterARollback()
     {
         ConditionalWeakTable<MailGrain, Purse> fields = [];
