@@ -16,6 +16,8 @@ case $TARGET in
     host "${program%.dll}.exe"
     # Wine 8 crashes the runtime without the first three.
     export DOTNET_EnableWriteXorExecute=0 DOTNET_gcServer=0 DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 DOTNET_ROOT_X64=Z:${RUNTIME//\//\\}
+    # After a crash, Wine's debugger would wait for ever.
+    export WINEDLLOVERRIDES=winedbg.exe=d
     exec wine "${program%.dll}.exe" "$@" > >(exec sed -u 's/\r$//') 2> >(exec sed -u 's/\r$//' >&2) ;;
   arm64)
     host "${program%.dll}.arm64"

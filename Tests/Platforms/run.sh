@@ -5,21 +5,25 @@ packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd)
 export TARGET=$2
 shift 2
 case $TARGET in
-  windows) rid=win-x64 checks=(storage counter shop demo job cluster) ;;
-  linux) checks=(storage counter shop demo job cluster) ;;
+  windows) rid=win-x64 checks=(counter shop demo job cluster storage) ;;
+  linux) checks=(counter shop demo job cluster storage) ;;
   arm64) rid=linux-arm64 checks=(counter) ;;
   unprivileged) checks=(counter) ;;
   *) echo "The platform must be windows, arm64, unprivileged or linux." >&2; exit 2 ;;
 esac
 [ $# = 0 ] || checks=("$@")
-folder=$(mktemp -d) port=$((20000 + RANDOM % 5000)) pid= launch=$root/Tests/Platforms/launch.sh
+folder=$(mktemp -d) port=$((20000 + RANDOM % 5000)) pids=() launch=$root/Tests/Platforms/launch.sh
 export WINEPREFIX=$folder/wine WINEDEBUG=-all DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 RUNTIME=$folder/runtime
-kill9() { [ -z "$pid" ] || { kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true; pid=; }
+# kill9 [ID] kills one program, or all.
+kill9() { for pid in ${1:-${pids[@]}}; do { kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true; done; [ $# = 1 ] || pids=(); }
 trap 'kill9; [ ! -d "$WINEPREFIX" ] || wineserver -k || true; rm -rf "$folder"' EXIT
 chmod 755 "$folder" && cd "$folder"
 fail() { echo "$1"; tail -n 30 output; exit 1; }
-# within SECONDS COMMAND... repeats a command while the program runs.
-within() { local end=$((SECONDS + $1)); until "${@:2}"; do kill -0 "$pid" 2>/dev/null && ((SECONDS < end)) || return 1; sleep 0.2; done; }
+# within SECONDS COMMAND... repeats a command while the newest program runs.
+within() {
+  local end=$((SECONDS + $1))
+  until "${@:2}"; do kill -0 "${pids[-1]}" 2>/dev/null && ((SECONDS < end)) || return 1; sleep 0.2; done
+}
 
 if [ "${rid:-}" ]; then
   # A restore for a self-contained program fetches the platform's runtime.
@@ -41,7 +45,7 @@ fi
 sdk() { NUGET_PACKAGES=$folder/cache DOTNET_CLI_HOME=$folder/home dotnet "$@" > output 2>&1 || fail "dotnet $1 has failed."; }
 # Copies the Release build of a project of this repository.
 copy() { dotnet build "$root/$1" -c Release -v q > output 2>&1 || fail "$1 does not build."; cp -r "$root/$1/bin/Release/net10.0" "$2"; }
-mkdir home bin
+mkdir home
 sdk new nugetconfig
 sdk nuget add source "$packages" --configfile nuget.config
 sdk tool install quorleans --tool-path tools --configfile nuget.config
@@ -51,22 +55,24 @@ sdk add Counter package Quorleans
 awk '/^```csharp$/ { on = 1; next } /^```$/ { if (on) exit } on' "$root/README.md" > Counter/Program.cs
 sdk build Counter -c Release -o counter
 
+# The other classes use a simulated disk. Under Wine, they crash the runtime in a garbage collection.
 storage() {
   copy Tests/Raft.Tests tests
-  classes=$(basename -s .cs "$root"/Tests/Raft.Tests/Storage/*Tests.cs | sed 's/^/-class Quorleans.Raft.Tests./')
-  "$launch" tests/Quorleans.Raft.Tests.dll $classes -noColor | tee output
+  classes=$(basename -s .cs $(grep -lE 'TemporaryDirectory|WakeSignal|Windows' "$root"/Tests/Raft.Tests/Storage/*Tests.cs) |
+    sed 's/^/-class Quorleans.Raft.Tests./')
+  timeout -s KILL 300 "$launch" tests/Quorleans.Raft.Tests.dll $classes -parallelMode none -noColor | tee output
   grep -q 'Total: [1-9]' output
 }
 
-counter() {
-  for expected in 1 2; do
-    : > output
-    "$launch" counter/Counter.dll --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$port \
-      --Orleans:Endpoints:GatewayPort=$((port + 1)) >> output 2>&1 & pid=$!
-    within 600 grep -qx "The counter is $expected." output || fail "The counter should be $expected."
-    kill9
-  done
+# count PROCESS EXPECTED starts the README's application in the current folder.
+count() {
+  : > output$1 && ln -sf output$1 output
+  "$launch" "$folder/counter/Counter.dll" --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$((port + $1)) \
+    --Orleans:Endpoints:GatewayPort=$((port + 10 + $1)) --Orleans:Quorleans:Port=$((port + 20)) >> output$1 2>&1 & pids+=($!)
+  within 600 grep -qx "The counter is $2." output || fail "The counter should be $2."
 }
+
+counter() { for expected in 1 2; do count 1 $expected; kill9; done; }
 
 # States, an index and the outbox: an order that waits for the warehouse survives a kill.
 shop() {
@@ -76,7 +82,7 @@ shop() {
   for seconds in 3600 0; do
     "$launch" shop/Quorleans.Samples.Shop.dll --contentRoot "$folder/shop" --urls "http://127.0.0.1:$((port + 2))" \
       --Shop:PackingSeconds=$seconds --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$port \
-      --Orleans:Endpoints:GatewayPort=$((port + 1)) > output 2>&1 & pid=$!
+      --Orleans:Endpoints:GatewayPort=$((port + 1)) > output 2>&1 & pids+=($!)
     within 300 has /readyz Healthy || fail "The shop does not start."
     if [ $seconds = 0 ]; then
       has /carts/bob Tea || fail "The cart is lost."
@@ -101,11 +107,22 @@ job() {
   done
 }
 
-# docs/start.md: three processes in one folder, then with a secret, a lost disk, a backup and a restore.
+# Three processes in one folder survive the loss of the first. A backup then brings their counter into an empty store.
 cluster() {
-  ln -s "$launch" bin/dotnet
-  printf '#!/usr/bin/env bash\nset -o pipefail\n"%s" "%s" "$@" | cat\n' "$launch" "$cli" > bin/quorleans && chmod +x bin/quorleans
-  PATH=$folder/bin:$PATH "$root/Tests/Packages/start.sh" counter "$folder/bin/quorleans"
+  console() { "$launch" "$cli" --gateway "127.0.0.1:$((port + 10 + $1))" --timeout 60 "${@:2}" > answer 2>&1; }
+  mkdir three restored && cd three
+  for i in 1 2 3; do count $i $i; done
+  within 180 console 1 doctor --may-stop n1 || fail "$(cat answer)"
+  kill9 "${pids[0]}"
+  console 2 backup ../saved.qbackup || fail "$(cat answer)"
+  kill9
+  cd ../restored
+  count 1 1
+  console 1 restore ../saved.qbackup --overwrite || fail "$(cat answer)"
+  kill9
+  count 1 4
+  kill9
+  cd ..
 }
 
 for check in "${checks[@]}"; do
