@@ -9,7 +9,7 @@ namespace Quorleans.Benchmarks.Processes;
 /// <summary>Failover, a freeze and a power failure. Each may take twice the time that <c>docs/benchmarks.md</c> gives.</summary>
 internal sealed partial class RecoveryPart(ProcessesOptions options)
 {
-    private const int Carts = 24;
+    private const int Carts = 24, LongestElectionSeconds = 2;
 
     public async Task<IReadOnlyList<Mark>> RunAsync(CancellationToken cancellationToken)
     {
@@ -24,21 +24,12 @@ internal sealed partial class RecoveryPart(ProcessesOptions options)
             await shop.StartAsync(nodes);
             for (int round = 0; round < rounds; round++)
             {
-                (string frozen, string other) = (nodes[round % 3], nodes[(round + 1) % 3]);
-
-                // Some of these new carts are on each silo.
-                await FillCartsAsync(shop.Http(frozen), round, cancellationToken);
-                await shop[frozen].SignalAsync("STOP");
-                long since = Stopwatch.GetTimestamp();
-                await FillCartsAsync(shop.Http(other), round, cancellationToken);
-                freezes.Add(Stopwatch.GetElapsedTime(since).TotalSeconds);
-                await shop.KillAsync(frozen);
-                await shop.StartAsync(frozen);
-
+                await FillCartsAsync(shop.Http(nodes[0]), round, cancellationToken);
+                freezes.Add(await FreezeAsync(shop, round, cancellationToken));
                 await shop.KillAsync(nodes);
-                since = Stopwatch.GetTimestamp();
+                long since = Stopwatch.GetTimestamp();
                 await shop.StartAsync(nodes);
-                await FillCartsAsync(shop.Http(other), round, cancellationToken);
+                await FillCartsAsync(shop.Http(nodes[0]), round, cancellationToken);
                 starts.Add(Stopwatch.GetElapsedTime(since).TotalSeconds);
                 options.Say(FormattableString.Invariant($"a freeze: {freezes[^1]:F1} s; a start after a kill of all: {starts[^1]:F1} s"));
             }
@@ -55,6 +46,23 @@ internal sealed partial class RecoveryPart(ProcessesOptions options)
             Compare(page, "`kill -9` of the leader's process", failovers), Compare(page, "a freeze of one process", freezes),
             Compare(page, "a start after `kill -9` of all", starts),
         ];
+    }
+
+    // Orleans may have placed no cart on a silo. Its freeze delays no call, so it does not count.
+    private static async Task<double> FreezeAsync(ClusterProcesses shop, int round, CancellationToken cancellationToken)
+    {
+        foreach ((int i, string frozen) in shop.Nodes.Index())
+        {
+            await shop[frozen].SignalAsync("STOP");
+            long since = Stopwatch.GetTimestamp();
+            await FillCartsAsync(shop.Http(shop.Nodes[(i + 1) % 3]), round, cancellationToken);
+            double seconds = Stopwatch.GetElapsedTime(since).TotalSeconds;
+            await shop.KillAsync(frozen);
+            await shop.StartAsync(frozen);
+            if (seconds > LongestElectionSeconds) return seconds;
+        }
+
+        throw new InvalidOperationException("No freeze has delayed a cart.");
     }
 
     // The times have the unit of their row.
