@@ -5,10 +5,11 @@ using Quorleans.Providers.Streams.Appending;
 
 namespace Quorleans.Hosting;
 
-/// <summary>Refuses an evicted silo the services that would write for it with this silo's Clerk, which no fence stops.</summary>
+/// <summary>Rejects an evicted silo's calls to the stream appender and to Orleans' reminder service.</summary>
+/// <remarks>Both write with the Clerk of their own silo, so the fence of the calling silo does not stop them.</remarks>
 internal sealed class EvictedCallFilter(SiloFence fence) : IIncomingGrainCallFilter
 {
-    // Orleans keeps a dead silo's connections open for some seconds, and tells a filter only the calling grain.
+    // Orleans tells a filter the calling grain, but not its silo. Only the message has that.
     private static readonly FieldInfo? Message = typeof(IClusterClient).Assembly.GetType("Orleans.Runtime.GrainMethodInvoker")
         ?.GetField("message", BindingFlags.Instance | BindingFlags.NonPublic);
 

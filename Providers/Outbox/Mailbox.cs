@@ -101,7 +101,7 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>Records that the state's new object has the changes of all events.</summary>
     public void ConfirmChanges() => _confirmed = Added;
 
-    /// <summary>Records that a read or a clear has replaced that object.</summary>
+    /// <summary>Undoes <see cref="ConfirmChanges"/>, because a read or a clear has replaced the state's object.</summary>
     public void ForgetConfirmation() => _confirmed = 0;
 
     /// <summary>The events, for a migration of the activation.</summary>

@@ -61,7 +61,7 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
         foreach (int copy in (int[])[0, 1, 2]) Assert.Equal(0, await cluster[copy].Process.WaitAsync());
     }
 
-    // Without spare threads, the pool needs more than five seconds to get past the blocked ones. No busy machine delays Raft that long.
+    // The election timeout of 1.5 s is above the delays of a busy machine, and below the 5 s for which the threads are blocked.
     [Fact]
     public async Task TheLeaderStays_WhileGrainsBlockThreads()
     {

@@ -80,7 +80,7 @@ internal sealed class SnapshotCatalog(SnapshotStore store, WriteAheadLog log, Lo
         (_stagedFile, _stagedFiles) = (null, null);
     }
 
-    /// <summary>Whether a restart would no longer need a snapshot.</summary>
+    /// <summary>Whether the log durably refers to a newer snapshot, so that a restart does not need this one.</summary>
     internal bool IsReplacedDurably(SnapshotFile file) => file.ReplacedBy is { } batch && batch <= log.DurableSequence;
 
     /// <summary>Deletes one of <see cref="Snapshots"/>.</summary>
