@@ -23,6 +23,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     private static readonly TimeSpan RangePause = TimeSpan.FromSeconds(1), WarningPause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
+    private readonly StartedReminders _started = new();
     private long? _warnedAt;
 
     /// <summary>
@@ -30,8 +31,6 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     /// clock. So a reminder that is loaded after the calendar was set back does not fire early.
     /// </summary>
     public ForwardClock? ServiceClock { get; set; }
-
-    private TimeSpan Lead => ServiceClock?.Lead ?? TimeSpan.Zero;
 
     /// <inheritdoc/>
     public Task<ReminderTableData> ReadRows(GrainId grainId) => ReadRows(grainId, CancellationToken.None);
@@ -106,7 +105,8 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         ArgumentNullException.ThrowIfNull(entry);
         if (entry.Period <= TimeSpan.Zero)
             throw new ArgumentOutOfRangeException(nameof(entry), entry.Period, $"The period of reminder '{entry.ReminderName}' of {entry.GrainId} must be longer than zero.");
-        byte[] key = keys.Of(entry.GrainId, entry.ReminderName), row = ReminderRow.Encode(entry, Lead);
+        TimeSpan lead = ServiceClock?.Lead ?? TimeSpan.Zero;
+        byte[] key = keys.Of(entry.GrainId, entry.ReminderName), row = ReminderRow.Encode(entry, lead);
         bool isOpen = false;
         try
         {
@@ -114,7 +114,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
             {
                 try
                 {
-                    return ToETag(await clerk.PutAsync(key, row, cancellationToken).ConfigureAwait(false));
+                    return Stored(await clerk.PutAsync(key, row, cancellationToken).ConfigureAwait(false));
                 }
                 catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
                 {
@@ -122,13 +122,19 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
                     if (attempts == MaxAttempts) throw;
                     // If an equal row exists, it does not matter which writer stored it.
                     GetResult now = await clerk.GetAsync(key, cancellationToken).ConfigureAwait(false);
-                    if (now.Found && now.Value.Span.SequenceEqual(row)) return ToETag(now.Version);
+                    if (now.Found && now.Value.Span.SequenceEqual(row)) return Stored(now.Version);
                 }
             }
         }
         catch (ClerkException e)
         {
             throw Failed(e, isOpen, $"Cannot write reminder '{entry.ReminderName}' of {entry.GrainId}: {e.Message} Register it again.");
+        }
+
+        string Stored(long version)
+        {
+            if (ReminderRow.Decode(row, version) is { } stored) _started.Remember(stored, lead);
+            return ToETag(version);
         }
     }
 
@@ -216,7 +222,7 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     {
         ReminderEntry? row = ReminderRow.Decode(value.Span, version);
         if (row is null) LogUnreadable(ReminderKeys.ToText(key.Span), value.Length);
-        else row.StartAt = row.StartAt.AddClamped(Lead);
+        else if (ServiceClock is { } clock) row.StartAt = _started.GetStart(row, clock);
         return row;
     }
 

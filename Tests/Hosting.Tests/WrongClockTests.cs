@@ -48,17 +48,20 @@ public sealed class WrongClockTests
         JumpingClock machine = new(TimeProvider.System) { Error = Day };
         await using SecuredSilos silos = new(1);
         await silos.StartAllAsync(static _ => { }, silo => UseClock(silo, machine)
-            .Configure<ReminderOptions>(static options => options.MinimumReminderPeriod = TickingGrain.Period));
+            .Configure<ReminderOptions>(static options =>
+                options.MinimumReminderPeriod = options.RefreshReminderListPeriod = TickingGrain.Period));
         IServiceProvider services = silos.ServicesOf(0);
         IGrainFactory grains = services.GetRequiredService<IGrainFactory>();
         ITickingGrain earlier = grains.GetGrain<ITickingGrain>("earlier"), later = grains.GetGrain<ITickingGrain>("later");
         await earlier.StartAsync();
+        await Eventually.Holds("the first ticks", async () => await earlier.CountAsync() > 0);
 
         machine.Error = TimeSpan.Zero;
         await silos.LogsAsync("The clocks of most nodes have jumped by -86400 s");
         await later.StartAsync();
         int before = await earlier.CountAsync();
-        await Eventually.Holds("both tick", async () => await earlier.CountAsync() > before + 2 && await later.CountAsync() > 2);
+        // Orleans reads the table again meanwhile, and stops each reminder whose start is far ahead.
+        await Eventually.Holds("both tick", async () => await earlier.CountAsync() > before + 20 && await later.CountAsync() > 20);
         string[] areas = [TimeProviderNames.Membership, TimeProviderNames.SystemTimers, TimeProviderNames.ActivationManagement];
         foreach (string area in areas)
             Assert.True(services.GetRequiredKeyedService<TimeProvider>(area).GetUtcNow() > DateTimeOffset.UtcNow + (Day / 2), area);
