@@ -238,7 +238,9 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
             if (!keepsEnd) Unbind(key, ref item);
         }
 
-        return _items.Put(key, ref item, exists, value);
+        long version = _items.Put(key, ref item, exists, value);
+        if (item.Expires) _items.Recorder?.SetLifetime(_expiry!.Left(key) ?? 0);
+        return version;
     }
 
     private void Remove(ReadOnlySpan<byte> key, in Item item)
@@ -253,6 +255,7 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
         if (item.Expires) ends.Drop(key);
         ends.Add(key, endMs, lease);
         item.Expires = true;
+        _items.Recorder?.SetLifetime(ends.Left(key) ?? 0);
     }
 
     private void Unbind(ReadOnlySpan<byte> key, ref Item item)

@@ -8,6 +8,22 @@ public sealed partial class KeyValueStateMachine
     /// </summary>
     public ItemCapture CaptureItems() => new(_state, DescribeShards(), _limits) { Pin = Pin(isCapture: true) };
 
+    /// <summary>Reads the group's position for the archive, without a clone. Must be called on the thread that applies entries.</summary>
+    internal GroupCut ReadCut()
+    {
+        // An idle replica has not told yet which shards it serves, and the archive asks for their changes next.
+        ShardHeads heads = ReadHeads(withState: false);
+        List<ShardCut> shards = [];
+        for (int i = 0; i < _state.Shards.Length; i++)
+            if (_state.Serves(i)) shards.Add(new ShardCut(i, _state.Slots[i].Epoch, heads.Of(new ShardId(i))));
+        List<PreparedTransaction> prepared = ItemCapture.RecordsOf(_state, TransactionTable.Prepared).ConvertAll(static one =>
+            new PreparedTransaction(
+                one.Shard.Id.Value, one.Id,
+                TransactionTable.BodyOf(one.Shard.Transactions!.Find(TransactionTable.Prepared, one.Id)).ToArray()));
+        return new GroupCut(
+            [.. shards], [.. prepared], [.. ItemCapture.RecordsOf(_state, TransactionTable.Committed).ConvertAll(static one => one.Id)]);
+    }
+
     /// <summary>
     /// Adds transactions to a capture of this store, with the versions that the store gives their keys. Must be called on the thread that
     /// applies entries, before the first read of the capture. The call may be repeated.

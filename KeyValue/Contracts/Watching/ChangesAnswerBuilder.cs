@@ -24,7 +24,8 @@ public enum ChangesStatus : byte
 /// <code>
 /// answer = 0x01 (format)  part*
 /// part   = u shard  change*  0x00  flags(1 byte)  u to  [u head]  [bytes node]
-/// change = kind(1 byte)  u revision  bytes key  [bytes value]          no value with Delete
+/// change = kind(1 byte)  [u lifetime]  u revision  bytes key  [bytes value]          no value with Delete
+///   kind:  0x80 is added before a lifetime in milliseconds. Only the archive asks for those
 ///   flags: 0 Ok, 1 Elsewhere, 2 Behind, 3 Ahead; 0x04 with the shard's revision at a linearizable read; 0x08 with the node that is to be asked next;
 ///          0x10 more of the state follows after its last key in this part, or after the last known one if there is none;
 ///          0x20 with Elsewhere: a transaction has locked a wanted key, so the watch cannot begin yet
@@ -34,6 +35,7 @@ public enum ChangesStatus : byte
 public sealed class ChangesAnswerBuilder
 {
     internal const byte Format = 1, HasHead = 0x04, HasNode = 0x08, HasMore = 0x10, IsLocked = 0x20, StatusMask = 0x03;
+    internal const byte HasLifetime = 0x80;
     private readonly PayloadWriter _writer = new();
     private int _start;
 
@@ -66,9 +68,13 @@ public sealed class ChangesAnswerBuilder
     /// <param name="revision">The shard's revision after it.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, or the bytes that were appended; ignored with Delete.</param>
-    public void Add(ChangeKind kind, long revision, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public void Add(ChangeKind kind, long revision, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Add(kind, revision, key, value, 0);
+
+    /// <summary>Adds a change, with the remaining lifetime of its key; 0 if it has none.</summary>
+    internal void Add(ChangeKind kind, long revision, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lifetimeMs)
     {
-        _writer.Byte((byte)kind);
+        _writer.Byte((byte)((byte)kind | (lifetimeMs > 0 ? HasLifetime : 0)));
+        if (lifetimeMs > 0) _writer.Varint(lifetimeMs);
         _writer.Varint(revision);
         _writer.Bytes(key);
         if (kind != ChangeKind.Delete) _writer.Bytes(value);

@@ -9,7 +9,11 @@ namespace Quorleans.KeyValue;
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value, or the bytes that were appended.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ShardChange(ChangeKind Kind, long Revision, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
+public readonly record struct ShardChange(ChangeKind Kind, long Revision, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
+{
+    /// <summary>The time after which the key of a put expires, if the request has asked for it; otherwise 0.</summary>
+    internal long LifetimeMs { get; init; }
+}
 
 /// <summary>The end of a shard's part; see <see cref="ChangesAnswerBuilder.EndPart"/>.</summary>
 /// <param name="Status">The status of the shard.</param>
@@ -61,13 +65,15 @@ public ref struct ChangesAnswerReader
     public bool TryReadChange(out ShardChange change)
     {
         change = default;
-        var kind = (ChangeKind)_reader.Byte();
-        if (kind == ChangeKind.None || IsMalformed) return false;
+        byte first = _reader.Byte();
+        var kind = (ChangeKind)(first & ~ChangesAnswerBuilder.HasLifetime);
+        if (first == 0 || IsMalformed) return false;
+        long lifetimeMs = first >= ChangesAnswerBuilder.HasLifetime ? _reader.Varint() : 0;
         long revision = _reader.Varint();
         ReadOnlyMemory<byte> key = Bytes();
         ReadOnlyMemory<byte> value = kind == ChangeKind.Delete ? default : Bytes();
-        IsMalformed = _reader.Failed || kind > ChangeKind.State;
-        change = new ShardChange(kind, revision, key, value);
+        IsMalformed = _reader.Failed || kind is ChangeKind.None or > ChangeKind.State;
+        change = new ShardChange(kind, revision, key, value) { LifetimeMs = lifetimeMs };
         return !IsMalformed;
     }
 

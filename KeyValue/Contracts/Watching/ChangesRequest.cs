@@ -39,6 +39,11 @@ public sealed class ChangesRequest
     /// <summary>The positions, by shard.</summary>
     public IReadOnlyList<ShardPosition> Positions { get; }
 
+    /// <summary>
+    /// Whether puts are answered with the lifetimes of their keys. It is not encoded, so such answers must not be shared.
+    /// </summary>
+    internal bool WantsLifetimes { get; set; }
+
     /// <summary>Encodes a request.</summary>
     /// <param name="maxBytes">See <see cref="MaxBytes"/>.</param>
     /// <param name="ranges">The wanted keys.</param>

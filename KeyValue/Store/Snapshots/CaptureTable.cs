@@ -47,6 +47,12 @@ internal sealed class CaptureTable<TWaiters>(Func<long> random)
     /// <summary>Whether a hold has not ended.</summary>
     public bool IsHeld(string group, long ticket) => _holds.TryGetValue(group, out var hold) && hold.Ticket == ticket;
 
+    /// <summary>Whether a group has accepted no write since a hold began.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <param name="ticket">The hold's ticket.</param>
+    /// <param name="term">The replica's term now. After a change of the term, another leader may have accepted writes.</param>
+    public bool HasLasted(string group, long ticket, long term) => IsHeld(group, ticket) && _holds[group].Term == term;
+
     /// <summary>Ends a hold.</summary>
     /// <returns>The writes that waited; null if the hold had ended before.</returns>
     public TWaiters? Release(string group, long ticket) =>
@@ -61,8 +67,7 @@ internal sealed class CaptureTable<TWaiters>(Func<long> random)
     /// <returns>The capture's ticket; 0 if the group may have accepted writes since the hold began.</returns>
     public long Keep(string group, long hold, long term, ItemCapture items, long nowMs)
     {
-        // After a change of the term, another leader may have accepted writes.
-        if (!IsHeld(group, hold) || _holds[group].Term != term)
+        if (!HasLasted(group, hold, term))
         {
             items.Release();
             return 0;

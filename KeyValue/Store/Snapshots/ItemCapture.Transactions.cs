@@ -61,7 +61,8 @@ public sealed partial class ItemCapture
 
     private List<byte[]> IdsOf(byte kind) => RecordsOf(_state, kind).ConvertAll(static record => record.Id);
 
-    private static List<(Shard Shard, byte[] Id)> RecordsOf(StoreState state, byte kind)
+    /// <summary>Finds the records of one kind in the shards that a state serves.</summary>
+    internal static List<(Shard Shard, byte[] Id)> RecordsOf(StoreState state, byte kind)
     {
         List<(Shard, byte[])> records = [];
         foreach (Shard shard in state.Shards)

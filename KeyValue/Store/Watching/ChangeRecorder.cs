@@ -28,6 +28,9 @@ internal sealed class ChangeRecorder(GroupRef group)
         };
     }
 
+    /// <summary>Notes that the key of the last change, a put, expires after some time.</summary>
+    public void SetLifetime(long lifetimeMs) => _records[_count - 1].LifetimeMs = Math.Clamp(lifetimeMs, 1, OperationTable.MaxTimeToLiveMs);
+
     /// <summary>Ends the entry.</summary>
     /// <returns>Its changes; null if there are none.</returns>
     public StoreChanges? End()

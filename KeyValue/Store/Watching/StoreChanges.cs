@@ -46,5 +46,16 @@ public sealed class StoreChanges
         public int Key, KeyLength, Value, ValueLength;
         public short Shard;
         public ChangeKind Kind;
+
+        // Forty bits, which keep a record at 32 bytes.
+        private byte _lifetimeHigh;
+        private uint _lifetimeLow;
+
+        /// <summary>The time after which the key of a put expires; 0 if it does not.</summary>
+        public long LifetimeMs
+        {
+            readonly get => ((long)_lifetimeHigh << 32) | _lifetimeLow;
+            set => (_lifetimeHigh, _lifetimeLow) = ((byte)(value >> 32), (uint)value);
+        }
     }
 }

@@ -301,7 +301,7 @@ public sealed class WatchDesk
                 StoreChanges entry = _window.Read(trail, revision, out StoreChanges.Record record);
                 ReadOnlySpan<byte> key = entry.KeyOf(record);
                 if (!request.Ranges.Contains(key) || (lastKey is { } bound && key.SequenceCompareTo(bound.Span) > 0)) continue;
-                _builder.Add(record.Kind, revision, key, entry.ValueOf(record));
+                _builder.Add(record.Kind, revision, key, entry.ValueOf(record), request.WantsLifetimes ? record.LifetimeMs : 0);
                 any = true;
             }
         }
