@@ -1,0 +1,21 @@
+namespace Quorleans.Archive;
+
+/// <summary>A restore point: a revision of each shard, which together are one consistent state of the store.</summary>
+/// <param name="Revisions">The revisions, by shard.</param>
+/// <param name="Pending">The operations of transactions that were decided, but that their shards had only prepared.</param>
+internal sealed record Cut(long[] Revisions, PendingOperations[] Pending)
+{
+    /// <summary>Its number in its run, from 1.</summary>
+    public long Number { get; init; }
+
+    /// <summary>The calendar time at which it was complete, in milliseconds since 1970. It contains no later write.</summary>
+    public long TimeMs { get; init; }
+
+    /// <summary>The time of the previous cut, if that one stands for the whole time in between; otherwise its own time.</summary>
+    public long SinceMs { get; init; }
+}
+
+/// <summary>One shard's part of a decided transaction.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="Transaction">The encoded transaction, whose first branch is to be executed.</param>
+internal sealed record PendingOperations(int Shard, byte[] Transaction);

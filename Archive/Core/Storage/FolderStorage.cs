@@ -1,0 +1,128 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Quorleans.Archive;
+
+/// <summary>An archive in a folder, with a file for each object. Only their owner may read them.</summary>
+/// <param name="root">The folder's full path. The first object creates it.</param>
+[SuppressMessage("Usage", "CA2213", Justification = "Calls that hang release the semaphore later, and it holds no resource.")]
+internal sealed class FolderStorage(string root) : IArchiveStorage
+{
+    private const string Unfinished = ".part";
+    private static readonly TimeSpan AbandonedAfter = TimeSpan.FromDays(1);
+
+    // A network file system may hang. Its calls must neither take threads of the application's pool, nor pile up.
+    private readonly SemaphoreSlim _threads = new(32);
+
+    /// <inheritdoc/>
+    public Task<bool> CreateAsync(string name, byte[] content, CancellationToken cancellationToken) => RunAsync(
+        () =>
+        {
+            string path = PathOf(name), part = $"{path}.{Guid.NewGuid():N}{Unfinished}";
+            CreateFolder(Path.GetDirectoryName(path)!);
+            try
+            {
+                using (FileStream file = PrivateFiles.Open(part, FileMode.CreateNew, FileAccess.Write, FileShare.Read, bufferBytes: 0))
+                {
+                    file.Write(content);
+                    FileSync.Sync(file.SafeFileHandle);
+                }
+
+                bool isCreated = FileSync.TryRename(part, path);
+                // The existing file may be this writer's own, from an attempt that has failed here.
+                FileSync.SyncName(path);
+                return isCreated;
+            }
+            finally
+            {
+                File.Delete(part);
+            }
+        },
+        cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<byte[]?> ReadAsync(string name, long offset, int length, CancellationToken cancellationToken) => RunAsync(
+        () =>
+        {
+            try
+            {
+                using FileStream file = new(PathOf(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 0);
+                byte[] bytes = new byte[Math.Clamp(file.Length - offset, 0, length)];
+                file.Position = offset;
+                file.ReadExactly(bytes);
+                return bytes;
+            }
+            catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+            {
+                return null;
+            }
+        },
+        cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken) => RunAsync<IReadOnlyList<string>>(
+        () =>
+        {
+            try
+            {
+                // An unfinished file that a killed process has left is listed, so that it is deleted.
+                return
+                [
+                    .. from path in Directory.EnumerateFiles(PathOf(folder))
+                       where !path.EndsWith(Unfinished, StringComparison.Ordinal)
+                           || DateTime.UtcNow - File.GetLastWriteTimeUtc(path) > AbandonedAfter
+                       select folder + Path.GetFileName(path),
+                ];
+            }
+            catch (DirectoryNotFoundException)
+            {
+                return [];
+            }
+        },
+        cancellationToken);
+
+    /// <inheritdoc/>
+    public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) => RunAsync(
+        () =>
+        {
+            foreach (string name in names) File.Delete(PathOf(name));
+            return true;
+        },
+        cancellationToken);
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+    }
+
+    /// <summary>Whether a listed name is that of an unfinished file.</summary>
+    public static bool IsUnfinished(string name) => name.EndsWith(Unfinished, StringComparison.Ordinal);
+
+    private static void CreateFolder(string path)
+    {
+        if (Directory.Exists(path)) return;
+        if (Path.GetDirectoryName(path) is { } parent) CreateFolder(parent);
+        PrivateFiles.CreateFolder(path);
+        FileSync.SyncName(path);
+    }
+
+    private string PathOf(string name) => Path.Combine(root, name);
+
+    private async Task<T> RunAsync<T>(Func<T> call, CancellationToken cancellationToken)
+    {
+        await _threads.WaitAsync(cancellationToken);
+        const TaskCreationOptions options = TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;
+        return await Task.Factory.StartNew(Run, CancellationToken.None, options, TaskScheduler.Default).WaitAsync(cancellationToken);
+
+        T Run()
+        {
+            try
+            {
+                return call();
+            }
+            finally
+            {
+                _threads.Release();
+            }
+        }
+    }
+}
