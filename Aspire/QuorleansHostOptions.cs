@@ -31,4 +31,13 @@ public sealed class QuorleansHostOptions
 
     /// <summary>The path of each replica's disk in a deployment. Default: <c>/data</c>.</summary>
     public string PublishedDataDirectory { get; set; } = "/data";
+
+    /// <summary>
+    /// The place of the silos' continuous backup: a folder, or the URL of a cloud whose package the silos reference. In a local run, a
+    /// relative path begins at the AppHost's folder. Default: null, no archive.
+    /// </summary>
+    public string? Archive { get; set; }
+
+    /// <summary>A parameter with the key that encrypts the <see cref="Archive"/>. Default: null, no encryption.</summary>
+    public IResourceBuilder<ParameterResource>? ArchiveKey { get; set; }
 }

@@ -48,6 +48,9 @@ public static class QuorleansOrleansExtensions
             options.SecretFile = Path.GetFullPath(options.SecretFile, builder.AppHostDirectory);
         }
 
+        if (builder.ExecutionContext.IsRunMode && options.Archive is { Length: > 0 } folder
+            && !folder.Contains("://", StringComparison.Ordinal))
+            options.Archive = Path.GetFullPath(folder, builder.AppHostDirectory);
         StoreClustering store = new(orleans, options);
         builder.Eventing.Subscribe<BeforeStartEvent>(store.ConfigureAsync);
         orleans.Clustering = store;

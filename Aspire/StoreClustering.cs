@@ -25,6 +25,8 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
         new StoreProvider().ConfigureResource(resourceBuilder, configSectionPath);
         if (options.Secret is { } secret) resourceBuilder.WithEnvironment(Section + "Secret", secret);
         else resourceBuilder.WithEnvironment(Section + "SecretFile", options.SecretFile);
+        if (options.Archive is not null) resourceBuilder.WithEnvironment(Section + "Archive", options.Archive);
+        if (options.ArchiveKey is { } key) resourceBuilder.WithEnvironment(Section + "ArchiveKey", key);
         if (_resources.Contains(resourceBuilder.Resource)) return;
         _resources.Add(resourceBuilder.Resource);
         if (orleans.Builder.ExecutionContext.IsRunMode) ReadinessProbe.Register(orleans, resourceBuilder.Resource, options.HealthPath);

@@ -111,4 +111,10 @@ public sealed record NodeDetails
 
     /// <summary>How the node could create a second store, and the setting that ends that; otherwise null.</summary>
     [Id(70)] internal string? SecondStoreRisk { get; init; }
+
+    /// <summary>The state of its archive; null if it has no such setting.</summary>
+    [Id(100), JsonInclude] internal ArchiveStatus? Archive { get; init; }
+
+    /// <summary>Whether it answers the node that writes the archive; false from earlier programs.</summary>
+    [Id(101)] internal bool ServesArchive { get; init; }
 }

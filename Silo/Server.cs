@@ -101,7 +101,7 @@ internal static class Server
         GatewayPort = options.GatewayPort,
         MemoryBudgetBytes = options.MemoryBudgetBytes,
         MapReduce = options.MapReduce,
-        Backup = options.Backup,
+        Backup = options.Backup, Archive = options.ReadArchive(),
         ConfigureNode = options.Configure,
         ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
         ConfigureSilo = (_, silo) =>
@@ -118,7 +118,7 @@ internal static class Server
             Configuration = await NodeRegistry.FindAsync(ClusterConfigurationFile.Read(options.Config!), options.Node!, stop),
             Node = options.Node!,
             MapReduce = options.MapReduce,
-            Backup = options.Backup,
+            Backup = options.Backup, Archive = options.ReadArchive(),
             AllowsInsecure = options.Insecure,
             ConfigureNode = options.Configure,
             ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),

@@ -21,6 +21,9 @@ internal static class ServerCommand
         new("--backup-folder") { Description = "Take scheduled backups into this folder", HelpName = "DIR" };
     private static readonly Option<int?> BackupEvery = Number("--backup-every", "The hours between two backups [default: 24]", "HOURS");
     private static readonly Option<int?> BackupKeep = Number("--backup-keep", "The number of backups to keep [default: 7]", "N");
+    private static readonly Option<string?> Archive =
+        new("--archive") { Description = "Back up continuously to a folder, s3://BUCKET/PREFIX or an Azure container", HelpName = "PLACE" };
+    private static readonly Option<int?> ArchiveDays = Number("--archive-days", "The days that the archive can go back [default: 7]", "N");
     private static readonly Option<bool> Insecure = new("--insecure") { Description = "Create a cluster whose ports other machines reach without TLS" };
     private static readonly Option<bool> NoDashboard = new("--no-dashboard") { Description = "Leave out the Orleans dashboard" };
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "Log information, not only warnings" };
@@ -50,7 +53,7 @@ internal static class ServerCommand
         var root = new RootCommand("Quorleans: a replicated key/value store in an embedded Orleans cluster, or one node of a cluster of processes.\n\n" + ExitStatus.Explanation)
         {
             Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, Budget, HighestVersion, Insecure, NoDashboard, Verbose,
-            BackupFolder, BackupEvery, BackupKeep,
+            BackupFolder, BackupEvery, BackupKeep, Archive, ArchiveDays,
         };
         root.Validators.Add(static result =>
         {
@@ -78,6 +81,10 @@ internal static class ServerCommand
                     : options.Backup.Interval,
                 Keep = parsed.GetValue(BackupKeep) ?? options.Backup.Keep,
             },
+            Archive = parsed.GetValue(Archive) ?? options.Archive,
+            ArchiveRetention = parsed.GetValue(ArchiveDays) is { } days
+                ? TimeSpan.FromDays(Math.Min(days, 100_000))
+                : options.ArchiveRetention,
             Insecure = options.Insecure || parsed.GetValue(Insecure),
             Dashboard = options.Dashboard && !parsed.GetValue(NoDashboard),
             Verbose = options.Verbose || parsed.GetValue(Verbose),

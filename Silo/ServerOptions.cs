@@ -60,12 +60,26 @@ internal sealed record ServerOptions
     /// <summary>Scheduled backups, such as <c>Quorleans__Backup__Folder=/backup</c>.</summary>
     public BackupOptions Backup { get; init; } = new();
 
+    /// <summary>See <see cref="QuorleansOptions.Archive"/>.</summary>
+    public string? Archive { get; init; }
+
+    /// <summary>See <see cref="QuorleansOptions.ArchiveRetention"/>.</summary>
+    public TimeSpan ArchiveRetention { get; init; } = ArchiveOptions.DefaultRetention;
+
+    /// <summary>See <see cref="QuorleansOptions.ArchiveKey"/>. It has no flag, because other users can read a command line.</summary>
+    public string? ArchiveKey { get; init; }
+
+    /// <summary>The options of the archive; null if there is none.</summary>
+    public ArchiveOptions? ReadArchive() => Archive is null ? null : new(Archive) { Retention = ArchiveRetention, Key = ArchiveKey };
+
     /// <summary>Validates the options.</summary>
     /// <returns>Null, or the error message.</returns>
     public string? Check()
     {
         if (MapReduce.Slots is < 1 or > 1024) return Say($"MapReduce:Slots is {MapReduce.Slots}; it must be 1 to 1024");
         if (Backup.FindProblem() is { } backup) return backup;
+        if (ReadArchive()?.FindProblem() is { } archive) return archive;
+        if (Archive is null && ArchiveRetention != ArchiveOptions.DefaultRetention) return "--archive-days needs --archive";
         if (Backup.Folder is null && Backup != new BackupOptions()) return "the settings of backups need --backup-folder";
         if (HighestVersion is < KeyValue.ClusterFormats.First or > KeyValue.ClusterFormats.Newest)
             return Say($"--highest-version is {HighestVersion}; it must be {KeyValue.ClusterFormats.First} to {KeyValue.ClusterFormats.Newest}");

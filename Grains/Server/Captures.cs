@@ -24,7 +24,8 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
 
     /// <summary>Delays new writes of a group that this node leads.</summary>
     /// <param name="group">The group's name.</param>
-    public async Task<HoldReply> HoldWritesAsync(string group)
+    /// <param name="holdMs">The time after which the hold ends by itself.</param>
+    public async Task<HoldReply> HoldWritesAsync(string group, int holdMs = Table.LongestHoldMs)
     {
         ReplicaState? state = replicas.Raft is { } raft ? await raft.GetStateAsync(group).ConfigureAwait(false) : null;
         if (state is not { IsLeader: true } || machines.FindStore(group) is null) return new HoldReply(0, state?.Leader);
@@ -36,7 +37,8 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
         }
 
         // Without a ticket, another backup has a hold on the group. This one tries again later.
-        if (ticket != 0) _ = Task.Delay(Table.LongestHoldMs).ContinueWith(_ => Release(group, ticket), TaskScheduler.Default);
+        if (ticket != 0)
+            _ = Task.Delay(Math.Clamp(holdMs, 1, Table.LongestHoldMs)).ContinueWith(_ => Release(group, ticket), TaskScheduler.Default);
         return new HoldReply(ticket, replicas.Node);
     }
 
@@ -76,6 +78,34 @@ internal sealed class Captures(LocalReplicas replicas, StateMachines machines)
         finally
         {
             Release(group, ticket);
+        }
+    }
+
+    /// <summary>Reads a group's position for the archive, and ends a hold.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <param name="ticket">The ticket of the hold; 0 to read without one, also on a follower.</param>
+    /// <returns>Null if the read has failed, or the hold has ended before.</returns>
+    public async Task<GroupCut?> CutAsync(string group, long ticket)
+    {
+        try
+        {
+            if (replicas.Raft is not { } raft || machines.FindStore(group) is null) return null;
+            Outcome read = await raft.QueryAsync(group, incarnation: 0, NoReads, onFollower: ticket == 0, isUrgent: true)
+                .ConfigureAwait(false);
+            if (read.Status != OutcomeStatus.Ok) return null;
+            GroupCut cut = await raft.LookAsync(group, static (machine, _, _) => ((KeyValueStateMachine)machine).ReadCut())
+                .ConfigureAwait(false);
+            if (ticket == 0) return cut;
+            if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return null;
+            lock (_lock) return _table.HasLasted(group, ticket, state.Term.Value) ? cut : null;
+        }
+        catch (RaftRefusedException)
+        {
+            return null;
+        }
+        finally
+        {
+            if (ticket != 0) Release(group, ticket);
         }
     }
 

@@ -56,7 +56,7 @@ public sealed class NodeService : IAsyncDisposable
         Shards = ShardFunction.Parse(cluster.ShardFunction);
         Handoff = options.HandoffWithin(cluster.Limits);
         SpokenVersion = Math.Min(options.HighestVersion, ClusterFormats.Newest);
-        VersionSettle = options.VersionSettle;
+        (VersionSettle, MemoryBudgetBytes) = (options.VersionSettle, options.MemoryBudgetBytes);
         _watches = new NodeWatches(Shards.ShardCount, options.WatchWindowBytes, options.Time, shard => NodeOfShard?.Invoke(shard))
         {
             History = NodeWatches.HistoryOf(cluster.ClusterId), ClusterVersion = () => _machines!.HighestVersion,
@@ -132,6 +132,15 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Handles clients' batches.</summary>
     internal Submissions Submissions { get; }
 
+    /// <summary>See <see cref="NodeServiceOptions.MemoryBudgetBytes"/>.</summary>
+    internal long MemoryBudgetBytes { get; }
+
+    /// <summary>Holds writes, and reads groups at one moment.</summary>
+    internal Captures Captures => _captures;
+
+    /// <summary>Has the recent changes.</summary>
+    internal NodeWatches Watches => _watches;
+
     /// <summary>Exchanges replies that are not ready for tickets, for clients in other processes.</summary>
     internal LateReplies LateReplies { get; }
 
@@ -170,6 +179,9 @@ public sealed class NodeService : IAsyncDisposable
 
     /// <summary>Returns the value for <see cref="NodeDetails.Backup"/>.</summary>
     internal Func<BackupStatus?> DescribeBackups { get; set; } = static () => null;
+
+    /// <summary>Returns the value for <see cref="NodeDetails.Archive"/>.</summary>
+    internal Func<ArchiveStatus?> DescribeArchive { get; set; } = static () => null;
 
     /// <summary>Returns the value for <see cref="NodeDetails.StalledLoops"/>.</summary>
     internal Func<string[]> DescribeLoops { get; set; } = static () => [];
@@ -246,7 +258,8 @@ public sealed class NodeService : IAsyncDisposable
     /// <param name="ticket">Its ticket.</param>
     public Task<SubmitReply> AwaitReplyAsync(long ticket) => LateReplies.TakeAsync(ticket, user: null);
 
-    /// <inheritdoc cref="Captures.HoldWritesAsync"/>
+    /// <summary>Delays new writes of a group that this node leads.</summary>
+    /// <param name="group">The group's name.</param>
     public Task<HoldReply> HoldWritesAsync(string group) => _captures.HoldWritesAsync(group);
 
     /// <inheritdoc cref="Captures.CaptureAsync"/>
@@ -293,7 +306,7 @@ public sealed class NodeService : IAsyncDisposable
         {
             Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker,
             SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(),
-            UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings,
+            UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings, Archive = DescribeArchive(), ServesArchive = true,
         };
 
     /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>

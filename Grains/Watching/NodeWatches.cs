@@ -100,6 +100,23 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         }
     }
 
+    /// <summary>
+    /// Answers the archive at once, with lifetimes. It also does so after <see cref="Dispose"/>, for a silo's last writes.
+    /// </summary>
+    /// <returns>Null if the request is malformed.</returns>
+    public async Task<byte[]?> ReadAsync(byte[] payload)
+    {
+        if (ChangesRequest.Read(payload, _shardCount, out ChangesRequest? request).IsError) return null;
+        request!.WantsLifetimes = true;
+        await LookAsync().ConfigureAwait(false);
+        lock (_lock)
+        {
+            Drain();
+            EndDue();
+            return _desk.Answer(request, [], isFinal: true);
+        }
+    }
+
     // A read that may wait for the disk holds no lock, and gets a thread of its own, because the pool belongs to the application.
     private Task ReadAheadAsync(ChangesRequest request, IReadOnlyList<ShardHeads> heads) => Task.Factory.StartNew(
         () => StatePage.ReadAhead(request, heads, Interlocked.Increment(ref _turn)),

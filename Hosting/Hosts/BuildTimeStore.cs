@@ -32,7 +32,7 @@ internal sealed class BuildTimeStore : IPostConfigureOptions<QuorleansOptions>, 
         options.Nodes.Clear();
         (options.Join, options.ClusterFile, options.Connection, options.Address, options.Node) = (null, null, null, null, null);
         (options.Secret, options.SecretFile, options.TlsMode, options.Backup.Folder) = (null, null, default, null);
-        (options.StoresData, options.MayCreateStore) = (true, true);
+        (options.StoresData, options.MayCreateStore, options.Archive) = (true, true, null);
         (options.DataDirectory, options.Port) = (_temporary.Value.Folder, _temporary.Value.FreePorts[2]);
     }
 

@@ -93,6 +93,7 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static services => services.GetRequiredService<ReadinessMonitor>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupService>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ArchiveService>();
         RefusedClients.AddTo(silo.Services);
         silo.Services.AddJobs();
         silo.AddNodePlacement();

@@ -37,6 +37,9 @@ internal static class ApplicationPlan
             MemoryBudgetBytes = options.MemoryBudgetBytes, Zone = options.Zone,
             Autopilot = options.Autopilot == new AutopilotOptions() ? configuration.Autopilot : options.Autopilot with { },
             Backup = endpoints is null ? null : options.Backup.Resolve(root),
+            Archive = endpoints is null || !options.StoresData || options.Archive is not { Length: > 0 } archive
+                ? null
+                : new ArchiveOptions(archive) { Retention = options.ArchiveRetention, Key = options.ArchiveKey }.Resolve(root),
             ConfigureNode = options.ConfigureNode, MapReduce = options.MapReduce is { } jobs ? new MapReduceShare(jobs) : null,
         }.Validate(QuorleansOptions.Section);
         if (endpoints is null || !options.StoresData || options.Connection is not null) return plan;

@@ -127,6 +127,21 @@ public sealed class QuorleansOptions
     public BackupOptions Backup { get; } = new();
 
     /// <summary>
+    /// The place of a continuous backup, from which any second can be restored: a folder that all nodes share, <c>s3://BUCKET/PREFIX</c>
+    /// with the package Quorleans.Archive.S3, or the URL of an Azure container with Quorleans.Archive.Azure. Default: null, no archive.
+    /// </summary>
+    public string? Archive { get; set; }
+
+    /// <summary>The time for which the <see cref="Archive"/> keeps restore points, one hour to ten years. Default: seven days.</summary>
+    public TimeSpan ArchiveRetention { get; set; } = ArchiveOptions.DefaultRetention;
+
+    /// <summary>
+    /// A secret that encrypts the <see cref="Archive"/>; <c>quorleans secret new</c> makes one. Without it nothing can be restored. To
+    /// change it, list several with commas: the first one encrypts, and all decrypt. Default: null, no encryption.
+    /// </summary>
+    public string? ArchiveKey { get; set; }
+
+    /// <summary>
     /// The autopilot, which repairs, grows and balances the cluster. Without a change, those of a <see cref="ClusterFile"/> apply.
     /// </summary>
     public AutopilotOptions Autopilot { get; } = new();

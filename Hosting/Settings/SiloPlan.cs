@@ -59,6 +59,9 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
     /// <summary>The scheduled backups, with a full path; null if the node takes none.</summary>
     public BackupOptions? Backup { get; init; }
 
+    /// <summary>The archive, with a full path if it is a folder; null if the node writes none.</summary>
+    public ArchiveOptions? Archive { get; init; }
+
     /// <summary>The options of the autopilot. Default: those of the configuration.</summary>
     public AutopilotOptions Autopilot { get; init; } = Configuration.Autopilot;
 
@@ -139,6 +142,10 @@ internal sealed record SiloPlan(ClusterConfiguration Configuration, string? Node
         if (Backup?.FindProblem() is { } backup) yield return backup;
         if (Backup is not null && Connection is not null)
             yield return "Backup is set, but another cluster stores the data; schedule the backups on the nodes of that cluster";
+
+        if (Archive?.FindProblem() is { } archive) yield return archive;
+        if (Archive is not null && Connection is not null)
+            yield return "Archive is set, but another cluster stores the data; set it on the nodes of that cluster";
 
         HashSet<Uri> peerPorts = [];
         foreach (ConfiguredNode node in cluster.Nodes)

@@ -220,6 +220,9 @@ internal sealed partial class NodeHost
         NodeServiceOptions options = new() { Node = self.Name, DataDirectory = self.Data };
         long? budget = Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes;
         options = Plan.Profile.Memory.Apply(options, budget);
+        // The next writer of the archive must find the changes that were made during a failover.
+        if (Plan.Archive is not null)
+            options = options with { WatchWindowBytes = Math.Min(ArchiveWindowBytes, options.MemoryBudgetBytes / 8) };
         options = Plan.ConfigureNode?.Invoke(options) ?? options;
         NodeService service = await NodeService.OpenAsync(options, store, _transport, _logger).ConfigureAwait(false);
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);

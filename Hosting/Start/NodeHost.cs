@@ -11,6 +11,7 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal sealed partial class NodeHost : IAsyncDisposable
 {
+    private const long ArchiveWindowBytes = 128 << 20;
     private static readonly TimeSpan UserRefreshTimeout = TimeSpan.FromSeconds(1), GrowthPause = TimeSpan.FromSeconds(2);
     private readonly NodeTransport _transport;
     private readonly CancellationTokenSource _stopping = new();

@@ -27,6 +27,10 @@ internal static class RangeReaders
     public static RangeReader Of(Func<CaptureScan, CancellationToken, IAsyncEnumerable<ScanItem>> scan) =>
         (range, _, cancellationToken) => scan(new CaptureScan { From = range.From, To = range.To }, cancellationToken);
 
+    /// <summary>Reads from a few items in memory, which may be in any order.</summary>
+    public static RangeReader Of(IEnumerable<ScanItem> items) => (range, _, _) => items.Where(item => range.Contains(item.Key.Span))
+        .Order(Comparer<ScanItem>.Create(static (one, other) => one.Key.Span.SequenceCompareTo(other.Key.Span))).ToAsyncEnumerable();
+
     /// <summary>Finds the scopes that have keys below a root, with one short read for each.</summary>
     /// <exception cref="QuorleansStorageException">The store failed, or a key has no scope.</exception>
     public static async IAsyncEnumerable<StateScope> ScopesAsync(

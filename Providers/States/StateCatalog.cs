@@ -107,7 +107,7 @@ internal sealed class StateCatalog(RangeReader read)
         return StateEntry.IsRecord(key) && RangesOf(scope, type).Any(range => range.Contains(key)) ? key : null;
     }
 
-    private static KeyRange[] RangesOf(StateScope scope, GrainType type)
+    internal static KeyRange[] RangesOf(StateScope scope, GrainType type)
     {
         byte[] beginning = scope.Below(StateScope.StatesRoot), plain = PrefixOf(beginning, type), hashes = [.. beginning, (byte)'#'];
         if (plain.Length - beginning.Length > KeyText.MaxPlainBytes) return [KeyRange.OfPrefix(hashes)];

@@ -40,6 +40,10 @@ groups:
         expr: increase(quorleans_backup_failures_total[1h]) > 0
         labels: { severity: warning }
         annotations: { summary: "A backup has failed on node {{ $labels.node }}. Check its backup folder." }
+      - alert: QuorleansArchiveBehind
+        expr: min by (job) (quorleans_archive_age_seconds) > 300
+        labels: { severity: critical }
+        annotations: { summary: "The archive has got no restore point for five minutes. quorleans archive status shows the cause." }
       - alert: QuorleansCertificateExpires
         expr: quorleans_tls_expires_in_seconds < 21 * 86400
         labels: { severity: warning }

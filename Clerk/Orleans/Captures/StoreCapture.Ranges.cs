@@ -52,6 +52,14 @@ public sealed partial class StoreCapture
     }
 
     /// <summary>Returns all keys of the first reserved name in a range; null if the range has no reserved key.</summary>
+    /// <summary>Reads a range of one shard with the versions, reserved keys included.</summary>
+    internal IAsyncEnumerable<ScanItem> ScanShardAsync(int shard, KeyRange range, CancellationToken cancellationToken)
+    {
+        Part part = _parts.First(part => part.Shards.Any(report => report.Shard == shard));
+        part = part with { Shards = [.. part.Shards.Where(report => report.Shard == shard)] };
+        return ReadAsync(part, range, isReverse: false, CaptureContent.Items, cancellationToken);
+    }
+
     private async Task<KeyRange?> FindReservedAsync(KeyRange range, CancellationToken cancellationToken)
     {
         await foreach (ScanItem item in ReadAsync(range, isReverse: false, CaptureContent.Keys, cancellationToken).ConfigureAwait(false))

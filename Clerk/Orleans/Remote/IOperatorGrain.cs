@@ -41,6 +41,11 @@ internal interface IOperatorGrain : IGrainWithStringKey
     /// <summary>Removes a user, and answers it.</summary>
     [AlwaysInterleave, Alias("RemoveUser")]
     Task<OperatorReply> RemoveUser(string name);
+
+    /// <summary>Deactivates those of some grains that are active, so that they read their states again.</summary>
+    /// <returns>The number of active ones; -1 if the cluster runs no application, whose grains it could reach.</returns>
+    [AlwaysInterleave, Alias("Deactivate")]
+    Task<OperatorReply> Deactivate(GrainId[] grains);
 }
 
 /// <summary>The result of an <see cref="IOperatorGrain"/>.</summary>

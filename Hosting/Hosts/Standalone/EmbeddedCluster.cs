@@ -105,6 +105,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable, INodeControl
         {
             MapReduce = new MapReduceShare(Options.MapReduce),
             Backup = Options.Backup?.Resolve(Environment.CurrentDirectory),
+            Archive = Options.Archive?.Resolve(Environment.CurrentDirectory),
             ConfigureNode = node =>
             {
                 lock (callback) return Options.ConfigureNode?.Invoke(node) ?? node;

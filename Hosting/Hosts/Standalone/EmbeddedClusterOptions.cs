@@ -56,6 +56,9 @@ public sealed record EmbeddedClusterOptions
     /// <summary>Scheduled backups. A relative folder begins at the current directory. Default: null, none.</summary>
     public BackupOptions? Backup { get; init; }
 
+    /// <summary>The continuous backup. Default: null, none.</summary>
+    public ArchiveOptions? Archive { get; init; }
+
     /// <summary>Changes options of the nodes, such as Raft's timers. Default: no change.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 

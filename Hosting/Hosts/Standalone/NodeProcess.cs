@@ -28,6 +28,7 @@ public sealed class NodeProcess : IAsyncDisposable, INodeControl
             MapReduce = new MapReduceShare(options.MapReduce), AllowsInsecure = options.AllowsInsecure,
             ConfigureNode = options.ConfigureNode, ConfigureLogging = options.ConfigureLogging,
             Backup = options.Backup?.Resolve(Environment.CurrentDirectory),
+            Archive = options.Archive?.Resolve(Environment.CurrentDirectory),
         }.Validate(nameof(NodeProcessOptions));
         Node = plan.Configuration.Find(options.Node);
         _status = new NodeStatus(Node.Name, NodeState.Stopped, Node.GatewayEndPoint, Node.Silo, Node.Data, null);

@@ -23,6 +23,9 @@ public sealed record NodeProcessOptions
     /// <summary>Scheduled backups. A relative folder begins at the current directory. Default: null, none.</summary>
     public BackupOptions? Backup { get; init; }
 
+    /// <summary>The continuous backup. Default: null, none.</summary>
+    public ArchiveOptions? Archive { get; init; }
+
     /// <summary>Changes options of the node, such as Raft's timers. Default: no change.</summary>
     public Func<NodeServiceOptions, NodeServiceOptions>? ConfigureNode { get; init; }
 

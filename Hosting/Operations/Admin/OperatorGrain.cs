@@ -3,6 +3,8 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Core.Internal;
+using Orleans.Metadata;
 using Quorleans.Clerk;
 using Quorleans.Grains.Placement;
 
@@ -78,6 +80,12 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
     public Task<OperatorReply> RemoveUser(string name) =>
         AnswerAsync(() => new UserAdministration(host).RemoveAsync(name, CancellationToken.None));
 
+    /// <inheritdoc/>
+    public Task<OperatorReply> Deactivate(GrainId[] grains) => AnswerAsync(async () =>
+        ServiceProvider.GetService<INodeControl>() is not null
+            ? -1
+            : (await Task.WhenAll(grains.Select(DeactivateAsync))).Count(static was => was));
+
     private static ClusterException Wrong(string message) => new(ClusterError.WrongState, message);
 
     private static Task<OperatorReply> ReplyAsync(Func<Task> action) => AnswerAsync(async () =>
@@ -99,6 +107,17 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
         {
             return new OperatorReply("", e.Message);
         }
+    }
+
+    private async Task<bool> DeactivateAsync(GrainId id)
+    {
+        // A type that no silo has is not active, and Orleans would refuse the question.
+        ClusterManifest silos = ServiceProvider.GetRequiredService<IClusterManifestProvider>().Current;
+        if (!silos.AllGrainManifests.Any(manifest => manifest.Grains.ContainsKey(id.Type))) return false;
+        IAddressable grain = GrainFactory.GetGrain(id);
+        if (await GrainFactory.GetGrain<IManagementGrain>(0).GetActivationAddress(grain) is null) return false;
+        await grain.AsReference<IGrainManagementExtension>().DeactivateOnIdle();
+        return true;
     }
 
     private Func<Task> StopOfApplication(bool abrupt)

@@ -4,11 +4,11 @@ namespace Quorleans.Hosting;
 internal static class BackupContent
 {
     // Records of jobs and rows of Orleans' membership table describe running processes. In another cluster they would name dead ones.
-    // The schedule of backups and accepted losses belong to one cluster, too. Indexes of grain states are built again after a restore.
+    // The records of backups, the archive and accepted losses belong to one cluster, too. Indexes are built again after a restore.
     private static readonly byte[][] Omitted =
     [
         "$mr/"u8.ToArray(), "$mr-jobs/"u8.ToArray(), "$members/"u8.ToArray(), "$backup/"u8.ToArray(), "$index/"u8.ToArray(),
-        "$loss/"u8.ToArray(),
+        "$loss/"u8.ToArray(), "$archive/"u8.ToArray(),
     ];
 
     /// <summary>Whether a key belongs in a backup.</summary>

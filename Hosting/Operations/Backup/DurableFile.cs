@@ -40,7 +40,8 @@ internal sealed class DurableFile
                 FileSync.Sync(_part.SafeFileHandle);
             }
 
-            File.Move(part, _path, overwrite);
+            if (overwrite) File.Move(part, _path, overwrite: true);
+            else if (!FileSync.TryRename(part, _path)) throw new IOException($"The file '{_path}' already exists.");
             syncName(_path);
         }
         catch

@@ -34,6 +34,7 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         alarms.AddRange(ClockAlarms.Find(overview));
         alarms.AddRange(GroupAlarms.Find(overview));
         if (BackupAlarms.Find(overview) is { } backup) alarms.Add(backup);
+        if (ArchiveAlarms.Find(overview) is { } archive) alarms.Add(archive);
         if (overview.Groups.Count == 0 && overview.Nodes.All(static node => node.State != nameof(NodeState.Running)))
             alarms.Add(new ClusterAlarm("no-leader", true, "No node is up, so no group has a leader.", "Bring a majority up."));
         if (overview.Shards == 0)

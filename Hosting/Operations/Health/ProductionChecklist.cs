@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Quorleans.Archive;
 using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Hosting;
@@ -23,8 +24,11 @@ internal static class ProductionChecklist
         ("temporary-data", static node => node.HasTemporaryData,
             "the data is in a temporary folder, in memory, in a container without a volume, or in the program's folder",
             "Stop the process, move the data to a disk that outlives deployments, and set the data directory."),
-        ("no-backups", static node => node.Host.Plan.Backup is null,
-            "no backups are scheduled", "Set Orleans:Quorleans:Backup:Folder, or the server's --backup-folder."),
+        ("no-backups", static node => node.Host.Plan is { Backup: null, Archive: null },
+            "no backups are scheduled, and there is no archive",
+            "Set Orleans:Quorleans:Archive or Backup:Folder, or the server's --archive or --backup-folder."),
+        ("local-archive", static node => node.HasLocalArchive,
+            "the archive is on the file system of the data", "Use S3 or Azure, or mount its folder from another machine."),
         ("local-backups", static node => node.HasLocalBackups,
             "backups go to the file system of the data", "Mount the backup folder from another machine."),
         ("slow-detection", static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
@@ -40,6 +44,8 @@ internal static class ProductionChecklist
         [
             $"ServiceId: {node.ServiceId}", $"Autopilot:Enabled: {autopilot.Enabled}", $"Autopilot:Voters: {autopilot.Voters}",
             $"Autopilot:TimeUntilDead: {autopilot.TimeUntilDead}", $"Backup:Interval: {backup?.Interval}", $"Backup:Keep: {backup?.Keep}",
+            $"Archive: {host.Plan.Archive}", $"ArchiveRetention: {host.Plan.Archive?.Retention}",
+            $"The id of ArchiveKey: {(host.Plan.Archive?.Key is { } key ? Convert.ToHexString(new ArchiveKeys(key).CurrentId) : "")}",
         ];
         return ([.. from item in Items where item.IsUnmet(node) select item.Kind], [.. settings.Select(FormattableString.Invariant)]);
     }
@@ -89,10 +95,14 @@ internal static class ProductionChecklist
             IsIn(Data, Path.GetTempPath()) || IsIn(Data, AppContext.BaseDirectory)
             || MountOf(Data) is [_, _, "tmpfs" or "ramfs" or "overlay", ..];
 
-        public bool HasLocalBackups =>
-            Host.Plan.Backup?.Folder is { } folder && MountOf(folder) is [var device, ..] && device == MountOf(Data)?[0];
+        public bool HasLocalBackups => Host.Plan.Backup?.Folder is { } folder && SharesDevice(folder);
+
+        public bool HasLocalArchive =>
+            Host.Plan.Archive?.Location is { } folder && ArchiveLocation.IsFolder(folder) && SharesDevice(folder);
 
         private string Data => Host.Self!.Data;
+
+        private bool SharesDevice(string folder) => MountOf(folder) is [var device, ..] && device == MountOf(Data)?[0];
 
         private static bool IsIn(string path, string folder) => $"{path}/".StartsWith($"{folder.TrimEnd('/')}/", StringComparison.Ordinal);
 

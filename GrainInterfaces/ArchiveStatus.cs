@@ -1,0 +1,25 @@
+namespace Quorleans.GrainInterfaces;
+
+/// <summary>The state of the archive, as one node knows it. Only the writer knows more than the location.</summary>
+/// <param name="Location">The archive's location, without credentials.</param>
+[GenerateSerializer, Immutable, Alias("Quorleans.ArchiveStatus")]
+internal sealed record ArchiveStatus([property: Id(0)] string Location)
+{
+    /// <summary>Whether this node writes the archive, or tries to.</summary>
+    [Id(1)] public bool IsWriter { get; init; }
+
+    /// <summary>The age of the newest restore point in milliseconds. Without one, the time since the node began to write.</summary>
+    [Id(2)] public long AgeMs { get; init; }
+
+    /// <summary>Whether the newest changes can be restored, because a base precedes them.</summary>
+    [Id(3)] public bool HasBase { get; init; }
+
+    /// <summary>The sentence of the last error; null if the attempts since have succeeded.</summary>
+    [Id(4)] public string? Problem { get; init; }
+
+    /// <summary>Whether the archive belongs to another cluster.</summary>
+    [Id(5)] public bool IsForeign { get; init; }
+
+    /// <summary>Whether this node's takeover has succeeded.</summary>
+    [Id(6)] public bool HasTakenOver { get; init; }
+}

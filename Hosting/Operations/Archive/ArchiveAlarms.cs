@@ -1,0 +1,43 @@
+using Quorleans.Archive;
+using Quorleans.GrainInterfaces;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The alarms about the archive.</summary>
+internal static class ArchiveAlarms
+{
+    /// <summary>The age of the newest restore point above which the archive lags. An idle store gets one each minute.</summary>
+    public const long MostAgeMs = ChangeCollector.IdleCutEveryMs + 30_000;
+
+    /// <summary>The state by the node that writes the archive, or else by any node; null if no node that answers has one.</summary>
+    public static ArchiveStatus? StatusOf(IEnumerable<NodeOverview> nodes) =>
+        nodes.Select(static node => node.Details?.Archive).OfType<ArchiveStatus>().OrderBy(static status => !status.IsWriter)
+            .FirstOrDefault();
+
+    /// <summary>Returns the alarm, or null.</summary>
+    public static ClusterAlarm? Find(ClusterOverview overview)
+    {
+        if (StatusOf(overview.Nodes) is not { } status) return null;
+        string? leader = overview.Groups.FirstOrDefault(static group => group.Name == GroupNames.Members)?.Leader;
+        const string repair =
+            "Remove the cause; the store goes on, and the archive heals by itself. `archive status` shows what it can restore.";
+        return status switch
+        {
+            { IsWriter: false } when overview.Nodes.Any(node => node.Name == leader && node.Details is { Archive: null }) => new(
+                "archive-lag", true, $"Node {leader} would write the archive, but lacks the setting.", "Give all nodes the same archive."),
+            { IsWriter: false } => null,
+            { IsForeign: true } => new(
+                "archive-foreign", true, $"This cluster does not write the archive {status.Location}. {status.Problem}",
+                "Give a copy another archive, or none. If this cluster replaces the other one: archive adopt"),
+            { AgeMs: > MostAgeMs, HasBase: false, Problem: null } => new(
+                "archive-lag", false, "The archive has no new restore points until its base is complete.", "Wait for it."),
+            { AgeMs: > MostAgeMs } => new(
+                "archive-lag", true,
+                $"The archive has got no restore point for {BackupAlarms.Format(status.AgeMs)}. {status.Problem}".TrimEnd(),
+                repair),
+            { Problem: { } problem } => new("archive-failed", false, problem, repair),
+            _ => null,
+        };
+    }
+}

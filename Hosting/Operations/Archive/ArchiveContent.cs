@@ -1,0 +1,28 @@
+using System.Text;
+using Quorleans.Archive;
+using Quorleans.Providers.States;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The keys that the archive keeps: those of a backup, and the indexes without their locks.</summary>
+internal static class ArchiveContent
+{
+    /// <summary>The rules for the archive's writers.</summary>
+    public static KeyRules Rules { get; } = new(Includes, AreaOf);
+
+    /// <summary>A key without meaning. A client writes it to get a restore point at once.</summary>
+    public static ReadOnlySpan<byte> Mark => "$archive/mark"u8;
+
+    /// <summary>Whether a key belongs in the archive.</summary>
+    public static bool Includes(ReadOnlySpan<byte> key) => key is not [(byte)'$', ..] || BackupContent.Includes(key)
+        || (key.StartsWith("$index/"u8) && !key.StartsWith("$index/lock/"u8)) || key.SequenceEqual(Mark);
+
+    /// <summary>Reads an area; null if it is no scope of grains.</summary>
+    public static StateScope? ScopeOf(string area) => StateScope.Parse(Encoding.Latin1.GetBytes(area), out _);
+
+    // The beginning of a state's or a reminder's key names its service and its key prefix.
+    private static int AreaOf(ReadOnlySpan<byte> key) =>
+        (key.StartsWith(StateScope.StatesRoot) || key.StartsWith(StateScope.RemindersRoot)) && key.IndexOf((byte)'{') is >= 0 and int tag
+            ? tag + key[tag..].IndexOf((byte)'/') + 1
+            : 0;
+}

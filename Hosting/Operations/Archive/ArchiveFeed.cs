@@ -1,0 +1,170 @@
+using Microsoft.Extensions.Logging;
+using Quorleans.Archive;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Hosting;
+
+/// <summary>
+/// Brings the store's changes and cuts into the archive's log. Three loops collect, cut and upload, so that none waits for another.
+/// <code>
+/// nodes ── changes ──▶ ChangeCollector ── batches ──▶ spool in memory ──▶ LogWriter
+///       ── Cutter ───▶
+/// </code>
+/// A full spool stops the collection. The nodes then drop the changes from their windows, which is a gap, and a new run begins.
+/// </summary>
+internal sealed partial class ArchiveFeed
+{
+    private static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan Awaiting = TimeSpan.FromMilliseconds(20), Never = Timeout.InfiniteTimeSpan;
+    private readonly Lock _lock = new();
+    private readonly Queue<Batch> _spool = new();
+    private readonly ArchiveSite _site;
+    private readonly LogWriter _log;
+    private readonly Cutter _cutter;
+    private readonly ILogger _logger;
+    private readonly BackgroundLoop _collecting, _cutting, _uploading;
+    private ChangeCollector? _collector;
+    private long _spoolBytes, _wantedCut;
+
+    public ArchiveFeed(ArchiveSite site, LogWriter log)
+    {
+        (_site, _log, _cutter, _logger) = (site, log, new Cutter(site.Nodes), site.Logger);
+        if (log.Last.Header.Run != Guid.Empty) _collector = Collect(log.Last.Header);
+        _collecting = site.CreateLoop("the archive's collection of changes", CollectAsync);
+        _cutting = site.CreateLoop("the archive's restore points", CutAsync);
+        _uploading = site.CreateLoop("the archive's upload", UploadAsync);
+    }
+
+    /// <summary>Called after each stored segment.</summary>
+    public Action? Stored { get; set; }
+
+    /// <summary>Whether another writer has taken over.</summary>
+    public bool IsFenced { get; private set; }
+
+    /// <summary>The reason why the last attempt gave no cut; null if it gave one.</summary>
+    public string? CutProblem { get; private set; }
+
+    /// <summary>The newest stored segment.</summary>
+    public LogWriter.Position Last => _log.Last;
+
+    /// <summary>The run that is being collected, and its revisions; null between two runs.</summary>
+    public (Guid Run, long[] Revisions)? Current
+    {
+        get
+        {
+            lock (_lock) return _collector is { } collector ? (collector.Run, [.. collector.Positions]) : null;
+        }
+    }
+
+    private long NowMs => (long)_site.Time.GetElapsedTime(0).TotalMilliseconds;
+
+    public Task RunAsync(CancellationToken stopping) =>
+        Task.WhenAll(((BackgroundLoop[])[_collecting, _cutting, _uploading]).Select(loop => loop.RunAsync(_site.Host.Loops, stopping)));
+
+    /// <summary>Waits until a cut is stored that begins after this call.</summary>
+    /// <returns>The segment that has it, or a later one; null if the run has ended.</returns>
+    public async Task<ObjectHeader?> AwaitCutAsync(Guid run, CancellationToken cancellationToken)
+    {
+        long wanted;
+        // The next cut may be under way already.
+        lock (_lock) wanted = _wantedCut = (_collector?.LastCut ?? 0) + 2;
+        _cutting.Wake();
+        for (; Current?.Run == run && !IsFenced; await Task.Delay(Awaiting, _site.Time, cancellationToken))
+            if (Last.Header is var stored && stored.Run == run && stored.LastCut >= wanted) return stored;
+        return null;
+    }
+
+    private ChangeCollector Collect(ObjectHeader last) => new(last, _site.Node.Node, ArchiveContent.Rules, NowMs);
+
+    private async Task<TimeSpan> CollectAsync(CancellationToken stopping)
+    {
+        ChangeCollector collector;
+        List<ChangeCollector.Question> questions;
+        lock (_lock)
+        {
+            if (_spoolBytes >= _site.SpoolBytes) _collector?.WantCut(NowMs);
+            if (_collector is null || _spoolBytes >= _site.SpoolBytes) return Idle;
+            collector = _collector;
+            if (_site.Host.Peers.Configuration.Nodes is { Count: > 0 } nodes)
+                collector.Sources.Nodes = [.. nodes.Select(static node => node.Name)];
+            questions = collector.Ask(NowMs);
+        }
+
+        byte[]?[] answers = await Task.WhenAll(questions.Select(question => _site.Nodes.ReadChangesAsync(question.Node, question.Request)));
+        lock (_lock)
+        {
+            if (_collector != collector) return TimeSpan.Zero;
+            (bool hasMore, bool wasIdle) = (false, collector.TimeUntilCut(NowMs) > ChangeCollector.CutEveryMs);
+            for (int i = 0; i < answers.Length; i++) hasMore |= collector.Take(questions[i], answers[i], NowMs, _site.CalendarMs);
+            bool isIdle = collector.TimeUntilCut(NowMs) > ChangeCollector.CutEveryMs;
+            if (wasIdle && !isIdle) _cutting.Wake();
+            Seal(collector);
+            if (collector.Sources.HasGap) EndRun("the nodes no longer have the changes that follow it");
+            return hasMore ? TimeSpan.Zero : collector.HasWaitingCut ? Awaiting : isIdle ? Idle : Busy;
+        }
+    }
+
+    private async Task<TimeSpan> CutAsync(CancellationToken stopping)
+    {
+        (long beganMs, long[]? known) = (NowMs, null);
+        lock (_lock)
+        {
+            if (_collector is null ? _spool.Count > 0 : _spoolBytes >= _site.SpoolBytes) return Idle;
+            bool isWanted = _collector is { HasWaitingCut: false } && _collector.LastCut < _wantedCut;
+            if (!isWanted && _collector?.TimeUntilCut(beganMs) is > 0 and long waitMs)
+                return _collector.LastCut < _wantedCut ? Awaiting : TimeSpan.FromMilliseconds(waitMs);
+            known = _collector?.Positions.ToArray();
+        }
+
+        ShardMap? map = await _site.GetMapAsync(stopping);
+        Cut? cut = map is null ? null : await _cutter.TryCutAsync(map, mayHold: !_site.Nodes.IsLeaving);
+        CutProblem = cut is not null ? null
+            : _site.Nodes.OldNode is { } old ? $"node {old} runs a program without an archive"
+            : map is null ? "the shard controller does not answer" : _cutter.Problem;
+        if (cut is null) return Idle;
+        lock (_lock)
+        {
+            if (known is not null && known.Zip(cut.Revisions).Any(static pair => pair.First > pair.Second))
+                EndRun("the store is older than the archive");
+            if (known is not null && _collector is null) return TimeSpan.Zero;
+            _collector ??= Collect(new ObjectHeader { Run = Guid.NewGuid(), To = cut.Revisions });
+            _collector.Add(cut, beganMs, NowMs, _site.CalendarMs);
+        }
+
+        _collecting.Wake();
+        return TimeSpan.Zero;
+    }
+
+    private async Task<TimeSpan> UploadAsync(CancellationToken stopping)
+    {
+        Batch[] batches;
+        lock (_lock) batches = [.. _spool];
+        if (batches.Length == 0 || IsFenced) return Never;
+        int stored = await _log.AppendAsync(batches, stopping);
+        IsFenced = stored == 0;
+        lock (_lock)
+            for (int i = 0; i < stored; i++) _spoolBytes -= _spool.Dequeue().Bytes;
+        Stored?.Invoke();
+        return TimeSpan.Zero;
+    }
+
+    private void Seal(ChangeCollector collector)
+    {
+        if (collector.TrySeal() is not { } batch) return;
+        _spool.Enqueue(batch);
+        _spoolBytes += batch.Bytes;
+        _uploading.Wake();
+    }
+
+    private void EndRun(string reason)
+    {
+        if (_collector is null) return;
+        (_collector, _wantedCut) = (null, 0);
+        _site.CountGap();
+        LogGap(TimeRange.Format((_spool.LastOrDefault()?.Header ?? Last.Header).LastCutMs), reason);
+        _cutting.Wake();
+    }
+
+    [LoggerMessage(9403, LogLevel.Warning, "The archive has a gap after {Time}, because {Reason}. A new base ends the gap.")]
+    private partial void LogGap(string time, string reason);
+}

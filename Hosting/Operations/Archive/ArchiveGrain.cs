@@ -1,0 +1,43 @@
+using System.Text.Json;
+using Orleans.Concurrency;
+using Orleans.Dashboard;
+using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Placement;
+using Quorleans.Grains.Raft;
+
+namespace Quorleans.Hosting;
+
+/// <summary>A node's answers to the node that writes the archive. The key is the node's name. Only silos call it.</summary>
+[Alias("Quorleans.IArchiveGrain")]
+internal interface IArchiveGrain : IGrainWithStringKey
+{
+    /// <summary>Answers an encoded request for changes at once, with the lifetimes of keys.</summary>
+    [AlwaysInterleave, Alias("ReadChanges")]
+    Task<Immutable<byte[]?>> ReadChanges(byte[] request);
+
+    /// <summary>Lets the writes of a group wait, for some milliseconds at most.</summary>
+    [AlwaysInterleave, Alias("Hold")]
+    Task<HoldReply> Hold(string group, int holdMs);
+
+    /// <summary>Reads a group's position as JSON, and ends a hold.</summary>
+    [AlwaysInterleave, Alias("Cut")]
+    Task<byte[]> Cut(string group, long hold);
+}
+
+/// <summary>Forwards the archive's calls to the node.</summary>
+[NodePlacement, GrainType("quorleans.archive")]
+internal sealed class ArchiveGrain(NodeService node, SiloLocator silos, ILocalSiloDetails silo) : NodeBoundGrain(silos, silo), IArchiveGrain
+{
+    /// <inheritdoc/>
+    [NoProfiling]
+    public async Task<Immutable<byte[]?>> ReadChanges(byte[] request) => new(await node.Watches.ReadAsync(request));
+
+    /// <inheritdoc/>
+    [NoProfiling]
+    public Task<HoldReply> Hold(string group, int holdMs) => node.Captures.HoldWritesAsync(group, holdMs);
+
+    /// <inheritdoc/>
+    [NoProfiling]
+    public async Task<byte[]> Cut(string group, long hold) =>
+        JsonSerializer.SerializeToUtf8Bytes(await node.Captures.CutAsync(group, hold), OwnJson.Web);
+}

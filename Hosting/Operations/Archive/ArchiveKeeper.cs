@@ -1,0 +1,143 @@
+using Microsoft.Extensions.Logging;
+using Quorleans.Archive;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Writes bases when they are due, and runs the <see cref="Upkeep"/> of the archive.</summary>
+internal sealed partial class ArchiveKeeper
+{
+    private const int MostFailures = 20;
+    private static readonly TimeSpan IdleRound = TimeSpan.FromHours(1), RetryPause = TimeSpan.FromSeconds(5);
+    private readonly ArchiveSite _site;
+    private readonly ArchiveFeed _feed;
+    private readonly Upkeep _upkeep;
+    private readonly ILogger _logger;
+    private readonly BackgroundLoop _loop;
+    private volatile LogWriter.Position _seen;
+    private volatile object? _runWithBase;
+
+    public ArchiveKeeper(ArchiveSite site, ArchiveFeed feed)
+    {
+        (_site, _feed, _logger, _seen) = (site, feed, site.Logger, feed.Last);
+        _upkeep = new Upkeep(site.Objects, site.Options.Retention) { Warn = LogDamage };
+        _loop = site.CreateLoop("the archive's upkeep", StepAsync);
+        feed.Stored = () =>
+        {
+            (LogWriter.Position last, LogWriter.Position seen) = (feed.Last, _seen);
+            if (last.Header.Run != seen.Header.Run || last.Number - seen.Number >= Upkeep.PackSegments
+                || last.Bytes - seen.Bytes >= LogWriter.ObjectBytes)
+                _loop.Wake();
+        };
+    }
+
+    /// <summary>Whether the newest stored cut can be restored.</summary>
+    public bool HasBase => _feed.Last.Header.Run.Equals(_runWithBase);
+
+    public Task RunAsync(CancellationToken stopping) => _loop.RunAsync(_site.Host.Loops, stopping);
+
+    private async Task<TimeSpan> StepAsync(CancellationToken stopping)
+    {
+        LogWriter.Position last = _seen = _feed.Last;
+        if (last.Header.Run == Guid.Empty || _feed.IsFenced) return IdleRound;
+        ArchiveListing listing = await ArchiveListing.ReadAsync(_site.Objects.Storage, stopping);
+        StoredObject? basis = await _upkeep.FindBaseAsync(listing, last, stopping);
+        _runWithBase = basis?.Header.Run;
+
+        // A full archive gets its room first.
+        await _upkeep.DeleteAsync(listing, _site.Time.GetAgreedNow()?.ToUnixTimeMilliseconds(), stopping).ContinueWith(
+            deletion => _site.Report("the archive's deletions", deletion.Exception?.InnerException), TaskScheduler.Default);
+        if (basis is null || await _upkeep.IsOutdatedAsync(listing, basis, _site.CalendarMs, stopping))
+        {
+            // After a takeover, the first cut shows whether the run goes on.
+            if (await _feed.AwaitCutAsync(last.Header.Run, stopping) is not null) await WriteBaseAsync(last.Header.Run, stopping);
+        }
+
+        await _upkeep.PackAsync(listing, stopping);
+        return IdleRound;
+    }
+
+    private async Task WriteBaseAsync(Guid run, CancellationToken stopping)
+    {
+        long segment = _feed.Last.Number + 1;
+        if (_feed.Current is not { } start || start.Run != run) return;
+        BaseWriter writer = new(_site.Objects, segment, _site.Node.Shards, _site.Host.Description!.Limits, ArchiveContent.Rules);
+        Progress progress = new();
+        try
+        {
+            for (int failures = 0; progress.Shard < start.Revisions.Length && _feed.Current?.Run == run;)
+            {
+                int before = progress.Shard;
+                try
+                {
+                    await CopyAsync(writer, progress, run, stopping);
+                }
+                catch (Exception e) when (e is not OutOfMemoryException && !stopping.IsCancellationRequested
+                    && (failures = progress.Shard > before ? 0 : failures + 1) < MostFailures)
+                {
+                    // A node has restarted, or the archive is away. Another capture continues at the same key.
+                    _site.Report(_loop.Name, e);
+                    await Task.Delay(RetryPause, _site.Time, stopping);
+                }
+            }
+
+            await writer.FlushAsync(stopping);
+            if (await _feed.AwaitCutAsync(run, stopping) is not { } stored) return;
+            progress.MayExist = true;
+            BaseInfo info = await writer.CompleteAsync(start.Revisions, stored, stopping);
+            _runWithBase = run;
+            LogBase(_site.Node.Node, info.Keys, info.Bytes, TimeRange.Format(stored.LastCutMs));
+        }
+        finally
+        {
+            if (!progress.MayExist && !stopping.IsCancellationRequested) await writer.AbandonAsync(stopping);
+        }
+    }
+
+    private async Task CopyAsync(BaseWriter writer, Progress progress, Guid run, CancellationToken stopping)
+    {
+        if (writer.IsFull) await writer.FlushAsync(stopping);
+        await using StoreCapture capture = await _site.Store.CaptureAsync(stopping);
+        long capturedMs = _site.CalendarMs, workingSince = _site.Time.GetTimestamp();
+        for (; progress.Shard < capture.Shards.Count; (progress.Shard, progress.LastKey) = (progress.Shard + 1, default))
+        {
+            TimesToLive times = new();
+            await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in capture.ReadAsync(progress.Shard, stopping))
+                if (!times.TryTake(key.Span, value.Span)) break;
+
+            KeyRange rest = progress.LastKey.IsEmpty ? KeyRange.All : new KeyRange((byte[])[.. progress.LastKey.Span, 0], default);
+            await foreach (ScanItem item in capture.ScanShardAsync(progress.Shard, rest, stopping))
+            {
+                long endMs = capturedMs + times.Take(item.Key.Span) ?? 0;
+                writer.Add(new Change(progress.Shard, ChangeKind.Put, item.Version, item.Key, item.Value, endMs));
+                progress.LastKey = item.Key;
+                if (!writer.IsFull) continue;
+
+                // The application keeps at least half of the time.
+                TimeSpan rested = _site.Time.GetElapsedTime(workingSince);
+                await Task.WhenAll(
+                    writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, _site.Time, stopping));
+                if (_feed.Current?.Run != run) return;
+                workingSince = _site.Time.GetTimestamp();
+            }
+        }
+    }
+
+    [LoggerMessage(9402, LogLevel.Information, "Node {Node} has written a base of {Keys} keys with {Bytes} bytes to the archive, "
+        + "for restore points from {Time} on.")]
+    private partial void LogBase(string node, long keys, long bytes, string time);
+
+    [LoggerMessage(9404, LogLevel.Error, "{Problem} Restore points that need it are lost; `archive verify` shows the damage.")]
+    private partial void LogDamage(string problem);
+
+    private sealed class Progress
+    {
+        public int Shard { get; set; }
+
+        public ReadOnlyMemory<byte> LastKey { get; set; }
+
+        /// <summary>Whether the object that names the parts may be stored.</summary>
+        public bool MayExist { get; set; }
+    }
+}

@@ -1,0 +1,83 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Quorleans.Archive;
+using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Raft;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The archive's calls to the cluster's nodes. It calls its own node without a grain. Thread-safe.</summary>
+/// <param name="host">The own node.</param>
+/// <param name="grains">Reaches the other nodes.</param>
+/// <param name="time">The clock.</param>
+internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimeProvider time) : IGroupCuts
+{
+    private static readonly TimeSpan CutTimeout = TimeSpan.FromSeconds(1), ChangesTimeout = TimeSpan.FromSeconds(2);
+    private readonly ConcurrentDictionary<int, string> _leaders = new();
+    private readonly ConcurrentDictionary<string, bool> _serves = new();
+
+    /// <summary>Whether the silo stops, and so can make no grain calls.</summary>
+    public bool IsLeaving => host.Members.IsLeaving;
+
+    /// <summary>A node whose program is too old for the archive; null if none was met.</summary>
+    public string? OldNode => _serves.FirstOrDefault(static node => !node.Value).Key;
+
+    private NodeService Own => host.RequireService();
+
+    /// <summary>Asks a node for changes.</summary>
+    /// <returns>The encoded answer; null if there is none.</returns>
+    public Task<byte[]?> ReadChangesAsync(string node, byte[] request) =>
+        CallAsync(node, ChangesTimeout, () => Own.Watches.ReadAsync(request), async grain => (await grain.ReadChanges(request)).Value);
+
+    /// <inheritdoc/>
+    public async Task<GroupCut?> ReadAsync(GroupPlace group, long hold)
+    {
+        string name = GroupNames.Of(group.Gid);
+        if (hold == 0 && Own.Raft is { } raft && await raft.GetStateAsync(name) is { IsMember: true, Leader: { } known })
+            _leaders[group.Gid] = IsLeaving ? Own.Node : known;
+        string node = _leaders.GetOrAdd(group.Gid, group.Nodes[0].Name);
+        GroupCut? cut = await CallAsync(
+            node, CutTimeout, () => Own.Captures.CutAsync(name, hold),
+            async grain => JsonSerializer.Deserialize<GroupCut>(await grain.Cut(name, hold), OwnJson.Web));
+        if (cut is null && hold == 0)
+            _leaders[group.Gid] = group.Nodes.Concat(group.Nodes).SkipWhile(one => one.Name != node).Skip(1)
+                .Append(group.Nodes[0]).First().Name;
+        return cut;
+    }
+
+    /// <inheritdoc/>
+    public async Task<long> HoldAsync(GroupPlace group, int holdMs)
+    {
+        string name = GroupNames.Of(group.Gid);
+        HoldReply? reply = await CallAsync<HoldReply>(
+            _leaders[group.Gid], CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs),
+            async grain => await grain.Hold(name, holdMs));
+        if (reply?.Leader is { } leader) _leaders[group.Gid] = leader;
+        return reply?.Ticket ?? 0;
+    }
+
+    private async Task<T?> CallAsync<T>(string node, TimeSpan timeout, Func<Task<T?>> own, Func<IArchiveGrain, Task<T?>> other)
+        where T : class
+    {
+        try
+        {
+            if (node == Own.Node) return await own().WaitAsync(timeout, time);
+            // Orleans logs a call to a silo that is down, or that lacks the grain, as an error.
+            if (IsLeaving || !host.IsUp(node))
+            {
+                _serves.TryRemove(node, out _);
+                return null;
+            }
+
+            if (!_serves.GetValueOrDefault(node))
+                _serves[node] = (await grains.GetGrain<INodeGrain>(node).GetDetails().WaitAsync(timeout, time)).ServesArchive;
+            return _serves.GetValueOrDefault(node) ? await other(grains.GetGrain<IArchiveGrain>(node)).WaitAsync(timeout, time) : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The caller asks another node, or takes the cut later.
+            return null;
+        }
+    }
+}
