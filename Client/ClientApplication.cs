@@ -34,7 +34,7 @@ internal sealed class ClientApplication
             new QueryCommand(context), new RebalanceShardsCommand(context),
             new BackupCommand(context), new RestoreCommand(context), new RecoverCommand(context), new ExportCommand(context), new ImportCommand(context),
             new NodesCommand(context), new NodeCommand(context), new UserCommand(context), new DoctorCommand(context), new DemoCommand(context), new WorkloadCommand(context), new CheckHistoryCommand(context),
-            new AutopilotCommand(context),
+            new AutopilotCommand(context), new ArchiveCommand(context),
             new BenchCommand(context), new SecretCommand(context), new MapReduceCommand(context),
             new GrainsCommand(context), new RemindersCommand(context),
             new StreamsCommand(context),

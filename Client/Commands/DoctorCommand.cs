@@ -133,6 +133,8 @@ internal sealed class DoctorCommand : ClientCommand
             good.Add(Say($"a sync of the log takes {slowest.Details!.SyncUs / 1000:F1} ms or less"));
         if (BackupAlarms.StatusOf(overview) is { File: not null } backup && backup.AgeMs <= backup.MaxAgeMs)
             good.Add($"the last backup is {BackupAlarms.Format(backup.AgeMs)} old: {backup.File} on node {backup.Node}");
+        if (ArchiveAlarms.StatusOf(overview.Nodes) is { HasBase: true, Problem: null, AgeMs: <= ArchiveAlarms.MostAgeMs } archive)
+            good.Add($"the newest restore point is {BackupAlarms.Format(archive.AgeMs)} old: {archive.Location}");
         return (good, isProduction ? [.. overview.Alarms, .. ProductionChecklist.Find(overview)] : overview.Alarms);
     }
 

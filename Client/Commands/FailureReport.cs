@@ -24,6 +24,11 @@ internal static class FailureReport
             output.WriteError(e.Message);
             return e.ExitCode;
         }
+        catch (Archive.ArchiveException e)
+        {
+            output.WriteError(e.Message);
+            return ExitCode.Error;
+        }
         catch (ClerkException e)
         {
             output.WriteError(outcomeHint is null ? e.Message : WithOutcome(e, outcomeHint));

@@ -13,7 +13,8 @@ namespace Quorleans.Client.States;
 /// <param name="store">The store.</param>
 internal sealed class GrainRestore(ClientContext context, GrainStore store)
 {
-    private const long MaxGrainBytes = 1L << 30;
+    /// <summary>The limit of one grain's keys and values in memory.</summary>
+    public const long MaxGrainBytes = 1L << 30;
 
     /// <summary>Reads a whole backup, and keeps the keys of the grains that the user may mean.</summary>
     /// <returns>Their states and reminders.</returns>
@@ -39,10 +40,31 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
             }
         }
 
-        kept.Sort(static (one, other) => one.Key.Span.SequenceCompareTo(other.Key.Span));
-        RangeReader read = (range, _, _) => kept.Where(item => range.Contains(item.Key.Span)).ToAsyncEnumerable();
-        return await GrainSnapshot.ReadAsync(read, scopes, type: null, cancellationToken).Select(static one => one.Item)
-            .ToListAsync(cancellationToken);
+        return await ReadAsync(kept, scopes, cancellationToken).ToListAsync(cancellationToken);
+    }
+
+    /// <summary>Reads the states and reminders in some keys of the store.</summary>
+    public static IAsyncEnumerable<GrainItem> ReadAsync(List<ScanItem> keys, ScopeFilter scopes, CancellationToken cancellationToken) =>
+        GrainSnapshot.ReadAsync(RangeReaders.Of(keys), scopes, type: null, cancellationToken).Select(static one => one.Item);
+
+    /// <summary>Compares an item with the store.</summary>
+    /// <returns>Null if the store has the same. Otherwise whether it has another one, and the write that fails if that changes.</returns>
+    public async Task<(bool Replaces, Func<Task> Write)?> PlanAsync(GrainItem item, CancellationToken cancellationToken)
+    {
+        if (item is StateItem state)
+        {
+            StateKey key = item.Scope.StateOf(item.Grain, item.Name);
+            (StateETag etag, byte[]? content, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
+            return !lacksParts && GrainStore.AreEqual(content, state.Content)
+                ? null
+                : (lacksParts || content is not null, () => store.WriteAsync(key, etag, state.Content, cancellationToken));
+        }
+
+        byte[] name = ItemWriter.KeyOf(item), row = ReminderRow.Encode(((ReminderItem)item).Entry);
+        GetResult stored = await store.Clerk.GetAsync(name, cancellationToken);
+        return stored.Found && stored.Value.Span.SequenceEqual(row)
+            ? null
+            : (stored.Found, () => store.Clerk.PutAsync(name, row, cancellationToken));
     }
 
     /// <summary>Writes the items of one grain, after it has checked all of them.</summary>
@@ -56,20 +78,10 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
         List<Func<Task>> writes = [];
         foreach (GrainItem item in items)
         {
-            if (item is StateItem state)
-            {
-                StateKey key = item.Scope.StateOf(item.Grain, item.Name);
-                (StateETag etag, byte[]? stored, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
-                if (lacksParts ? Replaces(item) : Differs(item, stored, state.Content))
-                    writes.Add(() => store.WriteAsync(key, etag, state.Content, cancellationToken));
-            }
-            else
-            {
-                byte[] key = ItemWriter.KeyOf(item), row = ReminderRow.Encode(((ReminderItem)item).Entry);
-                GetResult stored = await store.Clerk.GetAsync(key, cancellationToken);
-                if (Differs(item, stored.Found ? stored.Value.ToArray() : null, row))
-                    writes.Add(() => store.Clerk.PutAsync(key, row, cancellationToken));
-            }
+            if (await PlanAsync(item, cancellationToken) is not { } plan) continue;
+            if (plan.Replaces && !overwrites)
+                throw ClientException.Usage($"the store has another {item} than the backup; --overwrite replaces it. Nothing was restored");
+            writes.Add(plan.Write);
         }
 
         try
@@ -85,13 +97,6 @@ internal sealed class GrainRestore(ClientContext context, GrainStore store)
         }
 
         return writes.Count;
-
-        bool Differs(GrainItem item, byte[]? stored, byte[]? saved) =>
-            !GrainStore.AreEqual(stored, saved) && (stored is null || Replaces(item));
-
-        bool Replaces(GrainItem item) => overwrites
-            ? true
-            : throw ClientException.Usage($"the store has another {item} than the backup; --overwrite replaces it. Nothing was restored");
     }
 
     /// <summary>Splits <c>TYPE/KEY</c> at its first slash, as Orleans does.</summary>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorleans.Archive;
 using Quorleans.Client.States;
 using Quorleans.Hosting;
 using Quorleans.Providers.States;
@@ -72,6 +73,26 @@ internal sealed class GrainOptions
             [var only] => only,
             var several => throw Several($"the grain type {TextEscaper.Quote(type.AsSpan())} is stored", several),
         };
+
+    /// <summary>Finds the one service whose grains a command means, with all of its key prefixes.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="store">The running store, whose later grains count, too; null if there is none.</param>
+    /// <param name="point">A restore point.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public async Task<StateScope[]> FindArchivedScopesAsync(
+        ParseResult parsed, GrainStore? store, RestorePoint point, CancellationToken cancellationToken)
+    {
+        ScopeFilter filter = FilterOf(parsed);
+        HashSet<StateScope> scopes = filter is { ServiceId: { } service, KeyPrefix: { } prefix } ? [new(service, prefix)] : [];
+        scopes.UnionWith(point.Areas.Select(ArchiveContent.ScopeOf).OfType<StateScope>().Where(filter.Includes));
+        foreach (byte[] root in store is null ? [] : (byte[][])[[.. StateScope.StatesRoot], [.. StateScope.RemindersRoot]])
+            scopes.UnionWith(
+                await RangeReaders.Of(store!.Clerk).ScopesAsync(root, filter, cancellationToken).ToListAsync(cancellationToken));
+        string[] services = [.. scopes.Select(static scope => scope.ServiceId).Distinct().Take(MostTypesNamed)];
+        return services.Length <= 1 ? [.. scopes] : throw ClientException.Usage(
+            "there are grains of several services; add "
+            + string.Join(" or ", services.Select(static id => $"--service {GrainText.Quote(id)}")));
+    }
 
     /// <summary>Creates the error for a choice among scopes.</summary>
     public static ClientException Several(string subject, IEnumerable<StateScope> scopes) => ClientException.Usage(

@@ -11,6 +11,7 @@ internal sealed class GrainsCommand : Command
         Add(new GrainsTypesCommand(context));
         Add(new GrainsListCommand(context));
         Add(new GrainsGetCommand(context));
+        Add(new GrainsHistoryCommand(context));
         Add(new GrainsPutCommand(context));
         Add(new GrainsDeleteCommand(context));
         Add(new GrainsExportCommand(context));

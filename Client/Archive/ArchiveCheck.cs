@@ -1,0 +1,92 @@
+using Quorleans.Archive;
+using Quorleans.Hosting;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Client;
+
+/// <summary>Proves that an archive can be restored: it reads every block, and replays each base up to the next one.</summary>
+/// <param name="archive">The archive.</param>
+/// <param name="progress">Receives the keys and bytes that were replayed so far.</param>
+internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> progress)
+{
+    private readonly List<string> _problems = [];
+    private long _keys, _bytes;
+
+    /// <summary>A sentence for each problem.</summary>
+    public IEnumerable<string> Problems => _problems.Distinct();
+
+    /// <summary>The number of objects that were read.</summary>
+    public int Objects { get; private set; }
+
+    /// <summary>The number of bases that were compared with a replay.</summary>
+    public int Comparisons { get; private set; }
+
+    /// <summary>The newest restore point's time and keys; null if it cannot be read.</summary>
+    public (long TimeMs, long Keys)? Newest { get; private set; }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        ArchiveSummary summary = await archive.SummarizeAsync(cancellationToken);
+        _problems.AddRange(summary.Problems);
+        IEnumerable<string> parts = summary.Bases.Select(static stored => stored.Header.Base!)
+            .SelectMany(static info => Enumerable.Range(0, info.Parts.Length).Select(i => ObjectName.OfPart(info, i)));
+        // The newest segments come first, because they are deleted once they are packed.
+        foreach (string name in Enumerable.Reverse(archive.Listing.Log).Select(static name => name.Text).Concat(parts))
+            await TryAsync(() => ReadAsync(name, cancellationToken));
+
+        foreach ((StoredObject earlier, StoredObject later) in summary.Bases.Zip(summary.Bases.Skip(1)))
+            if (earlier.Header.Run == later.Header.Run) await TryAsync(() => CompareAsync(earlier, later, cancellationToken));
+        await TryAsync(async () =>
+        {
+            ArchiveReader again = await ArchiveReader.OpenAsync(archive.Objects, cancellationToken);
+            RestorePoint point = await again.FindAsync(null, cancellationToken);
+            Newest = (point.Cut.TimeMs, (await ReplayAsync(point, cancellationToken)).Keys);
+        });
+    }
+
+    private async Task ReadAsync(string name, CancellationToken cancellationToken)
+    {
+        StoredObject stored = await archive.Objects.OpenAsync(name, cancellationToken);
+        await foreach (byte[] block in archive.Objects.ReadBlocksAsync(
+            [stored], static all => Enumerable.Range(0, all.Length), cancellationToken))
+            progress(_keys, _bytes += block.Length);
+        Objects++;
+    }
+
+    private async Task CompareAsync(StoredObject earlier, StoredObject later, CancellationToken cancellationToken)
+    {
+        ArchiveReader again = await ArchiveReader.OpenAsync(archive.Objects, cancellationToken);
+        (_, string replayed) = await ReplayAsync(await again.FindAsync(later, earlier, cancellationToken), cancellationToken);
+        (_, string copied) = await ReplayAsync(await again.FindAsync(later, later, cancellationToken), cancellationToken);
+        Comparisons++;
+        if (replayed == copied) return;
+        _problems.Add(
+            $"The changes after {earlier.Name} do not give the keys of {later.Name}. That follows accept-loss; otherwise report it.");
+    }
+
+    private async Task<(long Keys, string Digest)> ReplayAsync(RestorePoint point, CancellationToken cancellationToken)
+    {
+        (ContentDigest digest, long keys) = (new(), 0);
+        await foreach (Change item in point.ReadAsync(KeyRange.All, cancellationToken))
+        {
+            // A base lacks a key that has expired, and the changes remove it a moment later.
+            if (item.EndMs == 0) digest.Add(item.Key.Span, item.Value.Span);
+            keys++;
+            progress(++_keys, _bytes += item.Key.Length + item.Value.Length);
+        }
+
+        return (keys, digest.ToString());
+    }
+
+    private async Task TryAsync(Func<Task> check)
+    {
+        try
+        {
+            await check();
+        }
+        catch (ArchiveException e) when (e.InnerException is null)
+        {
+            _problems.Add(e.Message);
+        }
+    }
+}

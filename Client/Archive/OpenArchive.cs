@@ -1,0 +1,54 @@
+using Quorleans.Archive;
+using Quorleans.Clerk;
+using Quorleans.Hosting;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Client;
+
+/// <summary>An archive that a command reads.</summary>
+/// <param name="location">A folder's full path, or a URL.</param>
+/// <param name="keys">Its keys.</param>
+/// <param name="time">The clock.</param>
+internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvider time) : IDisposable
+{
+    private static readonly TimeSpan PointTimeout = TimeSpan.FromSeconds(10), Pause = TimeSpan.FromMilliseconds(200);
+    private readonly ArchiveObjects _objects = new(ArchiveLocation.Open(location, time), keys);
+
+    /// <summary>The location, without credentials.</summary>
+    public string Name => ArchiveLocation.Describe(location);
+
+    /// <summary>Lists the archive.</summary>
+    /// <exception cref="ClientException">It has no objects.</exception>
+    public async Task<ArchiveReader> ReadAsync(CancellationToken cancellationToken)
+    {
+        ArchiveReader reader = await ArchiveReader.OpenAsync(_objects, cancellationToken);
+        return reader.Listing.Newest > 0 || reader.Listing.Bases.Count > 0
+            ? reader
+            : throw new ClientException($"there is no archive in {Name}; --archive names its place as this machine sees it");
+    }
+
+    /// <summary>Lets a running cluster store a restore point that has all writes up to now.</summary>
+    /// <returns>The point's time; null if none arrives soon.</returns>
+    public async Task<long?> AwaitPointAsync(IClerk store, CancellationToken cancellationToken)
+    {
+        byte[] key = ArchiveContent.Mark.ToArray(), mark = Guid.NewGuid().ToByteArray();
+        await store.PutAsync(key, mark, cancellationToken);
+        for (long start = time.GetTimestamp(), seen = 0; time.GetElapsedTime(start) < PointTimeout;)
+        {
+            await Task.Delay(Pause, time, cancellationToken);
+            ArchiveReader reader = await ReadAsync(cancellationToken);
+            if (reader.Listing.Newest == seen || reader.Listing.Bases.Count == 0) continue;
+            seen = reader.Listing.Newest;
+            RestorePoint point = await reader.FindAsync(null, cancellationToken);
+            // The value shows that the archive is this cluster's. A copy reads the archive of its original.
+            if (await point.ReadAsync(KeyRange.OfKey(key), cancellationToken)
+                .AnyAsync(item => item.Value.Span.SequenceEqual(mark), cancellationToken))
+                return point.Cut.TimeMs;
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _objects.Storage.Dispose();
+}

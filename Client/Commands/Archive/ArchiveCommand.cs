@@ -1,0 +1,156 @@
+using System.CommandLine;
+using Quorleans.Archive;
+using Quorleans.Clerk;
+using Quorleans.Client.States;
+using Quorleans.GrainInterfaces;
+using Quorleans.Hosting;
+
+namespace Quorleans.Client.Commands;
+
+/// <summary><c>archive</c>: the commands for the continuous backup.</summary>
+internal sealed class ArchiveCommand : Command
+{
+    public ArchiveCommand(ClientContext context)
+        : base("archive", "Show, check and restore the continuous backup.")
+    {
+        Add(new ArchiveStatusCommand(context));
+        Add(new ArchiveVerifyCommand(context));
+        Add(new ArchiveRestoreCommand(context));
+        Add(new ArchiveAdoptCommand(context));
+    }
+}
+
+/// <summary><c>archive status</c>.</summary>
+internal sealed class ArchiveStatusCommand : ClientCommand
+{
+    private readonly ArchiveSource _source;
+
+    public ArchiveStatusCommand(ClientContext context)
+        : base(context, "status", "Show the times that the archive can restore.",
+            "It reads the archive itself, so with --archive it needs no cluster. The exit status is 1 if there is no restore point, or an "
+            + "object is missing. `doctor` shows why a cluster does not write its archive.",
+            "archive status", "archive status --archive s3://shop-archive/production") => _source = new ArchiveSource(this);
+
+    /// <inheritdoc/>
+    protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
+        ArchiveSummary summary = await (await archive.ReadAsync(cancellationToken)).SummarizeAsync(cancellationToken);
+        if (Json(parsed)) WriteJson(archive.Name, summary);
+        else Write(archive.Name, summary);
+        foreach (string problem in summary.Problems) Output.WriteError(problem);
+        return summary is { Times.Length: > 0, Problems.Count: 0 } ? ExitCode.Ok : ExitCode.Error;
+    }
+
+    private void Write(string name, ArchiveSummary summary)
+    {
+        Line("archive", name);
+        for (int i = 0; i < summary.Times.Length; i++)
+        {
+            if (i > 0) Line("gap", BackupAlarms.Format(Math.Abs(summary.Times[i].FromMs - summary.Times[i - 1].ToMs)));
+            Line("restores", summary.Times[i].ToString());
+        }
+
+        long nowMs = Context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        Line("newest", summary.Times is [.., var last]
+            ? $"{BackupAlarms.Format(Math.Max(0, nowMs - last.ToMs))} ago"
+            : "none, until a base is complete");
+        Line("size", $"{JobReports.Size(summary.Bytes)} with {GrainText.Count(summary.Bases.Count, "base")}");
+
+        void Line(string label, string text) => Output.Out.WriteLine($"{label,-9} {text}");
+    }
+
+    private void WriteJson(string name, ArchiveSummary summary) => Output.WriteJson(line =>
+    {
+        line.WriteString("archive", name);
+        line.WriteStartArray("restores");
+        foreach (TimeRange range in summary.Times)
+        {
+            line.WriteStartObject();
+            line.WriteString("from", TimeRange.FormatExactly(range.FromMs));
+            line.WriteString("to", TimeRange.FormatExactly(range.ToMs));
+            line.WriteEndObject();
+        }
+
+        line.WriteEndArray();
+        line.WriteNumber("bases", summary.Bases.Count);
+        line.WriteNumber("bytes", summary.Bytes);
+    });
+}
+
+/// <summary><c>archive verify</c>.</summary>
+internal sealed class ArchiveVerifyCommand : ClientCommand
+{
+    private readonly ArchiveSource _source;
+
+    public ArchiveVerifyCommand(ClientContext context)
+        : base(context, "verify", "Read the whole archive, and prove that it can be restored.",
+            "It checks every block, replays the changes from each base to the next and compares the keys, and reads the newest restore "
+            + "point. It names each missing or damaged object; the exit status is then 1.",
+            "archive verify", "archive verify --archive /mnt/archive") => _source = new ArchiveSource(this);
+
+    /// <inheritdoc/>
+    protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
+        ArchiveCheck check;
+        using (ProgressLine progress = new(Output, Context.Time, "checked"))
+        {
+            check = new(await archive.ReadAsync(cancellationToken), (keys, bytes) => progress.Report(keys, bytes));
+            await check.RunAsync(cancellationToken);
+        }
+
+        foreach (string problem in check.Problems) Output.WriteError(problem);
+        if (check.Problems.Any() || check.Newest is not { } newest) return ExitCode.Error;
+        if (Json(parsed))
+        {
+            Output.WriteJson(line =>
+            {
+                line.WriteNumber("objects", check.Objects);
+                line.WriteNumber("comparedBases", check.Comparisons);
+                line.WriteString("newest", TimeRange.FormatExactly(newest.TimeMs));
+                line.WriteNumber("keys", newest.Keys);
+            });
+        }
+        else
+        {
+            Output.Out.WriteLine($"ok, {GrainText.Count(check.Objects, "object")} read, {GrainText.Count(check.Comparisons, "base")} "
+                + $"equal to a replay\nThe newest point, {TimeRange.Format(newest.TimeMs)}, has {GrainText.Count(newest.Keys, "key")}.");
+        }
+
+        return ExitCode.Ok;
+    }
+}
+
+/// <summary><c>archive adopt</c>.</summary>
+internal sealed class ArchiveAdoptCommand(ClientContext context) : ClusterCommand(
+    context, "adopt", "Let this cluster continue an archive that another one has written.",
+    "Use it when this cluster replaces the other one, as after a restore or `recover`. The other cluster can no longer write the archive. "
+    + "Earlier restore points stay until their retention ends.",
+    "archive adopt")
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Pause = TimeSpan.FromMilliseconds(250);
+
+    /// <inheritdoc/>
+    protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
+    {
+        await cluster.RequireOperatorAsync(cancellationToken);
+        bool isAsked = false;
+        for (long start = Context.Time.GetTimestamp(); ; await Task.Delay(Pause, Context.Time, cancellationToken))
+        {
+            ArchiveStatus status = ArchiveAlarms.StatusOf((await cluster.SurveyAsync(cancellationToken)).Nodes)
+                ?? throw new ClientException("the cluster has no archive; set Orleans:Quorleans:Archive, or the server's --archive");
+            if (status.HasTakenOver)
+            {
+                if (Json(parsed)) Output.WriteJson(line => line.WriteString("archive", status.Location));
+                else Output.Out.WriteLine($"ok, this cluster writes {status.Location}{(isAsked ? "" : " already")}");
+                return ExitCode.Ok;
+            }
+
+            if (status.IsForeign && !isAsked) await WriterRegistry.AdoptAsync(cluster.Clerk.ForSystemKeys(), cancellationToken);
+            isAsked |= status.IsForeign;
+            if (Context.Time.GetElapsedTime(start) > Patience)
+                throw new ClientException($"the cluster does not write the archive yet. {status.Problem ?? "See: doctor"}");
+        }
+    }
+}

@@ -1,0 +1,71 @@
+using System.CommandLine;
+using System.Text;
+using Quorleans.Archive;
+using Quorleans.Hosting;
+
+namespace Quorleans.Client.Commands;
+
+/// <summary>The options that name an archive and its key.</summary>
+internal sealed class ArchiveSource
+{
+    private const string KeyVariable = "QUORLEANS_ARCHIVE_KEY";
+    private const int MostKeyBytes = 64 << 10;
+
+    private readonly Option<string?> _location = new("--archive")
+    {
+        Description = "The archive: a folder, s3://BUCKET/PREFIX or an Azure container. Default: that of the running cluster.",
+        HelpName = "PLACE",
+    };
+
+    private readonly Option<string?> _keyFile = new("--archive-key-file")
+    {
+        Description = $"A file with the archive's keys. Default: the variable {KeyVariable}.", HelpName = "FILE",
+    };
+
+    /// <summary>Adds the options to a command.</summary>
+    public ArchiveSource(Command command)
+    {
+        command.Add(_location);
+        command.Add(_keyFile);
+        OptionRules.RefuseEmpty(_location);
+    }
+
+    /// <summary>The options as they were given, for a command that the user may type next. Each begins with a space.</summary>
+    public string Repeat(ParseResult parsed) => string.Concat(
+        from option in (Option<string?>[])[_location, _keyFile]
+        where parsed.GetValue(option) is not null
+        select $" {States.GrainText.Option(option.Name, ArchiveLocation.Describe(parsed.GetValue(option)!))}");
+
+    /// <summary>Opens the archive.</summary>
+    /// <param name="context">The console.</param>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="cluster">The connected cluster; null to connect only if the command line names no archive.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public async Task<OpenArchive> OpenAsync(
+        ClientContext context, ParseResult parsed, ICluster? cluster, CancellationToken cancellationToken)
+    {
+        string? key = parsed.GetValue(_keyFile) is { } path
+            ? Encoding.UTF8.GetString(TextBytes.ToUtf8(await CommandFiles.ReadAsync(context, path, MostKeyBytes, cancellationToken)).Span)
+            : Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } variable ? variable : null;
+        string location = parsed.GetValue(_location) ?? await AskAsync(context, parsed, cluster, cancellationToken);
+        if ((ArchiveLocation.FindProblem(location) ?? ArchiveKeys.FindProblem(key)) is { } problem) throw ClientException.Usage(problem);
+        return new OpenArchive(
+            new ArchiveOptions(location).Resolve(Environment.CurrentDirectory).Location, new ArchiveKeys(key), context.Time);
+    }
+
+    private static async Task<string> AskAsync(
+        ClientContext context, ParseResult parsed, ICluster? cluster, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using ICluster? own =
+                cluster is null ? await context.Connector.ConnectAsync(context.Options.ConnectOptions(parsed), cancellationToken) : null;
+            ClusterReports reports = await (cluster ?? own)!.SurveyAsync(cancellationToken);
+            return ArchiveAlarms.StatusOf(reports.Nodes)?.Location ?? throw new ClientException("the cluster has no archive");
+        }
+        catch (ClientException e)
+        {
+            throw new ClientException($"{e.Message.TrimEnd('.')}. --archive PLACE names an archive without asking a cluster", e);
+        }
+    }
+}
