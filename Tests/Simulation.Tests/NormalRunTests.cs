@@ -118,6 +118,24 @@ public sealed class NormalRunTests
     }
 
     [Fact]
+    public void Archive_KeepsEveryCut_AndEachRestoresOneMoment_OverTakeoversMovesAndTransactions()
+    {
+        IEnumerable<SimulationOptions> runs = Enumerable.Range(1, Depth.Of(100))
+            .Select(static seed => new SimulationOptions { Seed = (ulong)seed, Profile = ShardedSimulator.ArchiveProfile });
+        Campaign campaign = new(runs, Math.Min(4, Environment.ProcessorCount), limit: null);
+        campaign.Run(TestContext.Current.CancellationToken);
+        if (campaign.Failed is { } failed) Assert.Fail($"{failed.Violation}\nTo see it again: {failed.Options.CommandLine()} --trace");
+        RequireMarks(campaign.Totals, [
+            "archive: a cut is restored", "archive: a cut with pending operations is restored", "archive: a writer is fenced",
+            "archive: a gap", "hand-off: Release, done",
+        ]);
+    }
+
+    [Fact]
+    public void SameArchiveSeed_GivesTheSameTrace() =>
+        Assert.Equal(Trace(3, ShardedSimulator.ArchiveProfile), Trace(3, ShardedSimulator.ArchiveProfile));
+
+    [Fact]
     public void SameCaptureSeed_GivesTheSameTrace() =>
         Assert.Equal(Trace(3, ShardedSimulator.CaptureProfile), Trace(3, ShardedSimulator.CaptureProfile));
 

@@ -17,6 +17,8 @@ internal sealed class NodeCapturing(World world, SimulatedNode node, SimulationR
 
     internal int Life { get; } = node.Life;
 
+    internal SimulatedNode Node => node;
+
     private long NowMs => world.NowUs / 1000;
 
     /// <summary>The writes that wait for the end of a group's hold; null if the group is not held.</summary>
@@ -24,11 +26,11 @@ internal sealed class NodeCapturing(World world, SimulatedNode node, SimulationR
 
     internal async Task<bool> LeadsAsync(string group) => await StateAsync(group).ConfigureAwait(false) is { IsLeader: true };
 
-    internal async Task<long> HoldAsync(string group)
+    internal async Task<long> HoldAsync(string group, int holdMs = Table.LongestHoldMs)
     {
         if (await StateAsync(group).ConfigureAwait(false) is not { IsLeader: true } state || node.Life != Life) return 0;
         long ticket = _table.Hold(group, state.Term.Value, []);
-        if (ticket != 0) node.After(node.Elapsing(Table.LongestHoldMs * 1000L), () => Release(group, ticket));
+        if (ticket != 0) node.After(node.Elapsing(holdMs * 1000L), () => Release(group, ticket));
         return ticket;
     }
 
@@ -68,11 +70,32 @@ internal sealed class NodeCapturing(World world, SimulatedNode node, SimulationR
     }
 
     /// <summary>Reads a key, encoded as by <see cref="ItemCapture"/>. Returns null if the capture is gone.</summary>
-    internal byte[]? Read(long ticket, int shard, byte[] key) => _table.TryUse(ticket, NowMs, out _, out ItemCapture? items)
-        ? items.Read([shard], KeyRange.OfKey(key), isReverse: false, hasValues: true, mostBytes: 1 << 20, out _)
+    internal byte[]? Read(long ticket, int shard, KeyRange range) => _table.TryUse(ticket, NowMs, out _, out ItemCapture? items)
+        ? items.Read([shard], range, isReverse: false, hasValues: true, mostBytes: 1 << 26, out _)
         : null;
 
     internal void Drop(long ticket) => _table.Drop(ticket);
+
+    /// <summary>Reads a group's position for the archive, and ends the hold.</summary>
+    internal async Task<GroupCut?> CutAsync(string group, long hold)
+    {
+        if (node.Raft is not { } raft) return null;
+        try
+        {
+            Outcome read = await raft.QueryAsync(group, incarnation: 0, NoReads, onFollower: hold == 0, isUrgent: true)
+                .ConfigureAwait(false);
+            if (read.Status != OutcomeStatus.Ok) return null;
+            GroupCut cut = await raft.LookAsync(group, static (machine, _, _) => StoreOf(machine).ReadCut()).ConfigureAwait(false);
+            if (hold == 0) return cut;
+            return await StateAsync(group).ConfigureAwait(false) is { } state && _table.HasLasted(group, hold, state.Term.Value)
+                ? cut
+                : null;
+        }
+        finally
+        {
+            Release(group, hold);
+        }
+    }
 
     private static KeyValueStateMachine StoreOf(Raft.IStateMachine machine) => (KeyValueStateMachine)((IWrappedMachine)machine).Inner;
 

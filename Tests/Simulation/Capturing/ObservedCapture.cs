@@ -7,4 +7,7 @@ internal sealed record ObservedCapture(long CallUs, long ReturnUs)
 {
     /// <summary>The distinct results of its reads. A key without a value has null and version 0.</summary>
     internal List<(string Key, string? Value, long Version)> Reads { get; } = [];
+
+    /// <summary>Whether the versions are those of the writes.</summary>
+    internal bool HasVersions { get; init; } = true;
 }

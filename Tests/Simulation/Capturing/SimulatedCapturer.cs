@@ -16,10 +16,10 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
     private const int SlowReads = 40;
     private readonly Queue<ShardMap> _maps = new();
 
-    internal void Start()
+    internal void Start(Func<Task>? work = null)
     {
         Begin();
-        all.Run(RepeatAsync);
+        all.Run(work ?? RepeatAsync);
     }
 
     private async Task RepeatAsync()
@@ -35,7 +35,7 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
     }
 
     // A client may be paused after it has read the map, so some maps are old.
-    private ShardMap? ChooseMap()
+    internal ShardMap? ChooseMap()
     {
         if (all.Cluster.Map is not { } map) return null;
         _maps.Enqueue(map);
@@ -43,7 +43,7 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
         return random.OneIn(8) ? _maps.Peek() : map;
     }
 
-    private async Task<(ObservedCapture? Capture, CapturedPart[] Parts)> OpenAsync(ShardMap map)
+    internal async Task<(ObservedCapture? Capture, CapturedPart[] Parts)> OpenAsync(ShardMap map)
     {
         List<GroupPlace> groups = CaptureParts.GroupsOf(map);
         string[] names = [.. groups.Select(static group => GroupNames.Of(group.Gid))];
@@ -79,7 +79,7 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
         return !done.Contains(false);
     }
 
-    private async Task<string?> FindLeaderAsync(GroupPlace group)
+    internal async Task<string?> FindLeaderAsync(GroupPlace group)
     {
         TaskCompletionSource<string?> leader = new();
         int open = group.Nodes.Length;
@@ -119,7 +119,7 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
         byte[]? page = await CallAsync(part.Node.Name, AnswerTimeoutUs, node =>
         {
             if (node.Life != part.Life) all.Marks.Reached("capture: read after a restart of its node");
-            return Task.FromResult(node.Read(part.Ticket, shard.Value, bytes));
+            return Task.FromResult(node.Read(part.Ticket, shard.Value, KeyRange.OfKey(bytes)));
         }).ConfigureAwait(false);
         if (page is null) return;
         (string, string?, long) read = Decode(key, page);
@@ -136,14 +136,14 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
         return (key, Encoding.ASCII.GetString(reader.Bytes()), version);
     }
 
-    private void Drop(CapturedPart[] parts)
+    internal void Drop(CapturedPart[] parts)
     {
         foreach (CapturedPart part in parts)
             all.Cluster.Network.Request(RequestTo(part.Node.Name), this, (node, _) => all.NodeOf(node).Drop(part.Ticket), static _ => { });
     }
 
     /// <summary>Calls a node. Returns the default value if the node refuses or does not answer.</summary>
-    private Task<T?> CallAsync<T>(string node, long timeoutUs, Func<NodeCapturing, Task<T>> call)
+    internal Task<T?> CallAsync<T>(string node, long timeoutUs, Func<NodeCapturing, Task<T>> call)
     {
         TaskCompletionSource<T?> answer = new();
         Packet request = RequestTo(node);
@@ -173,7 +173,7 @@ internal sealed class SimulatedCapturer(SimulatedCaptures all, string name, Simu
 
     private Packet RequestTo(string node) => new(PacketKind.ClientRequest, Name, node, "", default, default, World.NowUs);
 
-    private Task PauseAsync(long delayUs)
+    internal Task PauseAsync(long delayUs)
     {
         TaskCompletionSource passed = new();
         After(delayUs, passed.SetResult);

@@ -21,11 +21,15 @@ internal sealed class SimulatedCaptures(ulong seed, ShardedCluster cluster, Work
     internal bool HasOpened => workload.Captures.Count > _openedBefore;
 
     /// <summary>Starts the clients, under the names that watchers have in another profile.</summary>
-    internal void Start(int firstClient)
+    internal void Start(int firstClient, SimulatedArchive? archive = null)
     {
         foreach (SimulatedNode node in cluster.Base.Nodes) node.WaitersOf = group => NodeOf(node).WaitersOf(group);
         for (int i = 0; i < SimulatedWatches.Clients; i++) _clients.Add(new SimulatedCapturer(this, $"c{firstClient + i}", _random.Fork()));
-        foreach (SimulatedCapturer client in _clients) client.Start();
+        foreach (SimulatedCapturer client in _clients)
+        {
+            archive?.Writers.Add(new SimulatedArchiver(archive, client, _random.Fork()));
+            client.Start(archive is null ? null : archive.Writers[^1].RepeatAsync);
+        }
     }
 
     internal void CountAnew() => _openedBefore = workload.Captures.Count;

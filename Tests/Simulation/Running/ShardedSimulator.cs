@@ -24,6 +24,9 @@ internal sealed class ShardedSimulator
     /// <summary>The profile with transactions, and clients that are evicted.</summary>
     internal const string EvictionProfile = "evictions";
 
+    /// <summary>The profile <see cref="TransactionProfile"/> with two writers of an archive, whose cuts are restored.</summary>
+    internal const string ArchiveProfile = "archive";
+
     private readonly SimulationOptions _options;
     private readonly Swarm _swarm;
     private readonly ShardedSwarm _sharded;
@@ -35,12 +38,13 @@ internal sealed class ShardedSimulator
     private readonly FaultInjector _faults;
     private readonly SimulatedWatches? _watches;
     private readonly SimulatedCaptures? _captures;
+    private readonly SimulatedArchive? _archive;
     private readonly Marks _marks = new();
 
     internal ShardedSimulator(SimulationOptions options)
     {
         _options = options;
-        if (options.Profile is CaptureProfile or EvictionProfile) options = options with { Profile = TransactionProfile };
+        if (options.Profile is CaptureProfile or EvictionProfile or ArchiveProfile) options = options with { Profile = TransactionProfile };
         if (options.Profile == DamageProfile) options = options with { Profile = Profile };
         _sharded = ShardedSwarm.Of(options);
         Swarm swarm = Swarm.Of(options);
@@ -66,7 +70,14 @@ internal sealed class ShardedSimulator
         };
         _checker = new ShardedChecker(_marks);
         _watches = options.Profile == WatchProfile ? new SimulatedWatches(options.Seed, _sharded.Shards, _marks, _checker.Fail) : null;
-        ShardedClusterOptions cluster = new() { Shards = _sharded.Shards, Handoff = _sharded.Handoff, Driver = _sharded.Driver, Watch = _checker, Changed = _watches is null ? null : _watches.Take };
+        SimulatedWatches? windows = _options.Profile == ArchiveProfile
+            ? new SimulatedWatches(options.Seed, _sharded.Shards, _marks, _checker.Fail, leastWindowBytes: 30_000)
+            : _watches;
+        ShardedClusterOptions cluster = new()
+        {
+            Shards = _sharded.Shards, Handoff = _sharded.Handoff, Driver = _sharded.Driver, Watch = _checker,
+            Changed = windows is null ? null : windows.Take,
+        };
         SimulatedNodeOptions? setup = null;
         _cluster = new ShardedCluster(
             _world, _swarm.Nodes, _swarm.Spares,
@@ -84,7 +95,7 @@ internal sealed class ShardedSimulator
         for (int i = 0; i < clerks.Length; i++)
             clerks[i] = new SimulatedClerk(_world, _cluster.Network, $"c{i + 1}", ClerkOptionsOf(_swarm.Clerk, names)) { ReadsFromFollowers = _swarm.FollowerReads };
         _checker.Watch(_cluster);
-        if (_watches is not null) _watches.Cluster = _cluster;
+        if (windows is not null) windows.Cluster = _cluster;
         _mover = new ShardMover(_cluster, _sharded, new SimulatedRequester(_world, _cluster.Network, $"c{clerks.Length + 1}", GroupNames.Controller, names), _marks);
         _workload = new Workload(_world, _swarm, clerks, _marks);
         if (options.Profile == TransactionProfile)
@@ -94,7 +105,9 @@ internal sealed class ShardedSimulator
             _workload.AddMixed(_checker.Serial);
         }
 
-        if (_options.Profile == CaptureProfile) _captures = new SimulatedCaptures(options.Seed, _cluster, _workload, _marks, _checker.Fail);
+        if (_options.Profile is CaptureProfile or ArchiveProfile)
+            _captures = new SimulatedCaptures(options.Seed, _cluster, _workload, _marks, _checker.Fail);
+        if (_options.Profile == ArchiveProfile) _archive = new SimulatedArchive(_captures!, windows!, _checker.Fail);
         _faults = new FaultInjector(_swarm, _cluster.Base, network, clerks, _workload, _checker.Find(_cluster.Base.Group)!, _marks) { Groups = () => _checker.Living };
         _checker.Facts.Froze = move =>
         {
@@ -107,7 +120,7 @@ internal sealed class ShardedSimulator
 
     /// <summary>Whether a profile is of the sharded world.</summary>
     internal static bool Runs(string profile) =>
-        profile is Profile or WatchProfile or TransactionProfile or CaptureProfile or DamageProfile or EvictionProfile;
+        profile is Profile or WatchProfile or TransactionProfile or CaptureProfile or DamageProfile or EvictionProfile or ArchiveProfile;
 
     private ClerkOptions ClerkOptionsOf(ClerkOptions clerk, IReadOnlyList<string> nodes) => new()
     {
@@ -123,10 +136,11 @@ internal sealed class ShardedSimulator
             _workload.Start();
             _mover.Start();
             _watches?.Start(_swarm.Clients + 2);
-            _captures?.Start(_swarm.Clients + 2);
+            _captures?.Start(_swarm.Clients + 2, _archive);
             _faults.Start();
             _world.RunUntil(_swarm.SafetyUs);
             CheckThatItLives();
+            _archive?.Check();
             if (_captures is not null) _workload.CheckCapturedVersions(_checker.Fail);
             Simulator.CheckHistory(_workload, _options.HistoryBudget, _checker.Fail);
         }
@@ -156,9 +170,11 @@ internal sealed class ShardedSimulator
         _watches?.Calm();
         _workload.CountAnew();
         _captures?.CountAnew();
+        _archive?.Calm();
         long limitUs = _world.NowUs + 30_000_000 + (60 * _swarm.ElectionUs);
         while (_workload.LeastSucceeded() < 2) Wait(limitUs, "every caller succeeds again");
         while (_captures is { HasOpened: false }) Wait(limitUs, "the store can be captured again");
+        while (_archive is { HasHealed: false }) Wait(limitUs, "the archive gets a base again");
         _captures?.Stop();
         _workload.Stop();
         while (!_workload.IsIdle || !_mover.IsIdle) Wait(limitUs, "every operation ends");

@@ -37,7 +37,7 @@ public sealed record SimulationOptions
     [
         "full", "network", "process", "disk", "leader", "client", "membership", "calm",
         ShardedSimulator.Profile, ShardedSimulator.WatchProfile, ShardedSimulator.TransactionProfile, ShardedSimulator.CaptureProfile,
-        ShardedSimulator.DamageProfile, ShardedSimulator.EvictionProfile,
+        ShardedSimulator.DamageProfile, ShardedSimulator.EvictionProfile, ShardedSimulator.ArchiveProfile,
         AutopilotSimulator.Profile,
     ];
 

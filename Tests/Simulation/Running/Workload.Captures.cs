@@ -40,7 +40,8 @@ internal sealed partial class Workload
             if (end >= 0 && call.Operation.Error is null) told.UnionWith(VersionsOf(call.Operation));
         ILookup<(string, string), long> versions = told.ToLookup(static fact => (fact.Key, fact.Token), static fact => fact.Version);
         ILookup<(string, long), string> tokens = told.ToLookup(static fact => (fact.Key, fact.Version), static fact => fact.Token);
-        foreach ((string key, string? value, long version) in Captures.SelectMany(static capture => capture.Reads))
+        foreach ((string key, string? value, long version) in
+            Captures.Where(static capture => capture.HasVersions).SelectMany(static capture => capture.Reads))
         {
             if (value is null || LastTokenOf(value) is not { } token) continue;
             if (versions.Contains((key, token))) _marks.Reached("capture: a version that a caller knows");

@@ -72,6 +72,16 @@ internal sealed class NodeWatching
         _node.After(LookUs, () => _ = LookAgainAsync());
     }
 
+    /// <summary>Answers the archive at once.</summary>
+    internal async Task<byte[]?> ReadAsync(byte[] payload)
+    {
+        if (_node.Raft is not { } raft) return null;
+        ChangesRequest.Read(payload, _cluster.Options.Shards.ShardCount, out ChangesRequest? request);
+        request!.WantsLifetimes = true;
+        await LookAsync(raft).ConfigureAwait(false);
+        return _desk.Answer(request, [], isFinal: true);
+    }
+
     private void EndDue()
     {
         _isDue = false;

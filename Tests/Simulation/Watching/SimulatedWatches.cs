@@ -24,10 +24,10 @@ internal sealed class SimulatedWatches
     private readonly List<SimulatedWatcher> _watchers = [];
     private readonly Dictionary<SimulatedNode, NodeWatching> _nodes = [];
 
-    internal SimulatedWatches(ulong seed, ShardFunction shards, Marks marks, Action<string, string> fail)
+    internal SimulatedWatches(ulong seed, ShardFunction shards, Marks marks, Action<string, string> fail, long leastWindowBytes = 0)
     {
         _random = new SimulationRandom((seed * 0x9E3779B97F4A7C15) + 6);
-        _windowBytes = _random.Of([3_000L, 30_000, 1 << 20, 1 << 20]);
+        _windowBytes = Math.Max(leastWindowBytes, _random.Of([3_000L, 30_000, 1 << 20, 1 << 20]));
         _facts = new WatchFacts(shards, marks, fail);
     }
 
@@ -93,7 +93,7 @@ internal sealed class SimulatedWatches
         return _random.OneIn(2) ? request : request with { Start = WatchStart.State, RestartsWhenBehind = true };
     }
 
-    private NodeWatching NodeOf(SimulatedNode node)
+    internal NodeWatching NodeOf(SimulatedNode node)
     {
         if (!_nodes.TryGetValue(node, out NodeWatching? watching) || watching.Life != node.Life) _nodes[node] = watching = new NodeWatching(Cluster, node, _windowBytes);
         return watching;
