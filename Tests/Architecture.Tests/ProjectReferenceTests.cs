@@ -31,12 +31,15 @@ public sealed class ProjectReferenceTests
             "KeyValue.Engine", "KeyValue.Runs", "KeyValue.Store", "KeyValue.Controller", "KeyValue.Handoff", "KeyValue.Members",
             "Raft.Core", "Raft.Storage", "Raft.Node",
         ],
+        ["Archive"] = ["Clerk.Core", "KeyValue.Contracts"],
         ["Providers"] = ["Clerk", "Clerk.Core", "KeyValue.Contracts", "GrainInterfaces"],
         ["Hosting"] =
         [
             "Providers", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "KeyValue.Store", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks",
-            "KeyValue.Autopilot",
+            "KeyValue.Autopilot", "KeyValue.Engine", "KeyValue.Runs", "Archive",
         ],
+        ["Archive.Azure"] = ["Archive"],
+        ["Archive.S3"] = ["Archive"],
         ["Silo"] = ["Hosting", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "Raft.Core", "Raft.Storage", "Raft.Node"],
         ["Linearizability"] = [],
         ["MapReduce"] = [],
@@ -53,7 +56,7 @@ public sealed class ProjectReferenceTests
         ["Client"] =
         [
             "Hosting", "Providers", "Linearizability", "Clerk", "Clerk.Core", "GrainInterfaces", "KeyValue.Contracts", "KeyValue.Members",
-            "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks",
+            "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "Archive",
         ],
     };
 
@@ -62,7 +65,7 @@ public sealed class ProjectReferenceTests
         "Shared", "Raft.Core", "Raft.Storage", "Raft.Node", "KeyValue.Engine", "KeyValue.Contracts", "KeyValue.Controller",
         "KeyValue.Handoff", "KeyValue.Members", "KeyValue.Store", "Clerk.Core", "Linearizability",
         "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "MapReduce.Worker",
-        "KeyValue.Autopilot", "KeyValue.Runs",
+        "KeyValue.Autopilot", "KeyValue.Runs", "Archive",
     ];
 
     public static TheoryData<string> Projects => new(Allowed.Keys);

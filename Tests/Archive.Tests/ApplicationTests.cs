@@ -1,0 +1,159 @@
+using Microsoft.Extensions.DependencyInjection;
+using Quorleans.Clerk;
+using Quorleans.Providers;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Archive.Tests;
+
+/// <summary>The archive of an application, and the commands for it.</summary>
+public sealed class ApplicationTests : IDisposable
+{
+    private readonly TestDirectory _folder = TestDirectory.OnDisk();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task GrainsAndKeys_ComeBackIntoTheRunningCluster_AndTheRestoreCanBeUndone()
+    {
+        await using ArchivedApplication shop = new(3, _folder.Path, "shop");
+        await shop.StartAsync();
+        await shop.AwaitPointAsync();
+        string large = new('l', 3 << 20);
+        foreach ((string key, string text) in ((string, string)[])[("ann", "apples"), ("bob", large), ("eve", "eggs")])
+            await shop.Note(key).WriteAsync(text);
+        await shop.Note("ann").RemindAsync("early");
+        await shop.Clerk.PutAsync("stock/tea", "5", Cancel);
+        string good = await shop.AwaitPointAsync();
+
+        // The writer changes in between.
+        string next = shop.Silos.Log.Any(static line => line.Contains("Node n2 writes", StringComparison.Ordinal)) ? "n3" : "n2";
+        (await shop.RunAsync($"transfer-leader members {next}"))
+            .Expect(0, "");
+        foreach (string key in (string[])["ann", "bob", "new"]) await shop.Note(key).WriteAsync("bad");
+        await shop.Note("ann").RemindAsync("late");
+        await shop.Clerk.DeleteAsync("stock/tea", Cancel);
+        await shop.Clerk.PutAsync("stock/junk", "1", Cancel);
+        await shop.AwaitPointAsync();
+
+        string[][] history = [.. (await shop.RunAsync("grains history note/ann")).Expect(0, "note").Output.TrimEnd().Split('\n')
+            .Select(static line => line.Split('\t'))];
+        Assert.Equal(2, history.Length);
+        (await shop.RunAsync($"grains history note ann --diff {history[1][0]}")).Expect(0, "- Text: \"apples\"\n+ Text: \"bad\"\n");
+        (await shop.RunAsync("grains history note/bob --json")).Expect(0, "\"bytes\":31458");
+        (await shop.RunAsync("grains history note/nobody")).Expect(3, "has no state of note/nobody");
+        (await shop.RunAsync("archive restore --at 2020-01-01 --type note --yes")).Expect(1, "does not cover");
+        (await shop.RunAsync($"archive restore --at {good} --type notes")).Expect(3, "anything that matches");
+        (await shop.RunAsync($"archive restore --at {good} --prefix $grains/")).Expect(2, "are reserved");
+        (await shop.RunAsync($"archive restore --at {good} --type note"))
+            .Expect(1, "2 to replace, 0 to create, 2 to remove. Nothing was written");
+        Assert.Equal("bad", await shop.Note("ann").ReadAsync());
+
+        (await shop.RunAsync($"archive restore --at {history[0][1]} --grain note/ann --yes")).Expect(0, "ok, 1 replaced");
+        Assert.Equal(("apples", "bad"), (await shop.Note("ann").ReadAsync(), await shop.Note("bob").ReadAsync()));
+        string undo = (await shop.RunAsync($"archive restore --at {good} --type note --yes")).Expect(0, "ok, 1 replaced").Error
+            .Split("To undo it: ")[1].Split('\n')[0].TrimEnd();
+        Assert.Equal((large, null), (await shop.Note("bob").ReadAsync(), await shop.Note("new").ReadAsync()));
+        Assert.Equal(["early"], await shop.Note("ann").ListRemindersAsync());
+        await Eventually.Holds(
+            "the index follows", async () => await FindAsync(shop, "b") is [] && await FindAsync(shop, "a") is ["ann"], IsNotReady);
+        (await shop.RunAsync(undo)).Expect(0, "ok, 1 replaced, 1 created");
+        Assert.Equal(("bad", "bad"), (await shop.Note("bob").ReadAsync(), await shop.Note("new").ReadAsync()));
+
+        (await shop.RunAsync($"archive restore --at {good} --prefix stock/ --yes")).Expect(0, "ok, 0 replaced, 1 created, 1 removed");
+        (await shop.RunAsync($"archive restore --at {good} --prefix stock/")).Expect(0, "ok, nothing differs");
+        (await shop.RunAsync("get stock/tea")).Expect(0, "5");
+        Assert.DoesNotContain("gap", (await shop.RunAsync("archive status")).Expect(0, "restores").Output);
+        (await shop.RunAsync("archive verify")).Expect(0, "ok, ");
+        Assert.Contains("the newest restore point is", (await shop.RunAsync("doctor")).Output);
+        Assert.Contains("the archive is on the file system of the data", (await shop.RunAsync("doctor --production")).Output);
+    }
+
+    [Fact]
+    public async Task WholeStore_IsRestoredWithItsLastWrites_AsACopyThatWritesTheArchiveOnlyAfterAdopt()
+    {
+        await using ArchivedApplication shop = new(3, _folder.Path, "shop"), copy = new(3, _folder.Path, "copy");
+        await shop.StartAsync();
+        (await shop.RunAsync("join 2 n1,n2,n3")).Expect(0, "");
+        await shop.Clerk.PutAsync("in the base"u8.ToArray(), "1"u8.ToArray(), TimeSpan.FromHours(1), Cancel);
+        await shop.AwaitPointAsync();
+        await shop.Clerk.PutAsync("counter"u8.ToArray(), "1"u8.ToArray(), TimeSpan.FromHours(2), Cancel);
+        await shop.Clerk.IncrementAsync("counter", 1, Cancel);
+        await shop.Clerk.PutAsync("forever"u8.ToArray(), "1"u8.ToArray(), TimeSpan.FromHours(3), Cancel);
+        long version = await shop.Clerk.PutAsync("forever", "2", Cancel);
+        await shop.Note("ann").WriteAsync("apples");
+        await Eventually.Holds("the index is ready", async () => await FindAsync(shop, "a") is ["ann"], IsNotReady);
+        await shop.Note("door").WriteAsync(NoteGrain.Open);
+        await shop.StopAsync();
+
+        (await copy.RunAsync($"archive restore --archive {shop.Archive} --to {shop.Data}")).Expect(1, "is not empty");
+        (await copy.RunAsync($"archive restore --archive {shop.Archive} --to {copy.Data}")).Expect(0, "It is a copy");
+        await copy.StartAsync();
+        Assert.Equal(["ann"], await FindAsync(copy, "a"));
+        Assert.Equal(NoteGrain.Closed, await copy.Note("door").ReadAsync());
+        Assert.Equal(version, (await copy.Clerk.GetAsync("forever"u8.ToArray(), Cancel)).Version);
+        Assert.True(await copy.Clerk.PutAsync("forever", "3", Cancel) > version + int.MaxValue);
+        string[] lines = (await copy.RunAsync("export -")).Expect(0, "counter").Output.Split('\n');
+        Assert.Matches("\"in the base\".*:3[0-9]{6}", lines.Single(static line => line.Contains("in the base", StringComparison.Ordinal)));
+        Assert.Matches("\"2\".*:[67][0-9]{6}", lines.Single(static line => line.Contains("counter", StringComparison.Ordinal)));
+
+        string[] before = Directory.GetFiles(shop.Archive, "*", SearchOption.AllDirectories);
+        await copy.PrintsAsync("doctor", "Another cluster has written the archive");
+        Assert.Equal(before, Directory.GetFiles(shop.Archive, "*", SearchOption.AllDirectories));
+        await copy.PrintsAsync("archive adopt", "ok, this cluster writes");
+        await copy.AwaitPointAsync();
+        await copy.PrintsAsync("doctor --may-stop n1", "Status = 0");
+        (await copy.RunAsync("archive verify")).Expect(0, "ok, ");
+
+        await shop.StartAsync();
+        await shop.PrintsAsync("doctor", "Another cluster has written the archive");
+    }
+
+    [Fact]
+    public async Task Outage_FailsNoWrite_AndItsGapHeals_AndAnOlderCopyOfTheDisksIsRefused()
+    {
+        await using ArchivedApplication shop = new(1, _folder.Path, "shop")
+            { Configure = static options => options.MemoryBudgetBytes = 16 << 20 };
+        await shop.StartAsync();
+        await shop.AwaitPointAsync();
+        await shop.StopAsync();
+        await using ArchivedApplication clone = new(1, _folder.Path, "clone");
+        Directory.CreateDirectory(Path.Combine(clone.Data, "n1"));
+        foreach (string file in Directory.GetFiles(Path.Combine(shop.Data, "n1")))
+            File.Copy(file, Path.Combine(clone.Data, "n1", Path.GetFileName(file)));
+
+        await shop.StartAsync();
+        await shop.AwaitPointAsync();
+        Assert.DoesNotContain(shop.Silos.Log, static line => line.Contains("has a gap", StringComparison.Ordinal));
+        Directory.Move(shop.Archive, shop.Archive + "-away");
+        await File.WriteAllTextAsync(shop.Archive, "", Cancel);
+        byte[] value = new byte[100_000];
+        for (int i = 0; i < 200; i++)
+        {
+            Random.Shared.NextBytes(value);
+            await shop.Clerk.PutAsync(new[] { (byte)'k', (byte)(i % 10) }, value.ToArray(), Cancel);
+        }
+
+        await shop.PrintsAsync("doctor --json", "archive-failed");
+        File.Delete(shop.Archive);
+        Directory.Move(shop.Archive + "-away", shop.Archive);
+        await shop.Silos.LogsAsync("The archive has a gap");
+        for (int i = 0; i < 10; i++) await shop.AwaitPointAsync();
+        (await shop.RunAsync("archive status")).Expect(0, "gap");
+        (await shop.RunAsync("archive restore --at latest --prefix k")).Expect(0, "ok, nothing differs");
+
+        await clone.StartAsync();
+        await clone.PrintsAsync("doctor", "Another copy of this cluster's disks has written the archive");
+        await shop.AwaitPointAsync();
+    }
+
+    private static bool IsNotReady(Exception e) => e is IndexNotReadyException;
+
+    private static async Task<string[]> FindAsync(ArchivedApplication application, string initial) =>
+    [
+        .. (await application.Silos.ServicesOf(0).GetRequiredService<GrainStates>()
+            .FindAsync(NoteGrain.ByInitial, initial, 10, null, Cancel))
+            .Items.Select(static grain => grain.Key.ToString()!),
+    ];
+}

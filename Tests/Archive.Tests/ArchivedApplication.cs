@@ -1,0 +1,104 @@
+using Microsoft.Extensions.DependencyInjection;
+using Quorleans.Clerk;
+using Quorleans.Client;
+using Quorleans.Client.Demo;
+using Quorleans.Hosting;
+using Quorleans.Hosting.Tests;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Archive.Tests;
+
+/// <summary>The result of a command.</summary>
+internal sealed record Printed(int Status, string Output, string Error)
+{
+    /// <summary>Fails unless the command has this status and has printed the text.</summary>
+    public Printed Expect(int status, string text)
+    {
+        Assert.True(Status == status && (Output + Error).Contains(text, StringComparison.Ordinal), ToString());
+        return this;
+    }
+}
+
+/// <summary>Silos with a secret and an encrypted archive in a folder, and the CLI for them.</summary>
+/// <param name="count">The number of silos.</param>
+/// <param name="root">The folder for the archive and the keys, which several applications may share.</param>
+/// <param name="name">The name of its data directory in that folder.</param>
+internal sealed class ArchivedApplication(int count, string root, string name) : IAsyncDisposable
+{
+    private const string Secret = "Zk3vT8qLw1nXr6bYc9dHs2mJp5fGa7eUo4iKt0yNx8Q=", Key = "a-key-of-the-tests-Lw1nXr6bYc9dHs2mJp5f";
+
+    public SecuredSilos Silos { get; } = new(count);
+
+    public string Archive => Path.Combine(root, "archive");
+
+    public string Data => Path.Combine(root, name);
+
+    public Action<QuorleansOptions>? Configure { get; init; }
+
+    /// <summary>The silo that the tests call.</summary>
+    public int Entry { get; set; }
+
+    public IClerk Clerk => Silos.ClerkOf(Entry);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public INoteGrain Note(string key) => Silos.ServicesOf(Entry).GetRequiredService<IGrainFactory>().GetGrain<INoteGrain>(key);
+
+    public Task StartAsync() => Task.WhenAll(Enumerable.Range(0, count).Select(StartAsync));
+
+    public Task StartAsync(int silo) => Silos.StartAsync(
+        silo,
+        options =>
+        {
+            (options.Secret, options.Archive, options.ArchiveKey, options.DataDirectory) = (Secret, Archive, Key, Data);
+            Configure?.Invoke(options);
+        },
+        static builder => builder.AddQuorleansIndex(NoteGrain.ByInitial));
+
+    public Task StopAsync() => Task.WhenAll(Enumerable.Range(0, count).Select(Silos.StopAsync));
+
+    /// <summary>Waits until the archive has a restore point with all writes so far.</summary>
+    /// <returns>Its time, for <c>--at</c>.</returns>
+    public async Task<string> AwaitPointAsync()
+    {
+        long? timeMs = null;
+        using OpenArchive archive = new(Archive, new ArchiveKeys(Key), TimeProvider.System);
+        await Eventually.Holds(
+            "a restore point", async () => (timeMs = await archive.AwaitPointAsync(Clerk.ForSystemKeys(), Cancel)) is not null,
+            static e => e is ClientException or ArchiveException);
+        return TimeRange.FormatExactly(timeMs!.Value);
+    }
+
+    /// <summary>Runs a command. Its words are separated by spaces.</summary>
+    public async Task<Printed> RunAsync(string line)
+    {
+        (string secret, string key) = (Path.Combine(root, "secret"), Path.Combine(root, "key"));
+        await File.WriteAllTextAsync(secret, Secret, Cancel);
+        await File.WriteAllTextAsync(key, Key + "\r\n", System.Text.Encoding.Unicode, Cancel);
+        string[] words = [.. line.Split(' ').Select(static word => word.Trim('\'')), "--secret-file", secret, "--timeout", "60"];
+        if (words is ["archive", not "adopt", ..] or ["grains", "history", ..] && !words.Contains("--archive-key-file"))
+            words = [.. words, "--archive-key-file", key];
+
+        using MemoryStream printed = new();
+        using StringWriter error = new();
+        using ClientOutput output = new(printed, error, isTerminal: false);
+        await using SharedConnector connector = new(new OrleansConnector());
+        using Interrupts interrupts = Interrupts.None();
+        ClientContext context = new()
+        {
+            Output = output, Connector = connector, NodeAdmin = static endpoint => new HttpNodeAdmin(endpoint),
+            DemoCluster = static () => new EmbeddedDemoCluster(),
+        };
+        int status = await new ClientApplication(context)
+            .RunCommandAsync([.. words, "--gateway", FormattableString.Invariant($"127.0.0.1:{Silos.PortsOf(Entry)[1]}")], interrupts);
+        return new Printed(status, System.Text.Encoding.UTF8.GetString(printed.ToArray()), error.ToString());
+    }
+
+    /// <summary>Repeats a command until it prints a text.</summary>
+    public Task PrintsAsync(string line, string text) => Eventually.Holds($"`{line}` prints: {text}", async () =>
+        await RunAsync(line) is var printed && printed.ToString().Contains(text, StringComparison.Ordinal)
+            ? true
+            : throw Eventually.NotYet(printed.ToString()));
+
+    public ValueTask DisposeAsync() => Silos.DisposeAsync();
+}
