@@ -35,6 +35,11 @@ internal sealed class ChaosCommand : RootCommand
         Description = "With --application: let Orleans evict a silent silo after four seconds, not after a minute.",
     };
 
+    private readonly Option<bool> _archive = new("--archive")
+    {
+        Description = "With --application: archive to MinIO, disturb that too, and check 20 restored moments at the end.",
+    };
+
     private readonly Option<int> _data = new("--data")
     {
         Description = "Load this much cold data first, use it during the faults, and verify all of it at the end.", HelpName = "MB",
@@ -49,11 +54,11 @@ internal sealed class ChaosCommand : RootCommand
         : base("Lets silo processes of a real cluster die, hang, lose their network and their disk space under a workload, and checks what clients saw. Exit status 1: a violation; its history and logs are kept.")
     {
         foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls, _data, _heap]) Add(option);
-        foreach (Option option in (Option[])[_application, _rate, _plant, _fastDetection]) Add(option);
+        foreach (Option option in (Option[])[_application, _rate, _plant, _fastDetection, _archive]) Add(option);
         Validators.Add(result =>
         {
             bool isApplication = result.GetResult(_application) is { Implicit: false };
-            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : [_rate, _plant, _fastDetection])
+            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : [_rate, _plant, _fastDetection, _archive])
             {
                 if (result.GetResult(option) is { Implicit: false })
                     result.AddError($"{option.Name} {(isApplication ? "cannot be used with" : "needs")} {_application.Name}.");
@@ -86,6 +91,7 @@ internal sealed class ChaosCommand : RootCommand
             Rate = parsed.GetRequiredValue(_rate),
             Plants = parsed.GetValue(_plant),
             DetectsFast = parsed.GetValue(_fastDetection),
+            HasArchive = parsed.GetValue(_archive),
             Clients = parsed.GetRequiredValue(_clients),
             Without = [.. (parsed.GetValue(_without) ?? []).Select(static name => Enum.Parse<FaultKind>(name, ignoreCase: true))],
             DataMegabytes = parsed.GetValue(_data),

@@ -29,6 +29,9 @@ internal sealed record ChaosOptions
     /// <summary>Whether the application calls <c>UseQuorleansFailureDetection</c>.</summary>
     public bool DetectsFast { get; init; }
 
+    /// <summary>Whether the application writes an archive to MinIO.</summary>
+    public bool HasArchive { get; init; }
+
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
@@ -57,6 +60,7 @@ internal sealed record ChaosOptions
                 + (DataMegabytes > 0 ? FormattableString.Invariant($" --data {DataMegabytes}") : "")
                 + (HeapMebibytes is { } heap ? FormattableString.Invariant($" --heap {heap}") : "")
                 + (DetectsFast ? " --fast-detection" : "")
+                + (HasArchive ? " --archive" : "")
                 + (HasTls ? " --tls" : "");
         }
     }

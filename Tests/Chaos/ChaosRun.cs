@@ -8,6 +8,7 @@ using Quorleans.Client.Workload;
 using Quorleans.KeyValue;
 using Quorleans.Linearizability;
 using Quorleans.Tests.Shared;
+using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Chaos;
 
@@ -24,6 +25,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
     // Leaves processors to the nodes that start.
     private static readonly TimeSpan BetweenOperations = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
+    private ArchiveServer? _archive;
 
     // Cold data may still have to move, or to reach a new replica. With Orleans' defaults, a silo tries to join for five minutes, and
     // reads its reminders every five minutes.
@@ -41,6 +43,9 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         {
             await using ChaosWorld world = ChaosWorld.Build(options, folder, log);
             interruption.Ending = world.Abandon;
+            if (options.HasArchive && Minio.Program is null) log.Say($"no archive: minio is not installed; see .ci/cloud-servers");
+            await using ArchiveServer? archive = _archive = options.HasArchive && Minio.Program is not null ? new(world, log) : null;
+            if (archive is not null) await archive.StartAsync();
             await world.StartAsync(interruption.Token);
             log.Say($"{world.Nodes.Count} nodes are up, at {TimeProvider.System.GetLocalNow():HH:mm:ss.f}");
             await (options.IsApplication ? RunApplicationAsync(world, interruption.Token) : RunServerAsync(world, interruption.Token));
@@ -91,6 +96,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         await SettleAsync(client, CancellationToken.None);
         int replicas = await CompareReplicasAsync(client, await client.Shards.GetMapAsync(CancellationToken.None));
         log.Say($"{replicas} replicas compared");
+        if (_archive is not null) await _archive.CheckAsync(api, client, options.Seed);
         SayCounts();
         log.Say($"{api.Partitions.Summary}");
     }
@@ -212,6 +218,8 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             Without((FaultKind.Transfer, 1), (FaultKind.Shards, 1))),
         new("machines", options.Seed, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(90),
             Without((FaultKind.ClockJump, 1), (FaultKind.DiskHang, 1))),
+        new("archive", options.Seed, TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60),
+            _archive is null ? [] : Without((FaultKind.Archive, 1))),
     ];
 
     private List<Lane> ServerLanes()
@@ -245,6 +253,9 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
                     long start = Environment.TickCount64;
                     await jobs!.RunAsync(() => nemesis.LastDiskFull >= start, CancellationToken.None);
                     break;
+                case FaultKind.Archive:
+                    await _archive!.DisturbAsync(step, stop);
+                    break;
                 case FaultKind.Transfer or FaultKind.Shards or FaultKind.Members:
                     isDone = await admin.DoAsync(step, stop);
                     break;
@@ -269,6 +280,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         FaultKind.DiskFull => "disk full",
         FaultKind.DiskHang => "hanging disk",
         FaultKind.ClockJump => "clock jump",
+        FaultKind.Archive => "archive outage",
         FaultKind.CutOneWay => "cut one way",
         FaultKind.Shards => "shard move",
         FaultKind.Members => "membership change",

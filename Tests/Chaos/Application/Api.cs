@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
@@ -19,6 +20,11 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
 
     /// <summary>Receives the failed requests.</summary>
     public Partitions Partitions { get; } = new();
+
+    /// <summary>The times of the requests, by their paths.</summary>
+    public ConcurrentDictionary<string, Request> Requests { get; } = new();
+
+    private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Sends a request once.</summary>
     /// <returns>Whether it was acknowledged. Otherwise it may have taken effect, or may still do so.</returns>
@@ -61,7 +67,9 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
     private async Task<string?> SendAsync(string path, object? body, TimeSpan timeout)
     {
         int host = Random.Shared.Next(hosts.Count);
+        Request sent = Requests.GetOrAdd(path, new Request(NowMs, null));
         (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(hosts[host], path), body, timeout);
+        if (status == HttpStatusCode.OK) Requests[path] = sent with { AcknowledgedMs = NowMs };
         if (status == HttpStatusCode.OK) return text;
         if (status is not (null or HttpStatusCode.ServiceUnavailable)) throw new InvalidOperationException($"{path}: {status} {text}");
         _lastFailure = text;
@@ -85,4 +93,7 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
             return (null, $"no response: {e.Message}");
         }
     }
+
+    /// <summary>The calendar times at which a request was first sent, and last acknowledged.</summary>
+    internal sealed record Request(long SentMs, long? AcknowledgedMs);
 }

@@ -41,7 +41,11 @@ internal sealed class Transfers(Api api, int clients, Log log) : Workload("trans
             (payees, banks, payers) = (await ReadAsync("payee"), await ReadAsync("bank"), await ReadAsync("payer"));
             return payers.All(payer => payer.Value is not [.., long last] || payees.GetValueOrDefault(payer.Key, []).Contains(last));
         });
-        Report(_chains.SelectMany(chain => Check(chain, Of(payers, chain), Of(banks, chain), Of(payees, chain))));
+
+        // A restored application has chains that no client of its own has paid.
+        IEnumerable<Events.Sent> unknown =
+            payers.Keys.Union(payees.Keys).Except(_chains.Select(static chain => chain.Key)).Select(static key => new Events.Sent(key, []));
+        Report(_chains.Concat(unknown).SelectMany(chain => Check(chain, Of(payers, chain), Of(banks, chain), Of(payees, chain))));
 
         static long[] Of(Dictionary<string, long[]> grains, Events.Sent chain) => grains.GetValueOrDefault(chain.Key, []);
 

@@ -47,4 +47,7 @@ internal enum FaultKind
 
     /// <summary>The reads and writes of a process of the application wait, for a while.</summary>
     DiskHang,
+
+    /// <summary>The S3 server of the archive is paused, or killed and started again.</summary>
+    Archive,
 }

@@ -26,6 +26,9 @@ internal sealed class Network : IDisposable
     /// <summary>The number that stands for the clients, where others stand for nodes.</summary>
     public const int ClientSide = -1;
 
+    /// <summary>The address at which the nodes reach this process.</summary>
+    public string ClientAddress => Address(ClientSide);
+
     private string Bridge => FormattableString.Invariant($"qc{_slot}br");
 
     /// <summary>Builds one.</summary>

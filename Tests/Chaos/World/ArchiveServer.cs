@@ -1,0 +1,127 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Quorleans.Archive;
+using Quorleans.Client;
+using Quorleans.KeyValue;
+using Quorleans.Tests.Shared.Processes;
+
+namespace Quorleans.Chaos;
+
+/// <summary>The S3 server of the application's archive, with its faults. Afterwards it restores random moments, and checks them.</summary>
+internal sealed partial class ArchiveServer(ChaosWorld world, Log log) : IAsyncDisposable
+{
+    private const int Moments = 20, StartedMoments = 2, LagMs = 2_000;
+    private readonly Minio _minio = new(Path.Combine(world.Folder, "minio"), world.Network?.ClientAddress ?? "127.0.0.1");
+
+    /// <summary>Starts the server, and gives the processes that start later the setting.</summary>
+    public async Task StartAsync()
+    {
+        await _minio.StartAsync();
+        Environment.SetEnvironmentVariable("Orleans__Quorleans__Archive", _minio.Location);
+    }
+
+    /// <summary>Pauses the server, or kills it, for some time.</summary>
+    public async Task DisturbAsync(Step step, CancellationToken stop)
+    {
+        (TimeSpan time, bool pauses) = (step.For(2, 25), step.First % 2 == 0);
+        log.Say($"the archive's server is {(pauses ? "paused" : "killed")}, for {time.TotalSeconds:F1} s");
+        await (pauses ? _minio.Process!.SignalAsync("STOP") : _minio.Process!.KillAsync());
+        await Pause.ForAsync(time, stop);
+        await (pauses ? _minio.Process.SignalAsync("CONT") : _minio.StartAsync());
+    }
+
+    /// <summary>Checks the archive, after the last fault and the last write.</summary>
+    public async Task CheckAsync(Api api, ICluster cluster, int seed)
+    {
+        using OpenArchive archive = new(_minio.Location, new ArchiveKeys(null), TimeProvider.System);
+        bool hasHealed = await api.WaitAsync(async () =>
+            await archive.AwaitPointAsync(Clerk.SystemKeys.ForSystemKeys(cluster.Clerk), CancellationToken.None) is not null);
+        if (!hasHealed) log.Violate("archive: no restore point arises after the last fault");
+        ArchiveReader reader = await archive.ReadAsync(CancellationToken.None);
+        ArchiveCheck check = new(reader, static (_, _) => { });
+        await check.RunAsync(CancellationToken.None);
+        foreach (string problem in check.Problems) log.Violate($"archive: {problem}");
+
+        TimeRange[] times = (await reader.SummarizeAsync(CancellationToken.None)).Times;
+        (long firstMs, long lastMs) =
+            (api.Requests.Values.Min(static one => one.SentMs), api.Requests.Values.Max(static one => one.SentMs));
+        long[] covered = [.. Enumerable.Range(0, (int)((lastMs - firstMs) / 100)).Select(i => firstMs + (100L * i))
+            .Where(timeMs => times.Any(range => range.FromMs <= timeMs && timeMs <= range.ToMs))];
+        if (covered.Length == 0)
+        {
+            log.Violate("archive: it covers no moment of the run");
+            return;
+        }
+
+        long[] moments = new Random(seed).GetItems(covered, Moments);
+        foreach (long timeMs in moments) await CheckAsync(api, await reader.FindAsync(timeMs, CancellationToken.None));
+        foreach (long timeMs in moments.Take(StartedMoments)) await CheckDeliveriesAsync(timeMs);
+        log.Say($"archive: {times.Length - 1} gaps, {covered.Length * 10_000L / (lastMs - firstMs)} % of the time covered");
+        log.Say($"archive: {Moments} moments checked, {StartedMoments} of them in a restored application");
+    }
+
+    public ValueTask DisposeAsync() => _minio.DisposeAsync();
+
+    /// <summary>Compares one restore point with the requests.</summary>
+    internal static IEnumerable<string> Check(
+        long timeMs, Dictionary<string, long[]> states, IEnumerable<KeyValuePair<string, Api.Request>> requests)
+    {
+        foreach ((string path, Api.Request request) in requests)
+        {
+            if (path.Split('/') is not ["", ("lists" or "transfers") and var kind, var key, var number]) continue;
+            bool isThere = Of($"{(kind == "lists" ? "list" : "payer")}/{key}").Contains(long.Parse(number, CultureInfo.InvariantCulture));
+            if (!isThere && request.AcknowledgedMs <= timeMs - LagMs)
+                yield return $"it lacks {path}, acknowledged {timeMs - request.AcknowledgedMs} ms before";
+            if (isThere && request.SentMs > timeMs + LagMs) yield return $"it has {path}, sent {request.SentMs - timeMs} ms later";
+        }
+
+        // No grain is ahead of the one that pays it.
+        foreach ((string name, long[] booked) in states)
+        {
+            string? source = name.Split('/') switch { ["bank", var key] => $"payer/{key}", ["payee", var key] => $"bank/{key}", _ => null };
+            if (source is not null && !Of(source).Take(booked.Length).SequenceEqual(booked))
+                yield return $"{name} has [{string.Join(' ', booked)}], but {source} has [{string.Join(' ', Of(source))}]";
+        }
+
+        long[] Of(string grain) => states.GetValueOrDefault(grain, []);
+    }
+
+    [GeneratedRegex(@"^\$grains/\{test/((?:list|payer|bank|payee)/[^}]*)\}/[^/]*$")]
+    private static partial Regex StateKey();
+
+    [GeneratedRegex(@"\[([0-9,]+)\]\}*$")]
+    private static partial Regex Numbers();
+
+    private async Task CheckAsync(Api api, RestorePoint point)
+    {
+        Dictionary<string, long[]> states = [];
+        await foreach (Change item in point.ReadAsync(KeyRange.OfPrefix("$grains/"u8), CancellationToken.None))
+        {
+            if (StateKey().Match(Encoding.ASCII.GetString(item.Key.Span)) is not { Success: true } key) continue;
+            string numbers = Numbers().Match(Encoding.Latin1.GetString(item.Value.Span)).Groups[1].Value;
+            states[key.Groups[1].Value] =
+                [.. numbers.Split(',', StringSplitOptions.RemoveEmptyEntries)
+                    .Select(static text => long.Parse(text, CultureInfo.InvariantCulture))];
+        }
+
+        foreach (string problem in Check(point.Cut.TimeMs, states, api.Requests).Take(3))
+            log.Violate($"archive at {TimeRange.FormatExactly(point.Cut.TimeMs)}: {problem}");
+    }
+
+    // The events that were on their way must arrive, each once.
+    private async Task CheckDeliveriesAsync(long timeMs)
+    {
+        string at = TimeRange.FormatExactly(timeMs), data = Path.Combine(world.Folder, $"restored-{timeMs}");
+        if (Directory.Exists(data)) return;
+        if (await ClientApplication.RunAsync(["archive", "restore", "--archive", _minio.Location, "--at", at, "--to", data]) != 0)
+            log.Violate($"archive at {at}: it cannot be restored");
+        NodePlace place = NodePlace.OnLoopback(1)[0] with { Data = data };
+        string[] command = ApplicationCommand.Of(place, [place], plants: false);
+        await using ChildProcess process = await ChildProcess.StartAsync(command[0], command[1..], log: data + ".log");
+        using Api api = new(
+            [new Uri(FormattableString.Invariant($"http://127.0.0.1:{place.FirstPort + 2}"))], TimeSpan.FromMinutes(3), log);
+        Transfers transfers = new(api, 0, log);
+        await transfers.CheckAsync();
+    }
+}
