@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quorleans.Benchmarks.Application;
+using Quorleans.Benchmarks.Archiving;
 using Quorleans.Benchmarks.Handoff;
 using Quorleans.Benchmarks.Idle;
 using Quorleans.Benchmarks.MapReduce;
@@ -13,6 +14,7 @@ using Quorleans.Benchmarks.Waterfall;
 return await new RootCommand("Quorleans' measurements: each prints its figures beside the marks that they must meet, and ends with status 1 when one is missed.")
 {
     new ApplicationCommand(),
+    new ArchiveCommand(),
     new HandoffCommand(),
     new MapReduceCommand(),
     new OverloadCommand(),

@@ -22,10 +22,7 @@ internal sealed class ApplicationCommand : Command
         Description = "The output of `dotnet pack -c Release`. By default the command makes the packages.", HelpName = "FOLDER",
     }.AcceptExistingOnly();
 
-    private readonly Option<FileInfo> _program = new Option<FileInfo>("--program")
-    {
-        Description = "A build of Benchmarks/Carts to measure, instead of one against the packages.", HelpName = "FILE",
-    }.AcceptExistingOnly();
+    private readonly Option<FileInfo> _program = NewProgramOption();
 
     public ApplicationCommand()
         : base("application", "Measure three processes of a web application with Quorleans, Redis and PostgreSQL, and its streams: "
@@ -36,7 +33,12 @@ internal sealed class ApplicationCommand : Command
         SetAction(RunAsync);
     }
 
-    private static Option<int> Number(string name, string description, int standard, int least)
+    public static Option<FileInfo> NewProgramOption() => new Option<FileInfo>("--program")
+    {
+        Description = "A build of Benchmarks/Carts to measure, instead of one against the packages.", HelpName = "FILE",
+    }.AcceptExistingOnly();
+
+    public static Option<int> Number(string name, string description, int standard, int least)
     {
         Option<int> option = new(name) { Description = description, DefaultValueFactory = _ => standard, HelpName = "N" };
         option.Validators.Add(result =>

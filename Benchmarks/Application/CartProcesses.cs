@@ -25,6 +25,8 @@ internal sealed class CartProcesses : IPeerServers
 
     private static IEnumerable<int> All => Enumerable.Range(0, Count);
 
+    public ChildProcess this[int process] => _processes[process];
+
     /// <summary>Starts the processes, and waits until they form one cluster.</summary>
     /// <param name="program">The application.</param>
     /// <param name="folder">An empty folder.</param>
@@ -58,6 +60,15 @@ internal sealed class CartProcesses : IPeerServers
     /// <summary>Spreads a load's callers over the processes.</summary>
     public async Task<Latencies> RunAsync(Load load, CancellationToken cancellationToken) => Latencies.Sum(
         await Task.WhenAll(All.Select(i => RunAsync(i, load with { Callers = (load.Callers + i) / Count }, cancellationToken))));
+
+    /// <summary>Runs a load in one process.</summary>
+    public async Task<Latencies> RunAsync(int process, Load load, CancellationToken cancellationToken)
+    {
+        using HttpResponseMessage response = await _http.PostAsJsonAsync(Url(process, "load"), load, cancellationToken);
+        return response.IsSuccessStatusCode
+            ? (await response.Content.ReadFromJsonAsync<Latencies>(cancellationToken))!
+            : throw Failure($"A call failed in {load}.");
+    }
 
     /// <summary>The calls a second of one caller, who works in each process for a third of the time.</summary>
     public async Task<double> RunAloneAsync(Work work, TimeSpan time, bool isBesideLeader, CancellationToken cancellationToken)
@@ -94,14 +105,6 @@ internal sealed class CartProcesses : IPeerServers
     {
         foreach (ChildProcess process in _processes) await process.DisposeAsync();
         _http.Dispose();
-    }
-
-    private async Task<Latencies> RunAsync(int process, Load load, CancellationToken cancellationToken)
-    {
-        using HttpResponseMessage response = await _http.PostAsJsonAsync(Url(process, "load"), load, cancellationToken);
-        return response.IsSuccessStatusCode
-            ? (await response.Content.ReadFromJsonAsync<Latencies>(cancellationToken))!
-            : throw Failure($"A call failed in {load}.");
     }
 
     private async Task WaitForSilosAsync(int process, int silos, CancellationToken cancellationToken)

@@ -1,0 +1,60 @@
+using System.CommandLine;
+using Quorleans.Benchmarks.Application;
+using Quorleans.Benchmarks.Peers;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Benchmarks.Archiving;
+
+/// <summary><c>archive</c>: the cost and the delay of the archive beside Litestream, and the time of a restore.</summary>
+internal sealed class ArchiveCommand : Command
+{
+    private const string Load = "load", Restore = "restore";
+    private readonly Option<int> _rounds = ApplicationCommand.Number("--rounds", "Rounds of 10 s with and without the archive.", 5, 1);
+    private readonly Option<int> _warmUp = ApplicationCommand.Number("--warm-up", "Seconds of load before the figures.", 60, 10);
+    private readonly Option<int> _gigabytes = ApplicationCommand.Number("--gigabytes", "The size of the restored store.", 10, 1);
+    private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
+    private readonly Option<string?> _only = new Option<string?>("--only") { Description = "Only this part." }
+        .AcceptOnlyFromAmong(Load, Restore);
+
+    private readonly Option<FileInfo> _program = ApplicationCommand.NewProgramOption();
+
+    public ArchiveCommand()
+        : base("archive", "Measure an application with an archive beside Litestream, and a restore: about 25 minutes. "
+            + "Status 1 when a mark is missed.")
+    {
+        foreach (Option option in (Option[])[_rounds, _warmUp, _gigabytes, _only, _program, _folder]) Add(option);
+        SetAction(RunAsync);
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed)
+    {
+        Report.Begin("the application, its callers and the archive's folder share them");
+        using Interruption interruption = new();
+        DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
+        try
+        {
+            List<Mark> marks = [];
+            if (parsed.GetValue(_only) != Restore)
+            {
+                string program = parsed.GetValue(_program)?.FullName
+                    ?? await PackagedCarts.MakeAsync(folder.CreateSubdirectory("build").FullName, null, interruption.Token);
+                LoadPart part = new(program, folder, TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), parsed.GetValue(_rounds));
+                marks.AddRange(await part.MeasureAsync(interruption.Token));
+            }
+
+            if (parsed.GetValue(_only) != Load)
+                marks.AddRange(await RestorePart.MeasureAsync(folder.FullName, parsed.GetValue(_gigabytes), interruption.Token));
+            return Report.End(marks);
+        }
+        catch (Exception e) when (e is InvalidOperationException || interruption.IsRequested)
+        {
+            if (interruption.IsRequested) return Interruption.ExitCode;
+            await Console.Error.WriteLineAsync(e.Message);
+            return 1;
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+}
