@@ -61,6 +61,9 @@ internal abstract class CollectionShape
     /// <summary>Whether a set or dictionary finds one of its own keys. It does not if the key has changed since it was added.</summary>
     public abstract bool Finds(object collection, object key);
 
+    /// <summary>Adds an item to the result of <see cref="Begin"/>.</summary>
+    public abstract void Add(object target, object? item);
+
     /// <summary>Adds an entry to the result of <see cref="Begin"/> for a dictionary.</summary>
     public virtual void Put(object target, object key, object? value) => throw new NotSupportedException();
 
@@ -118,6 +121,9 @@ internal abstract class CollectionShape<TItem, TKey> : CollectionShape
     /// <inheritdoc/>
     public override object Begin(object? comparer) =>
         _createEmpty is null ? new List<TItem>() : comparer is null ? _createEmpty() : Activator.CreateInstance(_type, comparer)!;
+
+    /// <inheritdoc/>
+    public override void Add(object target, object? item) => ((ICollection<TItem>)target).Add((TItem)item!);
 
     /// <inheritdoc/>
     public override object Finish(object filled, object? comparer) => _build?.Invoke((List<TItem>)filled, comparer) ?? filled;

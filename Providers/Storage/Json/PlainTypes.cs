@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 
@@ -12,14 +13,34 @@ namespace Quorleans.Providers.Storage.Json;
 /// <param name="HasAliases">Whether a record with it lists aliases.</param>
 /// <param name="Members">The members of a class, in the order of the record.</param>
 /// <param name="Collection">The description of a collection; null for a class.</param>
-internal sealed record PlainType(string Name, bool HasAliases, PlainMember[] Members, CollectionShape? Collection);
+internal sealed record PlainType(string Name, bool HasAliases, PlainMember[] Members, CollectionShape? Collection)
+{
+    /// <summary>The bytes between the quotes of <see cref="Name"/>.</summary>
+    public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Name.Trim('"'));
+
+    /// <summary>Creates an object of a class, with the values that its members have before a read.</summary>
+    public Func<object>? Create { get; init; }
+}
 
 /// <summary>A member of a <see cref="PlainType"/>.</summary>
 /// <param name="Label">The JSON before its value.</param>
 /// <param name="Type">Its type, without <see cref="Nullable{T}"/>.</param>
 /// <param name="Value">Reads it.</param>
 /// <param name="IsWritten">Decides by the object and the value whether the record has it; null if it always has.</param>
-internal sealed record PlainMember(string Label, Type Type, IValueProvider Value, Func<object, object?, bool>? IsWritten);
+internal sealed record PlainMember(string Label, Type Type, IValueProvider Value, Func<object, object?, bool>? IsWritten)
+{
+    /// <summary>The bytes between the quotes of <see cref="Label"/>.</summary>
+    public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Label[2..^2]);
+
+    /// <summary>Its declared type.</summary>
+    public required Type Declared { get; init; }
+
+    /// <summary>Sets it; null if a read skips its value.</summary>
+    public required IValueProvider? Setter { get; init; }
+
+    /// <summary>Whether a read fills its initial value.</summary>
+    public required bool MayFill { get; init; }
+}
 
 /// <summary>Proves once for each type that JSON loses nothing of it, so that <see cref="PlainWriter"/> need not read it back.</summary>
 /// <remarks>
@@ -29,9 +50,11 @@ internal sealed record PlainMember(string Label, Type Type, IValueProvider Value
 /// </remarks>
 /// <param name="model">Describes the types.</param>
 /// <param name="writing">The contracts for writing, which define the format.</param>
+/// <param name="reading">The contracts for reading.</param>
 /// <param name="names">The names of the types.</param>
 /// <param name="aliases">Their aliases.</param>
-internal sealed class PlainTypes(StateModel model, IContractResolver writing, StateTypeNames names, TypeAliases aliases)
+internal sealed class PlainTypes(
+    StateModel model, IContractResolver writing, IContractResolver reading, StateTypeNames names, TypeAliases aliases)
 {
     private const byte Nop = 0x00, LoadThis = 0x02, LoadArgument = 0x0E, Call = 0x28, Return = 0x2A, StoreField = 0x7D;
     private static readonly Type[] Keys = [typeof(string), typeof(int), typeof(long), typeof(Guid)];
@@ -76,8 +99,14 @@ internal sealed class PlainTypes(StateModel model, IContractResolver writing, St
         if (IsPlainCollection(type) && model.CollectionOf(type) is { } shape)
             return model.HasConverter(shape.ItemType) ? null : plain with { Collection = shape };
         if (model.ResolveContract(type) is not JsonObjectContract contract || !HasPlainMembers(type, contract)) return null;
-        plain = plain with { Members = [.. ((JsonObjectContract)writing.ResolveContract(type)).Properties.Select(Describe)] };
-        if (StateModel.HasParameters(contract)) return OnlyAssigns(type) ? plain : null;
+        JsonPropertyCollection written = ((JsonObjectContract)writing.ResolveContract(type)).Properties;
+        JsonPropertyCollection read = ((JsonObjectContract)reading.ResolveContract(type)).Properties;
+        plain = plain with
+        {
+            Members = [.. written.Select(one => Describe(one, read[one.PropertyName!]))], Create = contract.DefaultCreator,
+        };
+        if (StateModel.HasParameters(contract))
+            return OnlyAssigns(type) ? plain with { Create = () => RuntimeHelpers.GetUninitializedObject(type) } : null;
 
         // A read fills the initial values. So they must be plain themselves, and belong to one member of one object.
         using JsonOutput unused = new(long.MaxValue);
@@ -110,7 +139,7 @@ internal sealed class PlainTypes(StateModel model, IContractResolver writing, St
     private bool IsPlain(StateMember member, JsonObjectContract contract)
     {
         if (member is not { IsHidden: false, Original: { Ignored: false, ShouldSerialize: null, GetIsSpecified: null } }) return false;
-        if (model.HasConverter(member.Type)) return false;
+        if (model.HasConverter(member.Type) || member.HiddenNames.Contains(TypeAliases.Member)) return false;
         if (member.Role == MemberRole.Derived) return member.Type.IsValueType || member.Type == typeof(string);
         bool isAutomatic = member.Info is FieldInfo
             || (member.Info is PropertyInfo property && property.GetAccessors(nonPublic: true).All(static one => one.IsGenerated()));
@@ -123,7 +152,7 @@ internal sealed class PlainTypes(StateModel model, IContractResolver writing, St
         || level.Name is "DefaultValueAttribute" or "MetadataTypeAttribute" or "NonSerializedAttribute");
 
     // Orleans' settings omit null and default values, unless a contract includes them.
-    private static PlainMember Describe(JsonProperty property)
+    private static PlainMember Describe(JsonProperty property, JsonProperty read)
     {
         Type declared = property.PropertyType!, type = Nullable.GetUnderlyingType(declared) ?? declared;
         object? standard = type == declared && type.IsValueType ? RuntimeHelpers.GetUninitializedObject(type) : null;
@@ -131,7 +160,11 @@ internal sealed class PlainTypes(StateModel model, IContractResolver writing, St
             property.ShouldSerialize is { } isWanted ? (target, _) => isWanted(target)
             : property.DefaultValueHandling == DefaultValueHandling.Include ? null
             : (_, value) => !Equals(value, standard);
-        return new PlainMember($",{JsonConvert.ToString(property.PropertyName)}:", type, property.ValueProvider!, isWritten);
+        return new PlainMember($",{JsonConvert.ToString(property.PropertyName)}:", type, property.ValueProvider!, isWritten)
+        {
+            Declared = declared, Setter = read.Ignored ? null : read.ValueProvider,
+            MayFill = read.ObjectCreationHandling != ObjectCreationHandling.Replace,
+        };
     }
 
     // The constructor of a positional record: each parameter goes to the member of its name, and then object's constructor runs.

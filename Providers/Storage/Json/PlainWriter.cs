@@ -11,11 +11,11 @@ namespace Quorleans.Providers.Storage.Json;
 /// </remarks>
 internal sealed class PlainWriter(PlainTypes types, JsonOutput json)
 {
+    /// <summary>The characters of the longest decimal. Json.NET's reader may round the last of 29 digits.</summary>
+    public const int MaxDecimalLength = 27;
+
     // A list takes two levels of JSON.
     private const int MaxDepth = StateJsonSerializer.MaxDepth / 4;
-
-    // Json.NET's reader may round the last of a decimal's 29 digits.
-    private const int MaxDecimalLength = 27;
 
     // Byte arrays are converted in pieces. Base64 needs a multiple of 3.
     private const int PieceLength = 3 << 12;

@@ -11,7 +11,6 @@ internal sealed class ReadTypes : ISerializationBinder
     private readonly (StateTypeNames Names, TypeAliases Aliases, StateModel Model) _shared;
     private readonly (ReadOnlyMemory<byte> Json, Type Type) _state;
     private readonly Dictionary<string, string> _table = [];
-    private readonly bool _hasMoves;
 
     // Null as long as each name has been found as it is.
     private MovedTypes? _moved;
@@ -27,9 +26,12 @@ internal sealed class ReadTypes : ISerializationBinder
         {
             string name = table.GetString()!;
             if (!table.Read() || table.TokenType != JsonTokenType.String) break;
-            _hasMoves |= aliases.Find(_table[name] = table.GetString()!)?.FullName != name;
+            HasMoves |= aliases.Find(_table[name] = table.GetString()!)?.FullName != name;
         }
     }
+
+    /// <summary>Whether an alias in the record belongs to a type of another name now.</summary>
+    public bool HasMoves { get; }
 
     /// <summary>The full name of a stored type that the application lacks; null if all were found so far.</summary>
     public string? Missing { get; private set; }
@@ -48,7 +50,7 @@ internal sealed class ReadTypes : ISerializationBinder
     /// <inheritdoc/>
     public Type BindToType(string? assemblyName, string typeName)
     {
-        if (!_hasMoves && _moved is null)
+        if (!HasMoves && _moved is null)
         {
             try
             {

@@ -62,6 +62,9 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
             }
         }
 
+        // Json.NET would otherwise match this name with a member Aliases, because it ignores case.
+        if (!contract.Properties.Contains(TypeAliases.Member))
+            contract.Properties.Add(new JsonProperty { PropertyName = TypeAliases.Member, PropertyType = typeof(object), Ignored = true });
         if (ProtobufMessages.IsMessage(type)) ProtobufMessages.KeepPresence(contract, model.MembersOf(type));
     }
 

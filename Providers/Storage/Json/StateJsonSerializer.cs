@@ -22,6 +22,7 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     private readonly StateTypeNames _names;
     private readonly TypeAliases _aliases;
     private readonly PlainTypes _plain;
+    private readonly bool _mayReadPlain;
     private readonly JsonSerializerSettings _writing, _reading, _readingWithoutCallbacks, _orleans;
 
     /// <summary>Creates the serializer with its own copies of Orleans' settings.</summary>
@@ -46,7 +47,8 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
         _reading = new(_writing) { ContractResolver = new ReadingContracts(_model, runsCallbacks: true) };
         _readingWithoutCallbacks = new(_writing) { ContractResolver = new ReadingContracts(_model, runsCallbacks: false) };
         _writing.ContractResolver = new WritingContracts(_model);
-        _plain = new PlainTypes(_model, _writing.ContractResolver, _names, _aliases);
+        _plain = new PlainTypes(_model, _writing.ContractResolver, _reading.ContractResolver, _names, _aliases);
+        _mayReadPlain = ReadingOf(_orleans) == ReadingOf(new JsonSerializerSettings { TypeNameHandling = TypeNameHandling.All });
     }
 
     /// <inheritdoc/>
@@ -82,6 +84,20 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
     public T? Deserialize<T>(BinaryData input)
     {
         if (IsBinary(input.ToMemory().Span)) return _model.Binary.Deserialize<T>(input.ToMemory());
+        return TryReadPlain<T>(input) is T state ? state : ReadAny<T>(input);
+    }
+
+    /// <summary>Reads the record of a plain state; returns null for any other.</summary>
+    /// <remarks>The long texts of a large record would stay in the shared pool of buffers.</remarks>
+    internal object? TryReadPlain<T>(BinaryData input) =>
+        _mayReadPlain && input.Length < LongTexts.LeastBytes && new PlainReader(_plain, input).TryRead(typeof(T)) is { } state
+        && !new ReadTypes(_names, _aliases, _model, input, typeof(T)).HasMoves
+            ? state
+            : null;
+
+    /// <summary>Reads any record in JSON.</summary>
+    internal T? ReadAny<T>(BinaryData input)
+    {
         ReadTypes types = new(_names, _aliases, _model, input.ToMemory(), typeof(T));
         try
         {
@@ -93,6 +109,11 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
                 + $"lacks. If the type was moved or renamed, add [Alias(\"{name}\")] to it, after any alias that it has.", e);
         }
     }
+
+    // An application may change Orleans' settings. These ones change the result of a read.
+    private static string ReadingOf(JsonSerializerSettings settings) => string.Join(
+        ' ', settings.TypeNameHandling, settings.MetadataPropertyHandling, settings.MissingMemberHandling, settings.ObjectCreationHandling,
+        settings.DateTimeZoneHandling, settings.DateFormatString, settings.FloatParseHandling, settings.Culture);
 
     private T? Read<T>(BinaryData json, ReadTypes types)
     {

@@ -1,17 +1,32 @@
 using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Tests.Storage.Json;
 
-/// <summary>A state that is written without the check must pass the check, and have the same bytes.</summary>
-public sealed class PlainStateTests(OpenSerializers serializers) : IClassFixture<OpenSerializers>
+/// <summary>
+/// A state that is written without the check must pass the check, and have the same bytes. Both readers must give the same state.
+/// </summary>
+public sealed partial class PlainStateTests(OpenSerializers serializers) : IClassFixture<OpenSerializers>
 {
     private static readonly string[] Texts =
     [
         "", "tea", "null", "$id", "$type", "#aliases", "2024-05-06T07:08:09+02:00", "/Date(0)/", "0001-01-01T00:00:00+01:00", "1=again2",
         "{\"$id\":\"1=again2\"}", "a\\b\n\0\u007f\u0085\u2028'<", "\ufeffé😀\uffff", "{", " ", "\ud800",
+    ];
+
+    // Values that other programs or earlier classes may have written.
+    private static readonly string[] Tokens =
+    [
+        "null", "true", "0", "-0", "-0.0", "0.00", "-1", "1.0", "1.50", "1e2", "1E+400", "010", "256", "2147483648", "9007199254740993",
+        "79228162514264337593543950336", "0.12345678901234567890123456785", "NaN", "[]", "{}", "{\"$ref\":\"0\"}", "\"\"", "\"1\"",
+        "\"+1\"", "\"\\ud800\"", "\"\\u0031\"", "\"AQ\"", "\"AQ==\"", "\"1.02:03\"", "\"25:00:00\"", "\"1:2:3\"", "\"2 Ordinal\"",
+        "\"1=again2\"", "\"1 OrdinalIgnoreCase\"", "\"2024-05-06\"", "\"2024-05-06T07:08\"", "\"2024-05-06T07:08+02\"",
+        "\"2024-05-06T07:08:09\"", "\"2024-05-06T07:08:09.Z\"", "\"2024-05-06T07:08:09Z\"", "\"2024-05-06T07:08:09+02\"",
+        "\"2024-05-06T07:08:09.5-02:30\"", "\"2024-05-06T07:08:09.123456789Z\"", "\"0001-01-01T00:00:00+01:00\"", "\"2024-05-06T24:00:00\"",
+        "\"Count\"", "\"count\"", "\"#Name\"", "\"Items\"", "\"$id\"", "\"#aliases\"",
     ];
 
     private StateJsonSerializer Own => (StateJsonSerializer)serializers.Own;
@@ -48,6 +63,29 @@ public sealed class PlainStateTests(OpenSerializers serializers) : IClassFixture
         cycle.Next = cycle;
         Nested copy = serializers.Copy(cycle);
         Assert.Same(copy, copy.Next);
+    }
+
+    [Fact]
+    public void MemberWithTheNameOfTheAliases_IsReadBack()
+    {
+        Person state = new() { Aliases = ["Ann"] };
+        Assert.Equal(["Ann"], serializers.Copy(state).Aliases);
+        Assert.Equal(["Ann"], Own.ReadAny<Person>(Own.Serialize(state))!.Aliases);
+        Assert.Equal(["Ann"], Own.ReadAny<Member>(Own.Serialize(new Member(["Ann"])))!.Aliases);
+    }
+
+    [GeneratedRegex(@"""(?:[^""\\]|\\.)*""|[-+.\w]+")]
+    private static partial Regex Token();
+
+    [GeneratedRegex(@",""#?\w+"":(?:""(?:[^""\\]|\\.)*""|[-+.\w]+)")]
+    private static partial Regex SimpleMember();
+
+    // Replaces a name or a value, or leaves a member out.
+    private static BinaryData Change(string json, Random random)
+    {
+        bool omits = random.Next(4) == 0 && SimpleMember().IsMatch(json);
+        Match place = random.GetItems((omits ? SimpleMember() : Token()).Matches(json).ToArray(), 1)[0];
+        return new(json.Remove(place.Index, place.Length).Insert(place.Index, omits ? "" : Tokens[random.Next(Tokens.Length)]));
     }
 
     private static object? Make(Type type, Random random, int depth)
@@ -117,6 +155,23 @@ public sealed class PlainStateTests(OpenSerializers serializers) : IClassFixture
     {
         if (Own.TryWritePlain((T?)state) is not { } plain) return false;
         Assert.Equal(Own.WriteAndCheck((T?)state).ToString(), plain.ToString());
+        Assert.True(IsReadPlainly<T>(plain), plain.ToString());
+
+        // Two reads differ in a member that keeps a random initial value.
+        Random random = new(plain.ToArray().Sum(static one => one));
+        bool isRepeatable = typeof(T) != typeof(Times) && (typeof(T).DeclaringType == GetType() || StateModel.IsFramework(typeof(T)));
+        for (int i = 0; isRepeatable && i < 10; i++) IsReadPlainly<T>(Change(plain.ToString(), random));
+        return true;
+    }
+
+    private bool IsReadPlainly<T>(BinaryData json)
+    {
+        (object? state, string? expected) = (null, null);
+        Exception? failure = Record.Exception(() => state = Own.TryReadPlain<T>(json));
+        if (failure is null && state is null) return false;
+        Exception? expectedFailure = Record.Exception(() => expected = Own.Serialize(Own.ReadAny<T>(json)).ToString());
+        string? actual = state is null ? null : Own.Serialize((T)state).ToString();
+        Assert.True(expected == actual && expectedFailure?.Message == failure?.Message, $"{json}\n{expected}\n{actual}");
         return true;
     }
 
@@ -154,11 +209,21 @@ public sealed class PlainStateTests(OpenSerializers serializers) : IClassFixture
         public List<Position> Positions { get; } = [new("first", 1, 1, default, null)];
         public Dictionary<string, Holder>? Holders { get; set; } = new() { ["first"] = new() };
         public Holder Holder { get; set; } = new() { Items = [1] };
+        public Numbers Numbers { get; set; } = new() { Count = 9 };
         public Holder Fixed { get; } = new();
         public Position Last { get; set; } = new("last", 1, 1, default, ["new"]);
         public int[] Steps { get; set; } = [];
         public Nested? Next { get; set; }
     }
+
+    [GenerateSerializer, Alias("plain-person")]
+    internal sealed class Person
+    {
+        [Id(0)] public List<string> Aliases { get; set; } = [];
+    }
+
+    [GenerateSerializer, Alias("plain-member")]
+    internal sealed record Member(List<string> Aliases);
 
     private sealed class Holder
     {
