@@ -24,6 +24,11 @@ internal sealed class GrainRewind(
     /// <summary>The grains whose states may have been written.</summary>
     public IEnumerable<GrainId> Written => _written.Keys;
 
+    /// <summary>The only grain; null for all of the type.</summary>
+    public GrainId? Grain => grain;
+
+    public bool HasWrittenReminders { get; private set; }
+
     /// <summary>Reads the items that the restore point has.</summary>
     public async IAsyncEnumerable<GrainItem> ReadSavedAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -67,7 +72,11 @@ internal sealed class GrainRewind(
                 ReminderItem item = new(scope, entry);
                 byte[] key = ItemWriter.KeyOf(item);
                 if (entry.GrainId.Type != type || Has(key)) continue;
-                Difference removal = new(item.ToString(), Remove, () => store.Clerk.DeleteAsync(key, cancellationToken));
+                Difference removal = new(item.ToString(), Remove, () =>
+                {
+                    HasWrittenReminders = true;
+                    return store.Clerk.DeleteAsync(key, cancellationToken);
+                });
                 yield return new Step(() => Task.FromResult<Difference?>(removal));
             }
         }
@@ -100,6 +109,7 @@ internal sealed class GrainRewind(
         return new Difference(item.ToString(), item is StateItem { Content: null } ? Remove : plan.Replaces ? Replace : Create, () =>
         {
             if (item is StateItem) _written[item.Grain] = true;
+            else HasWrittenReminders = true;
             return plan.Write();
         });
     }

@@ -35,8 +35,10 @@ internal sealed class PrefixRewind(RestorePoint point, IClerk clerk, byte[] pref
     {
         GetResult stored = await clerk.GetAsync(item.Key, cancellationToken);
         // A later write of the same value may have changed the time to live, which no read shows.
-        if (stored.Found && stored.Version == item.Revision && stored.Value.Span.SequenceEqual(item.Value.Span)) return null;
-        return new Difference(Describe(item.Key), stored.Found ? Replace : Create, () => point.LifetimeOf(item) is { } leftMs
+        bool isEqual = stored.Found && stored.Value.Span.SequenceEqual(item.Value.Span);
+        if (isEqual && stored.Version == item.Revision) return null;
+        string subject = Describe(item.Key) + (isEqual ? " (equal, except perhaps for its time to live)" : "");
+        return new Difference(subject, stored.Found ? Replace : Create, () => point.LifetimeOf(item) is { } leftMs
             ? clerk.PutAsync(item.Key, item.Value, TimeSpan.FromMilliseconds(leftMs), cancellationToken)
             : clerk.PutAsync(item.Key, item.Value, cancellationToken));
     }

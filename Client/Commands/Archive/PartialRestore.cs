@@ -61,7 +61,10 @@ internal sealed class PartialRestore
         // The first pass also shows that the archive has everything, before the first write.
         Dictionary<string, long> counts = await CountAsync(rewind, writes: false, shows: !isJson, cancellationToken);
         if (counts.Count == 0 && rewind.Saved == 0)
-            throw GrainOptions.NotFound("neither the restore point nor the store has anything that matches");
+            throw GrainOptions.NotFound("neither the restore point nor the store has anything that matches; see: grains types");
+
+        // An earlier command may have ended between its writes and the deactivation.
+        if (counts.Count == 0 && writes && rewind is GrainRewind { Grain: { } only }) await DeactivateAsync(cluster, [only]);
         if (counts.Count == 0 || !writes) return Report(counts, isJson, null, isDone: false);
 
         string? undo = await archive.AwaitPointAsync(store.Clerk, cancellationToken) is { } undoMs
@@ -80,6 +83,8 @@ internal sealed class PartialRestore
             if (rewind is GrainRewind grains) await DeactivateAsync(cluster, [.. grains.Written]);
         }
 
+        if (rewind is GrainRewind { HasWrittenReminders: true })
+            Output.Error.WriteLine("note: running silos start restored reminders, and stop removed ones, within five minutes");
         return Report(counts, isJson, undo, isDone: true);
     }
 

@@ -81,10 +81,14 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
         AnswerAsync(() => new UserAdministration(host).RemoveAsync(name, CancellationToken.None));
 
     /// <inheritdoc/>
-    public Task<OperatorReply> Deactivate(GrainId[] grains) => AnswerAsync(async () =>
-        ServiceProvider.GetService<INodeControl>() is not null
+    public Task<OperatorReply> Deactivate(GrainId[] grains)
+    {
+        // These properties work only on the activation's scheduler.
+        (IServiceProvider services, IGrainFactory factory) = (ServiceProvider, GrainFactory);
+        return AnswerAsync(async () => services.GetService<INodeControl>() is not null
             ? -1
-            : (await Task.WhenAll(grains.Select(DeactivateAsync))).Count(static was => was));
+            : (await Task.WhenAll(grains.Select(id => DeactivateAsync(services, factory, id)))).Count(static was => was));
+    }
 
     private static ClusterException Wrong(string message) => new(ClusterError.WrongState, message);
 
@@ -109,13 +113,13 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
         }
     }
 
-    private async Task<bool> DeactivateAsync(GrainId id)
+    private static async Task<bool> DeactivateAsync(IServiceProvider services, IGrainFactory factory, GrainId id)
     {
         // A type that no silo has is not active, and Orleans would refuse the question.
-        ClusterManifest silos = ServiceProvider.GetRequiredService<IClusterManifestProvider>().Current;
+        ClusterManifest silos = services.GetRequiredService<IClusterManifestProvider>().Current;
         if (!silos.AllGrainManifests.Any(manifest => manifest.Grains.ContainsKey(id.Type))) return false;
-        IAddressable grain = GrainFactory.GetGrain(id);
-        if (await GrainFactory.GetGrain<IManagementGrain>(0).GetActivationAddress(grain) is null) return false;
+        IAddressable grain = factory.GetGrain(id);
+        if (await factory.GetGrain<IManagementGrain>(0).GetActivationAddress(grain) is null) return false;
         await grain.AsReference<IGrainManagementExtension>().DeactivateOnIdle();
         return true;
     }

@@ -1,5 +1,7 @@
 using System.Text;
 using Quorleans.Archive;
+using Quorleans.Clerk;
+using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Hosting;
@@ -16,6 +18,17 @@ internal static class ArchiveContent
     /// <summary>Whether a key belongs in the archive.</summary>
     public static bool Includes(ReadOnlySpan<byte> key) => key is not [(byte)'$', ..] || BackupContent.Includes(key)
         || (key.StartsWith("$index/"u8) && !key.StartsWith("$index/lock/"u8)) || key.SequenceEqual(Mark);
+
+    /// <summary>
+    /// The value of an item in a restored store. The catalog loses its indexes of write times, so the lifetimes of states begin anew.
+    /// Otherwise a restore of an old point would lose its expiring states at the start.
+    /// </summary>
+    public static ReadOnlyMemory<byte> Restore(in Change item)
+    {
+        if (!Ascii.Equals(item.Key.Span, IndexKeys.Catalog)) return item.Value;
+        Catalog catalog = Catalog.Parse(new GetResult(true, item.Value, item.Revision));
+        return new Catalog(0, [.. catalog.Indexes.Where(static index => !index.Definition.IsExpiry)], catalog.IsRestoring).Encode();
+    }
 
     /// <summary>Reads an area; null if it is no scope of grains.</summary>
     public static StateScope? ScopeOf(string area) => StateScope.Parse(Encoding.Latin1.GetBytes(area), out _);

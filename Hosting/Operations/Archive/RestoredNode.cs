@@ -97,7 +97,7 @@ internal sealed class RestoredNode(string folder, string node)
             await foreach (Change item in point.ReadAsync(shard, KeyRange.All, cancellationToken))
             {
                 if (lacksRecord && item.Key.Span.SequenceCompareTo(WriterRegistry.Key.Span) > 0) lacksRecord = AddRecord();
-                image.Add(item.Key.Span, item.Value.Span, item.Revision, point.LifetimeOf(item));
+                image.Add(item.Key.Span, ArchiveContent.Restore(item).Span, item.Revision, point.LifetimeOf(item));
                 (keys, bytes) = (keys + 1, bytes + item.Key.Length + item.Value.Length);
                 Progress?.Invoke(keys, bytes);
             }
