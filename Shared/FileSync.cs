@@ -6,7 +6,7 @@ namespace Quorleans;
 /// <summary>Makes files durable. On Linux, .NET's own flush hides errors of the disk, so this calls the system directly.</summary>
 internal static partial class FileSync
 {
-    private const int Interrupted = 4, Forbidden = 13, Exists = 17, NotSupported = 22;
+    private const int Interrupted = 4, Forbidden = 13, NotSupported = 22;
 
     /// <summary>Makes a file's content durable.</summary>
     /// <param name="file">The file.</param>
@@ -49,34 +49,6 @@ internal static partial class FileSync
         }
     }
 
-    /// <summary>Renames a file, unless the new name exists. Of several concurrent calls for one name, one succeeds.</summary>
-    /// <returns>False if the name exists.</returns>
-    public static bool TryRename(string path, string name)
-    {
-        // On Unix, File.Move looks for the name first, and then replaces whatever has appeared since.
-        if (!OperatingSystem.IsWindows())
-        {
-            if (Link(path, name) == 0)
-            {
-                File.Delete(path);
-                return true;
-            }
-
-            if (Marshal.GetLastPInvokeError() == Exists) return false;
-        }
-
-        // File systems without hard links, such as SMB shares, end up here.
-        try
-        {
-            File.Move(path, name, overwrite: false);
-            return true;
-        }
-        catch (IOException) when (File.Exists(name))
-        {
-            return false;
-        }
-    }
-
     private static void Flush(SafeFileHandle file)
     {
         while (Fsync(file) != 0)
@@ -92,9 +64,6 @@ internal static partial class FileSync
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int Fsync(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "link", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Link(string path, string name);
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags);

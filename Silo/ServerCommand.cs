@@ -21,8 +21,11 @@ internal static class ServerCommand
         new("--backup-folder") { Description = "Take scheduled backups into this folder", HelpName = "DIR" };
     private static readonly Option<int?> BackupEvery = Number("--backup-every", "The hours between two backups [default: 24]", "HOURS");
     private static readonly Option<int?> BackupKeep = Number("--backup-keep", "The number of backups to keep [default: 7]", "N");
-    private static readonly Option<string?> Archive =
-        new("--archive") { Description = "Back up continuously to a folder, s3://BUCKET/PREFIX or an Azure container", HelpName = "PLACE" };
+    private static readonly Option<string?> Archive = new("--archive")
+    {
+        Description = "Back up continuously to a folder, s3://BUCKET/PREFIX or an Azure container. QUORLEANS_ARCHIVE_KEY encrypts it",
+        HelpName = "PLACE",
+    };
     private static readonly Option<int?> ArchiveDays = Number("--archive-days", "The days that the archive can go back [default: 7]", "N");
     private static readonly Option<bool> Insecure = new("--insecure") { Description = "Create a cluster whose ports other machines reach without TLS" };
     private static readonly Option<bool> NoDashboard = new("--no-dashboard") { Description = "Leave out the Orleans dashboard" };

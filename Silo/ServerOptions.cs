@@ -70,7 +70,11 @@ internal sealed record ServerOptions
     public string? ArchiveKey { get; init; }
 
     /// <summary>The options of the archive; null if there is none.</summary>
-    public ArchiveOptions? ReadArchive() => Archive is null ? null : new(Archive) { Retention = ArchiveRetention, Key = ArchiveKey };
+    public ArchiveOptions? ReadArchive() => Archive is null ? null : new(Archive)
+    {
+        Retention = ArchiveRetention,
+        Key = ArchiveKey ?? (Environment.GetEnvironmentVariable("QUORLEANS_ARCHIVE_KEY") is { Length: > 0 } key ? key : null),
+    };
 
     /// <summary>Validates the options.</summary>
     /// <returns>Null, or the error message.</returns>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Providers;
+using Quorleans.Providers.Indexes;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Archive.Tests;
@@ -62,12 +63,47 @@ public sealed class ApplicationTests : IDisposable
         Assert.Equal(("bad", "bad"), (await shop.Note("bob").ReadAsync(), await shop.Note("new").ReadAsync()));
 
         (await shop.RunAsync($"archive restore --at {good} --prefix stock/ --yes")).Expect(0, "ok, 0 replaced, 1 created, 1 removed");
-        (await shop.RunAsync($"archive restore --at {good} --prefix stock/")).Expect(0, "ok, nothing differs");
+        (await shop.RunAsync($"archive restore --at {good} --prefix stock/")).Expect(1, "\"stock/tea\" (equal, except");
         (await shop.RunAsync("get stock/tea")).Expect(0, "5");
         Assert.DoesNotContain("gap", (await shop.RunAsync("archive status")).Expect(0, "restores").Output);
         (await shop.RunAsync("archive verify")).Expect(0, "ok, ");
         Assert.Contains("the newest restore point is", (await shop.RunAsync("doctor")).Output);
         Assert.Contains("the archive is on the file system of the data", (await shop.RunAsync("doctor --production")).Output);
+    }
+
+    [Fact]
+    public async Task ExpiringState_GetsANewLifetime_InARestoredStore()
+    {
+        await using ArchivedApplication shop = new(1, _folder.Path, "shop") { Lifetime = TimeSpan.FromDays(1) };
+        await using ArchivedApplication copy = new(1, _folder.Path, "copy") { Lifetime = shop.Lifetime };
+        await shop.StartAsync();
+        await shop.Note("ann").WriteAsync("apples");
+        string written = await AwaitWriteTimeAsync(shop);
+        await shop.AwaitPointAsync();
+        await shop.StopAsync();
+
+        (await copy.RunAsync($"archive restore --archive {shop.Archive} --to {copy.Data}")).Expect(0, "It is a copy");
+        await copy.StartAsync();
+        Assert.True(string.CompareOrdinal(await AwaitWriteTimeAsync(copy), written) > 0);
+        await copy.Note("ann").WriteAsync(await copy.Note("ann").ReadAsync() + "!");
+        Assert.Equal("apples!", await copy.Note("ann").ReadAsync());
+
+        // The entry of the note in the index of write times, without the index's id.
+        static async Task<string> AwaitWriteTimeAsync(ArchivedApplication application)
+        {
+            (IClerk clerk, string? entry) = (application.Clerk.ForSystemKeys(), null);
+            await Eventually.Holds("the state has a write time", async () =>
+            {
+                Catalog catalog = Catalog.Parse(await clerk.GetAsync(IndexKeys.Bytes(IndexKeys.Catalog), Cancel));
+                if (catalog.Indexes.FirstOrDefault(static one => one is { Definition.IsExpiry: true, IsBuilt: true }) is not { } index)
+                    return false;
+                string entries = IndexKeys.Entries(index.Id);
+                ScanRequest all = new() { From = IndexKeys.Bytes(entries), To = IndexKeys.Bytes(IndexKeys.After(entries)) };
+                entry = IndexKeys.Text((await clerk.ScanAllAsync(all, Cancel).SingleAsync(Cancel)).Key)[entries.Length..];
+                return true;
+            });
+            return entry!;
+        }
     }
 
     [Fact]
@@ -146,6 +182,19 @@ public sealed class ApplicationTests : IDisposable
         await clone.StartAsync();
         await clone.PrintsAsync("doctor", "Another copy of this cluster's disks has written the archive");
         await shop.AwaitPointAsync();
+    }
+
+    [Fact]
+    public async Task VanishedFolder_IsReported_AndGetsANewBase()
+    {
+        await using ArchivedApplication shop = new(1, _folder.Path, "shop");
+        await shop.StartAsync();
+        await shop.AwaitPointAsync();
+        Directory.Move(shop.Archive, shop.Archive + "-away");
+        await shop.Clerk.PutAsync("tea", "5", Cancel);
+        await shop.AwaitPointAsync();
+        await shop.Silos.LogsAsync("Restore points that need it are lost");
+        (await shop.RunAsync("archive restore --at now --prefix tea")).Expect(0, "ok, nothing differs");
     }
 
     private static bool IsNotReady(Exception e) => e is IndexNotReadyException;

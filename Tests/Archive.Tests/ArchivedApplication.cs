@@ -35,6 +35,9 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
 
     public Action<QuorleansOptions>? Configure { get; init; }
 
+    /// <summary>The lifetime of its states; null if they do not expire.</summary>
+    public TimeSpan? Lifetime { get; init; }
+
     /// <summary>The silo that the tests call.</summary>
     public int Entry { get; set; }
 
@@ -53,7 +56,8 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
             (options.Secret, options.Archive, options.ArchiveKey, options.DataDirectory) = (Secret, Archive, Key, Data);
             Configure?.Invoke(options);
         },
-        static builder => builder.AddQuorleansIndex(NoteGrain.ByInitial));
+        builder => (Lifetime is null ? builder : builder.AddQuorleansGrainStorageAsDefault(storage => storage.ExpireAfter = Lifetime))
+            .AddQuorleansIndex(NoteGrain.ByInitial));
 
     public Task StopAsync() => Task.WhenAll(Enumerable.Range(0, count).Select(Silos.StopAsync));
 

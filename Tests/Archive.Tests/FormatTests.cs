@@ -56,6 +56,7 @@ public sealed class FormatTests : IDisposable
         store.Change(10);
         await store.CutAsync(Hour);
         Assert.Equal(store.Cuts[endOfRun], await ModelStore.RestoreAsync(_storage, null));
+        Assert.Contains("have no base", Assert.Single((await (await OpenAsync()).SummarizeAsync(Cancel)).Problems));
         await store.WriteBaseAsync();
 
         // A change waits for a minute, because a group has no leader.
@@ -113,6 +114,21 @@ public sealed class FormatTests : IDisposable
             bytes[i == 0 ? 20 : (whole.Length * i / 7) - 1] ^= 1;
             return bytes;
         });
+    }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(5, 2)]
+    public async Task TimeWithoutAWriter_IsCovered_OnlyIfNothingHasChanged(int changes, int ranges)
+    {
+        ModelStore store = new(_storage);
+        await store.TakeOverAsync();
+        await store.WriteBaseAsync();
+        store.NowMs += Hour;
+        await store.TakeOverAsync();
+        store.Change(changes);
+        await store.CutAsync();
+        Assert.Equal(ranges, (await (await OpenAsync()).SummarizeAsync(Cancel)).Times.Length);
     }
 
     [Fact]

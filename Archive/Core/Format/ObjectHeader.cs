@@ -98,6 +98,6 @@ internal readonly record struct TimeRange(long FromMs, long ToMs)
     public static string FormatExactly(long timeMs) =>
         FormattableString.Invariant($"{DateTimeOffset.FromUnixTimeMilliseconds(timeMs):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}");
 
-    /// <inheritdoc/>
-    public override string ToString() => $"{Format(FromMs)} to {Format(ToMs)}";
+    /// <summary>Names its first and last whole second, so that a restore accepts both.</summary>
+    public override string ToString() => $"{Format(FromMs + 999)} to {Format(Math.Max(FromMs + 999, ToMs))}";
 }

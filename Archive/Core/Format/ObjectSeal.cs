@@ -37,7 +37,8 @@ internal sealed class ObjectSeal
         _context = [.. start[..PrefixBytes], .. Encoding.UTF8.GetBytes(name)];
         if (!start[IdAt..SaltAt].ContainsAnyExcept((byte)0)) return;
         _key = keys.Find(start[IdAt..SaltAt], start[SaltAt..LengthAt]) ?? throw new ArchiveException(
-            $"The archive's object {name} is encrypted, and its key was not given. Give the archive's key, and all earlier ones.");
+            $"The archive's object {name} is encrypted{(keys.CurrentId.ContainsAnyExcept((byte)0) ? " with another key" : "")}. Give the "
+            + "archive's key and all earlier ones: in ArchiveKey, or to the CLI in QUORLEANS_ARCHIVE_KEY or by --archive-key-file.");
     }
 
     public string Name { get; }

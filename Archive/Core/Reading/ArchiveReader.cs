@@ -60,6 +60,12 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
             (previous, bytes) = (stored, bytes + stored.Length);
         }
 
+        if (problems.Count == 0 && times.Count > 0 && !hasBegun && previous?.Header is { LastCut: > 0 } newest)
+        {
+            problems.Add($"The archive's changes up to {TimeRange.Format(newest.LastCutMs)} have no base. A running cluster is writing "
+                + $"one; otherwise it is missing in {ObjectName.Bases}.");
+        }
+
         return new ArchiveSummary(TimeRange.Join(times), bases, bytes, problems);
     }
 

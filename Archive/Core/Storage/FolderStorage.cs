@@ -27,7 +27,7 @@ internal sealed class FolderStorage(string root) : IArchiveStorage
                     FileSync.Sync(file.SafeFileHandle);
                 }
 
-                bool isCreated = FileSync.TryRename(part, path);
+                bool isCreated = PrivateFiles.TryRename(part, path);
                 // The existing file may be this writer's own, from an attempt that has failed here.
                 FileSync.SyncName(path);
                 return isCreated;

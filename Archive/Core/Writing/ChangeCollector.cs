@@ -28,6 +28,7 @@ internal sealed class ChangeCollector
     private readonly PayloadWriter[] _changes;
     private readonly long[] _positions, _lastIncluded;
     private readonly Queue<(Cut Cut, long AtMs)> _waiting = new();
+    private readonly long _firstCut;
     private ObjectHeader _sealed;
     private Cut _lastCut;
     private long _bytes, _lastCutAtMs;
@@ -44,7 +45,7 @@ internal sealed class ChangeCollector
         _areas = new AreaSet(rules, last.Areas);
         _changes = [.. last.To.Select(static _ => new PayloadWriter(0))];
         _lastCut = new Cut(last.To, []) { Number = last.LastCut, TimeMs = last.LastCutMs };
-        (_lastCutAtMs, _uncutSinceMs) = (nowMs - CutEveryMs, nowMs);
+        (_firstCut, _lastCutAtMs, _uncutSinceMs) = (last.LastCut + 1, nowMs - CutEveryMs, nowMs);
         Sources = new ChangeSources(self, last.To.Length);
     }
 
@@ -128,6 +129,10 @@ internal sealed class ChangeCollector
         while (_waiting.TryPeek(out (Cut Cut, long AtMs) first)
             && first.Cut.Revisions.Zip(_positions).All(static pair => pair.First <= pair.Second))
             cuts.Add(_waiting.Dequeue().Cut);
+
+        // Nobody knows the times of the changes since the previous writer's last cut. The archive may have been turned off.
+        if (cuts is [var next, ..] && next.Number == _firstCut && next.TimeMs - next.SinceMs > LongestDelayMs && _lastIncluded.Max() > 0)
+            cuts[0] = next with { SinceMs = next.TimeMs };
         if (cuts.Count == 0 && _bytes < BatchBytes) return null;
 
         BlockBuilder builder = new();

@@ -60,13 +60,15 @@ internal sealed class ArchiveRestoreCommand : ClientCommand
         point.Warn = problem => output.Error.WriteLine($"warning: {problem}");
         string asked = timeMs is { } wanted ? TimeRange.Format(wanted) : Latest, found = TimeRange.Format(point.Cut.TimeMs);
         output.Error.WriteLine(asked == found ? $"Restore point: {found}" : $"Restore point for {asked}: {found}");
+        if (timeMs is null && !await archive.EndsBeforeAsync(point.Cut.TimeMs + 1, cancellationToken))
+            point.Warn("the archive has later changes, but no base for them; see: archive status");
         return point;
     }
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        long? timeMs = parsed.GetValue(_at) is { } text and not Latest
+        long? timeMs = parsed.GetValue(_at) is { } text and not (Latest or "now")
             ? TypedTime.Parse(text, Context.Time).ToUnixTimeMilliseconds()
             : null;
         if (parsed.GetValue(_to) is not { } folder)

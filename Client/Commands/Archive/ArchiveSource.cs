@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Quorleans.Archive;
+using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
@@ -61,7 +62,10 @@ internal sealed class ArchiveSource
             await using ICluster? own =
                 cluster is null ? await context.Connector.ConnectAsync(context.Options.ConnectOptions(parsed), cancellationToken) : null;
             ClusterReports reports = await (cluster ?? own)!.SurveyAsync(cancellationToken);
-            return ArchiveAlarms.StatusOf(reports.Nodes)?.Location ?? throw new ClientException("the cluster has no archive");
+            ArchiveStatus status = ArchiveAlarms.StatusOf(reports.Nodes) ?? throw new ClientException("the cluster has no archive");
+            if (status.IsForeign) context.Output.Error.WriteLine("warning: the archive is that of another cluster; see: doctor");
+            else if (status.Problem is not null) context.Output.Error.WriteLine("warning: the archive is not being written; see: doctor");
+            return status.Location;
         }
         catch (ClientException e)
         {

@@ -8,7 +8,7 @@ namespace Quorleans.Hosting;
 /// <summary>Writes bases when they are due, and runs the <see cref="Upkeep"/> of the archive.</summary>
 internal sealed partial class ArchiveKeeper
 {
-    private const int MostFailures = 20;
+    private const int MostFailures = 20, SegmentsBetweenPaidProbes = 30;
     private static readonly TimeSpan IdleRound = TimeSpan.FromHours(1), RetryPause = TimeSpan.FromSeconds(5);
     private readonly ArchiveSite _site;
     private readonly ArchiveFeed _feed;
@@ -16,24 +16,27 @@ internal sealed partial class ArchiveKeeper
     private readonly ILogger _logger;
     private readonly BackgroundLoop _loop;
     private volatile LogWriter.Position _seen;
-    private volatile object? _runWithBase;
+    private volatile WrittenBase? _base;
+    private Task _probe = Task.CompletedTask;
 
     public ArchiveKeeper(ArchiveSite site, ArchiveFeed feed)
     {
         (_site, _feed, _logger, _seen) = (site, feed, site.Logger, feed.Last);
         _upkeep = new Upkeep(site.Objects, site.Options.Retention) { Warn = LogDamage };
         _loop = site.CreateLoop("the archive's upkeep", StepAsync);
+        int probeEvery = ArchiveLocation.IsFolder(site.Options.Location) ? 1 : SegmentsBetweenPaidProbes;
         feed.Stored = () =>
         {
             (LogWriter.Position last, LogWriter.Position seen) = (feed.Last, _seen);
             if (last.Header.Run != seen.Header.Run || last.Number - seen.Number >= Upkeep.PackSegments
                 || last.Bytes - seen.Bytes >= LogWriter.ObjectBytes)
                 _loop.Wake();
+            else if (last.Number % probeEvery == 0 && _probe.IsCompleted && _base is { } known) _probe = ProbeAsync(known);
         };
     }
 
     /// <summary>Whether the newest stored cut can be restored.</summary>
-    public bool HasBase => _feed.Last.Header.Run.Equals(_runWithBase);
+    public bool HasBase => _feed.Last.Header.Run == _base?.Run;
 
     public Task RunAsync(CancellationToken stopping) => _loop.RunAsync(_site.Host.Loops, stopping);
 
@@ -43,7 +46,7 @@ internal sealed partial class ArchiveKeeper
         if (last.Header.Run == Guid.Empty || _feed.IsFenced) return IdleRound;
         ArchiveListing listing = await ArchiveListing.ReadAsync(_site.Objects.Storage, stopping);
         StoredObject? basis = await _upkeep.FindBaseAsync(listing, last, stopping);
-        _runWithBase = basis?.Header.Run;
+        _base = basis is null ? null : new(basis.Header.Run, basis.Name);
 
         // A full archive gets its room first.
         await _upkeep.DeleteAsync(listing, _site.Time.GetAgreedNow()?.ToUnixTimeMilliseconds(), stopping).ContinueWith(
@@ -56,6 +59,18 @@ internal sealed partial class ArchiveKeeper
 
         await _upkeep.PackAsync(listing, stopping);
         return IdleRound;
+    }
+
+    // A share that is no longer mounted, or an emptied bucket, still accepts segments.
+    private async Task ProbeAsync(WrittenBase known)
+    {
+        Task<byte[]?> read = _site.Objects.Storage.ReadAsync(known.Name, 0, 1, CancellationToken.None);
+        // The uploads report a storage that fails.
+        await ((Task)read).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (read is not { IsCompletedSuccessfully: true } || await read is not null) return;
+        if (!ReferenceEquals(Interlocked.CompareExchange(ref _base, null, known), known)) return;
+        LogDamage(ArchiveException.Missing(known.Name).Message);
+        _loop.Wake();
     }
 
     private async Task WriteBaseAsync(Guid run, CancellationToken stopping)
@@ -86,7 +101,7 @@ internal sealed partial class ArchiveKeeper
             if (await _feed.AwaitCutAsync(run, stopping) is not { } stored) return;
             progress.MayExist = true;
             BaseInfo info = await writer.CompleteAsync(start.Revisions, stored, stopping);
-            _runWithBase = run;
+            _base = new(run, writer.Name.Text);
             LogBase(_site.Node.Node, info.Keys, info.Bytes, TimeRange.Format(stored.LastCutMs));
         }
         finally
@@ -130,6 +145,8 @@ internal sealed partial class ArchiveKeeper
 
     [LoggerMessage(9404, LogLevel.Error, "{Problem} Restore points that need it are lost; `archive verify` shows the damage.")]
     private partial void LogDamage(string problem);
+
+    private sealed record WrittenBase(Guid Run, string Name);
 
     private sealed class Progress
     {

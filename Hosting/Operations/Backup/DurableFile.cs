@@ -41,7 +41,7 @@ internal sealed class DurableFile
             }
 
             if (overwrite) File.Move(part, _path, overwrite: true);
-            else if (!FileSync.TryRename(part, _path)) throw new IOException($"The file '{_path}' already exists.");
+            else if (!PrivateFiles.TryRename(part, _path)) throw new IOException($"The file '{_path}' already exists.");
             syncName(_path);
         }
         catch
