@@ -82,6 +82,10 @@ public sealed class ApplicationTests : IDisposable
         await shop.AwaitPointAsync();
         await shop.StopAsync();
 
+        // A killed restore leaves this folder.
+        Directory.CreateDirectory(Path.Combine(copy.Data, Hosting.DataFolder.Draft));
+        await using (ArchivedApplication early = new(1, _folder.Path, "copy"))
+            Assert.Contains("has an unfinished restore", (await Assert.ThrowsAnyAsync<Exception>(early.StartAsync)).ToString());
         (await copy.RunAsync($"archive restore --archive {shop.Archive} --to {copy.Data}")).Expect(0, "It is a copy");
         await copy.StartAsync();
         Assert.True(string.CompareOrdinal(await AwaitWriteTimeAsync(copy), written) > 0);

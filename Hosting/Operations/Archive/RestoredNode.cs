@@ -43,7 +43,7 @@ internal sealed class RestoredNode(string folder, string node)
     public async Task<(long Keys, long Bytes)> WriteAsync(ArchiveReader archive, RestorePoint point, CancellationToken cancellationToken)
     {
         RequireEmpty();
-        string draft = Path.Combine(folder, ".restoring"), target = Path.Combine(folder, node);
+        string draft = Path.Combine(folder, DataFolder.Draft), target = Path.Combine(folder, node);
         long[] highest = await archive.FindHighestAsync(point.Cut, cancellationToken);
         try
         {

@@ -3,13 +3,22 @@ namespace Quorleans.Hosting;
 /// <summary>The folder with the data directories of an application's nodes.</summary>
 internal static class DataFolder
 {
+    /// <summary>The subfolder into which a restore writes a node.</summary>
+    public const string Draft = ".restoring";
+
     private const int MostFolders = 200;
 
-    /// <summary>Refuses the folder of a single node in the place of its parent. A new, empty store would begin inside it.</summary>
+    /// <summary>Refuses the folder of a single node, or an unfinished restore. A new, empty store would begin inside it.</summary>
     /// <param name="path">The folder.</param>
-    /// <exception cref="ClusterException">It is the folder of a node.</exception>
+    /// <exception cref="ClusterException">It is such a folder.</exception>
     public static void RefuseNodeFolder(string path)
     {
+        if (Directory.Exists(Path.Combine(path, Draft)))
+        {
+            throw new ClusterException(ClusterError.DataDirectory, $"The data directory '{Path.GetFullPath(path)}' has an unfinished "
+                + $"restore. Wait for `quorleans archive restore`, or repeat it. To begin empty instead, delete its folder '{Draft}'.");
+        }
+
         // Earlier programs have created stores inside such folders, and those must still open.
         if (!IsNodeFolder(path) || Directory.EnumerateDirectories(path).Any(IsNodeFolder)) return;
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
