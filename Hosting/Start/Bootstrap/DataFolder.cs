@@ -41,8 +41,8 @@ internal static class DataFolder
     }
 
     /// <summary>
-    /// Creates the folder if it does not exist, with a file that hides its content from Git. Most projects ignore <c>*.log</c>, so that a repository would have a node's identity without its
-    /// log.
+    /// Creates the folder if it does not exist, with a file that hides its content from Git. Most projects ignore <c>*.log</c>, so that a
+    /// repository would have a node's identity without its log.
     /// </summary>
     /// <param name="path">The folder.</param>
     public static void Create(string path)
