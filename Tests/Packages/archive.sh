@@ -31,7 +31,8 @@ mkdir Shop && (
   eval "$(line 'add package')" >/dev/null
   dotnet build -v q -clp:NoSummary -o ../good
   # The bad version empties each cart that is looked at.
-  sed -i 's/public Task<Cart> Get() =>.*/public Task<Cart> Get() { state.State.Items.Clear(); return SaveAsync(); }/' Grains/CartGrain.cs
+  bad="async Task<Cart> Get() { state.State.Items.Clear(); await state.WriteStateAsync(); return new Cart([]); }"
+  sed -i "s/Task<Cart> Get() =>.*/$bad/" Grains/CartGrain.cs
   dotnet build -v q -clp:NoSummary -o ../bad
 )
 
@@ -46,7 +47,7 @@ export Orleans__Quorleans__Secret=$QUORLEANS_SECRET Orleans__Quorleans__ArchiveK
 
 launch() {
   dotnet "$1/Shop.dll" --urls "http://127.0.0.1:$((port + 30 + $2))" --Shop:PackingSeconds=0.2 --Orleans:ServiceId=shop \
-    --Logging:LogLevel:Microsoft=Warning --Logging:LogLevel:Orleans=Warning \
+    --Logging:LogLevel:Microsoft=Warning --Logging:LogLevel:Orleans=Warning --Logging:LogLevel:Polly=Warning \
     --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$((port + $2)) \
     --Orleans:Endpoints:GatewayPort=$((port + 10 + $2)) --Orleans:Quorleans:Node="n$2" --Orleans:Quorleans:DataDirectory="$folder/disk$2" \
     $(for i in 1 2 3; do echo "--Orleans:Quorleans:Nodes:$((i - 1))=127.0.0.1:$((port + 20 + i))"; done) >> "output$2" 2>&1 &

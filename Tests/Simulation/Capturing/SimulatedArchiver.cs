@@ -150,8 +150,10 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
             for (int end = random.OneIn(3) ? shard + 1 : from.Length; capture is not null && shard < end; shard++)
             {
                 CapturedPart part = parts.Single(part => part.Shards.Any(status => status.Shard.Value == shard));
+                // A request may arrive after its timeout, when the loop has moved on.
+                int asked = shard;
                 byte[]? page = await client.CallAsync(
-                    part.Node.Name, AnswerTimeoutUs, node => Task.FromResult(node.Read(part.Ticket, shard, KeyRange.All)))
+                    part.Node.Name, AnswerTimeoutUs, node => Task.FromResult(node.Read(part.Ticket, asked, KeyRange.All)))
                     .ConfigureAwait(false);
                 if (page is null) break;
                 AddItems(writer, shard, page);
