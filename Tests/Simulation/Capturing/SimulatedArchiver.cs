@@ -46,7 +46,7 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
     {
         if (hold == 0 && await client.FindLeaderAsync(group).ConfigureAwait(false) is { } leader) _leaders[group.Gid] = leader;
         // These writes follow the other groups' reads.
-        if (random.OneIn(4)) await client.PauseAsync(random.Between(0, 30_000)).ConfigureAwait(false);
+        if (random.OneIn(4)) await client.PauseAsync(random.Between(0, hold == 0 ? 300_000 : 30_000)).ConfigureAwait(false);
         return !_leaders.TryGetValue(group.Gid, out string? node) ? null
             : await client.CallAsync(node, AnswerTimeoutUs, own => own.CutAsync(GroupNames.Of(group.Gid), hold)).ConfigureAwait(false);
     }
