@@ -19,7 +19,7 @@ internal sealed class ArchiveCommand : Command
     private readonly Option<FileInfo> _program = ApplicationCommand.NewProgramOption();
 
     public ArchiveCommand()
-        : base("archive", "Measure an application with an archive beside Litestream, and a restore: about 25 minutes. "
+        : base("archive", "Measure an application with an archive beside Litestream, and a restore: about 20 minutes. "
             + "Status 1 when a mark is missed.")
     {
         foreach (Option option in (Option[])[_rounds, _warmUp, _gigabytes, _only, _program, _folder]) Add(option);
