@@ -79,7 +79,8 @@ echo "One command brings back the carts that a bad deployment has emptied."
 
 # Orders arrive faster than the warehouse packs them, so the disks are lost with events on their way.
 for ((i = 11; ; i++)); do order $i && echo "buyer$i $(date +%s%3N)" >> acknowledged; sleep 0.05; done 2>/dev/null & pids[4]=$!
-sleep 8
+until_ok 240 '30 orders are placed' grep -q buyer40 acknowledged
+sleep 3
 lost=$(date +%s%3N)
 kill -9 "${pids[1]}" "${pids[2]}" "${pids[3]}"
 stop 1 2 3 4
