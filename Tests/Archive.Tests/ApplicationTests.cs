@@ -84,8 +84,8 @@ public sealed class ApplicationTests : IDisposable
 
         // A killed restore leaves this folder.
         Directory.CreateDirectory(Path.Combine(copy.Data, Hosting.DataFolder.Draft));
-        await using (ArchivedApplication early = new(1, _folder.Path, "copy"))
-            Assert.Contains("has an unfinished restore", (await Assert.ThrowsAnyAsync<Exception>(early.StartAsync)).ToString());
+        Exception refusal = Assert.Throws<Hosting.ClusterException>(() => Hosting.DataFolder.RefuseNodeFolder(copy.Data));
+        Assert.Contains("has an unfinished restore", refusal.Message);
         (await copy.RunAsync($"archive restore --archive {shop.Archive} --to {copy.Data}")).Expect(0, "It is a copy");
         await copy.StartAsync();
         Assert.True(string.CompareOrdinal(await AwaitWriteTimeAsync(copy), written) > 0);

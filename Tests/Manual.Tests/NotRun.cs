@@ -15,6 +15,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new("dotnet (pack|new|nuget|add|tool|build|run --project Tests)|cd ", "needs the packages and the SDK", Packages),
         new(@"dotnet run( --no-build| \| grep)|openssl rand|export Orleans__|dotnet Counter", "starts the README's application", Packages),
         new("quorleans .*doctor --production", "needs a secret, backups and lasting folders", "Tests/Packages/start.sh"),
+        new("quorleans (archive|grains history)", "needs an S3 server and a past", "Tests/Packages/archive.sh"),
         new("quorleans mr run .*--app bin/", "needs the template's build", Guides),
         new("Samples/cluster/cluster.sh|quorleans --config Samples/", "publishes the server, and uses fixed ports", Guides),
         new("dotnet test", "is this test", ".ci/run"),
