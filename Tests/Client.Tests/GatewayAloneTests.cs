@@ -53,6 +53,11 @@ public sealed class GatewayAloneTests
         new("grains list cart", "ann"),
         new("grains get cart ann", "Items"),
         new("grains export DIR/grains.jsonl"),
+        new("grains history cart/ann", "cart") { Awaits = true },
+        new("archive status", "restores"),
+        new("archive adopt", "already"),
+        new("archive verify", "^ok, "),
+        new("archive restore --at latest --grain cart/ann --yes", "ok, nothing differs"),
         new("grains delete cart ann --force"),
         new("reminders list --service shop"),
         new("reminders delete cart ann expire", "has no reminder", Status: ExitCode.NotMet),
@@ -128,7 +133,7 @@ public sealed class GatewayAloneTests
     [InlineData(Hosts.Process)]
     public async Task EveryCommand_Works_WithAGatewayAlone(Hosts host)
     {
-        await using GatewayCluster cluster = new();
+        await using GatewayCluster cluster = new() { HasArchive = true };
         await cluster.StartAsync(host, Cancel);
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "txn"), "then put t 1\n", Cancel);
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "password"), "a long password\n", Cancel);

@@ -50,6 +50,8 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
         });
     }
 
+    public bool HasArchive { get; init; }
+
     public string Folder => _folder.Path;
 
     public string Gateway => FormattableString.Invariant($"127.0.0.1:{_port}");
@@ -74,11 +76,13 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
         await File.WriteAllTextAsync(secretFile, _secret, cancel);
         _options = ["--gateway", Gateway, "--timeout", "120"];
         if (host != Hosts.Application) _options = [.. _options, "--secret-file", secretFile];
+        ArchiveOptions? archive = HasArchive ? new(Path.Combine(Folder, "archive")) : null;
         BackupOptions backup = new() { Folder = Path.Combine(Folder, "backups") };
         if (host == Hosts.Application)
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ContentRootPath = Folder });
             builder.Configuration["Orleans:Quorleans:Backup:Folder"] = "backups";
+            if (archive is not null) builder.Configuration["Orleans:Quorleans:Archive"] = archive.Location;
             builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port + 2, _port)
                 .UseQuorleans(options => (options.MapReduce, options.Port) = (RunsTasks ? new MapReduceOptions() : null, _port + 3)));
             IHost application = builder.Build();
@@ -97,7 +101,7 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
             {
                 DataDirectory = Path.Combine(Folder, "data"), Nodes = 2, Replicas = 1, GatewayPort = _port, SiloPort = _port + 2,
                 RestartEvictedNodes = false,
-                Secret = _secret, Backup = backup,
+                Secret = _secret, Backup = backup, Archive = archive,
             }));
             _stop = () => cluster.DisposeAsync().AsTask();
             await cluster.StartAsync(cancel);
@@ -109,7 +113,10 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
                 { "cluster": "kv", "secretFile": "secret", "users": true,
                   "nodes": [{ "name": "n1", "gateway": {{_port}}, "silo": {{_port + 1}}, "http": {{_port + 2}}, "peer": {{_port + 3}} }] }
                 """), cancel);
-            NodeProcess node = new(new() { Configuration = ClusterConfigurationFile.Read(config), Node = "n1", Backup = backup });
+            NodeProcess node = new(new()
+            {
+                Configuration = ClusterConfigurationFile.Read(config), Node = "n1", Backup = backup, Archive = archive,
+            });
             _stop = () => node.DisposeAsync().AsTask();
             await node.StartAsync(cancel);
         }
