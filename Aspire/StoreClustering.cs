@@ -25,8 +25,6 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
         new StoreProvider().ConfigureResource(resourceBuilder, configSectionPath);
         if (options.Secret is { } secret) resourceBuilder.WithEnvironment(Section + "Secret", secret);
         else resourceBuilder.WithEnvironment(Section + "SecretFile", options.SecretFile);
-        if (options.Archive is not null) resourceBuilder.WithEnvironment(Section + "Archive", options.Archive);
-        if (options.ArchiveKey is { } key) resourceBuilder.WithEnvironment(Section + "ArchiveKey", key);
         if (_resources.Contains(resourceBuilder.Resource)) return;
         _resources.Add(resourceBuilder.Resource);
         if (orleans.Builder.ExecutionContext.IsRunMode) ReadinessProbe.Register(orleans, resourceBuilder.Resource, options.HealthPath);
@@ -38,6 +36,12 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
     {
         if (_resources.Count == 0) return;
         foreach (IResource resource in _resources) resource.Annotations.Add(new EnvironmentCallbackAnnotation(KeepIds));
+        foreach (IResource silo in _resources.Where(IsSilo))
+        {
+            if (options.Archive is { } archive) Set(silo, Section + "Archive", archive);
+            if (options.ArchiveKey is { } key) Set(silo, Section + "ArchiveKey", key.Resource);
+        }
+
         if (orleans.Builder.ExecutionContext.IsPublishMode) Publish();
         else await RunAsync(start.Services.GetRequiredService<ILogger<StoreClustering>>(), cancellationToken).ConfigureAwait(false);
     }
@@ -46,7 +50,7 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
         resource.Annotations.OfType<EndpointAnnotation>().Any(static endpoint => endpoint.Name == "orleans-silo");
 
     // The application's own WithEnvironment has run before, and wins.
-    private static void Set(IResource resource, string name, string value) => resource.Annotations.Add(
+    private static void Set(IResource resource, string name, object value) => resource.Annotations.Add(
         new EnvironmentCallbackAnnotation(context => context.EnvironmentVariables.TryAdd(name, value)));
 
     // Aspire generates both ids, and keeps them only in the user secrets of one developer. Another ServiceId hides all states.

@@ -47,6 +47,19 @@ public sealed class SettingsTests : IDisposable
             (expected, false), (one["Orleans:Quorleans:SecretFile"], one.ContainsKey("Orleans:Quorleans:Secret"))));
     }
 
+    [Theory]
+    [InlineData("s3://bucket/shop")]
+    [InlineData("archive")]
+    public async Task Archive_AndItsKey_ReachOnlyTheSilos(string place)
+    {
+        (Dictionary<string, string?> silo, Dictionary<string, string?> client) = await ReadAsync(orleans => orleans.WithQuorleans(options =>
+            (options.DataDirectory, options.Archive, options.ArchiveKey) =
+                (_folder.Path, place, orleans.Builder.AddParameter("key", "k"))));
+        Assert.Equal(place == "archive" ? Path.Combine(_folder.Path, place) : place, silo["Orleans:Quorleans:Archive"]);
+        Assert.Equal("k", silo["Orleans:Quorleans:ArchiveKey"]);
+        Assert.DoesNotContain(client.Keys, static name => name.Contains("Archive", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task OwnServiceIdAndProviders_Stay()
     {
