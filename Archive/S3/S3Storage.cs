@@ -95,7 +95,7 @@ internal sealed class S3Storage : IArchiveStorage
         catch (AmazonS3Exception e) when (e is DeleteObjectsException
             || e.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.NotImplemented)
         {
-            // Older servers want an MD5 sum for a list, which the SDK no longer sends. Single calls also name the cause of a refusal.
+            // Some servers want an MD5 sum for a list, which the SDK does not send. Single calls also name the cause of a refusal.
             await Parallel.ForEachAsync(
                 names, cancellationToken, async (name, token) => await _client.DeleteObjectAsync(_bucket, _prefix + name, token));
         }

@@ -3,8 +3,8 @@ using Quorleans.KeyValue;
 namespace Quorleans.Archive;
 
 /// <summary>
-/// Packs segments, deletes what is no longer needed, and says when a base is due. It works from listings, so a writer that was replaced
-/// meanwhile does no harm. One call at a time.
+/// Packs segments, deletes unneeded objects, and says when a base is due. It works from listings, so it is safe beside another
+/// writer. One call at a time.
 /// </summary>
 /// <param name="objects">The archive.</param>
 /// <param name="retention">The time for which restore points stay.</param>

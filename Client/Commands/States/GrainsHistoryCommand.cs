@@ -75,7 +75,7 @@ internal sealed class GrainsHistoryCommand : ClientCommand
 
     private async Task<bool> ListAsync(ParseResult parsed, IAsyncEnumerable<StateVersion> versions, long sinceMs)
     {
-        // Of the writes before the start, the last one of each state shows how it began.
+        // The list begins with each state's last write before the start time.
         Dictionary<string, (StateVersion Version, int? Bytes)> earlier = [];
         Queue<(StateVersion Version, int? Bytes)> later = new();
         long omitted = 0;

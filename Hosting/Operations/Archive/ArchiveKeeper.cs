@@ -61,7 +61,7 @@ internal sealed partial class ArchiveKeeper
         return IdleRound;
     }
 
-    // A share that is no longer mounted, or an emptied bucket, still accepts segments.
+    // The mount point of an absent share, or an emptied bucket, still accepts segments.
     private async Task ProbeAsync(WrittenBase known)
     {
         Task<byte[]?> read = _site.Objects.Storage.ReadAsync(known.Name, 0, 1, CancellationToken.None);

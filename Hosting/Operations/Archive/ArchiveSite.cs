@@ -9,7 +9,7 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
-/// <summary>What the parts of a node's archiver share: the archive, the store, the clock, and the current problems. Thread-safe.</summary>
+/// <summary>Holds the archive, the store, the clock and the current problems for all parts of a node's writer. Thread-safe.</summary>
 internal sealed partial class ArchiveSite : IDisposable
 {
     private const long MostSpoolBytes = 64 << 20, LongestRetrySeconds = 15;
@@ -115,7 +115,7 @@ internal sealed partial class ArchiveSite : IDisposable
         }
     }
 
-    /// <summary>Drops the problems and the cached objects, when the node no longer writes.</summary>
+    /// <summary>Drops the problems and the cached objects, when the node stops writing.</summary>
     public void Reset()
     {
         _problems.Clear();
