@@ -46,6 +46,7 @@ public static class MessageCodec
     /// <summary>The newest version. Messages are written in the oldest version that can express them, so that nodes which were not upgraded yet understand them.</summary>
     public const byte NewestVersion = 1;
 
+    private const byte LastHeartbeat = 17; // the kind of an AppendEntries that ends with the time of the leader's node
     private const int HeadBytes = 1 + 1 + 16; // bytes before the length and name of the group
 
     /// <summary>Encodes a message.</summary>
@@ -58,7 +59,7 @@ public static class MessageCodec
         ArgumentNullException.ThrowIfNull(message);
         MessageWriter writer = new(SizeOf(group, message));
         writer.Byte(OldestVersion);
-        writer.Byte((byte)message.Kind);
+        writer.Byte(message.NodeTimeMs is null ? (byte)message.Kind : LastHeartbeat);
         writer.Guid(cluster);
         writer.Byte((byte)group.Name.Length);
         writer.Ascii(group.Name);
@@ -68,6 +69,7 @@ public static class MessageCodec
         writer.Number(message.Term.Value);
         writer.Number(message.Sequence);
         WriteBody(ref writer, message);
+        if (message.NodeTimeMs is { } nodeTime) writer.Number(nodeTime);
         return writer.ToArray();
     }
 
@@ -84,7 +86,8 @@ public static class MessageCodec
         byte version = reader.Byte();
         if (reader.Failed || version < OldestVersion) return MessageError.Malformed;
         if (version > NewestVersion) return MessageError.NewerVersion;
-        MessageKind kind = (MessageKind)reader.Byte();
+        byte code = reader.Byte();
+        MessageKind kind = code == LastHeartbeat ? MessageKind.AppendEntries : (MessageKind)code;
         Guid from = reader.Guid();
         ReadOnlySpan<byte> name = reader.Span(reader.Byte());
         long incarnation = reader.Number();
@@ -92,6 +95,8 @@ public static class MessageCodec
         if (from != cluster) return MessageError.OtherCluster;
         if (incarnation != group.Incarnation || !Ascii.Equals(name, group.Name)) return MessageError.OtherGroup;
         message = ReadBody(ref reader, kind);
+        if (code == LastHeartbeat && message!.Entries.Length > 0) reader.Fail();
+        else if (code == LastHeartbeat) message = message!.AsLastHeartbeat(reader.Number());
         if (!reader.Failed && reader.AtEnd) return MessageError.None;
         message = null;
         return MessageError.Malformed;

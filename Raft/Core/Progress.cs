@@ -46,6 +46,9 @@ internal sealed class Progress(Member member)
     /// <summary>Ticks since its last answer; <see cref="NeverHeard"/> if it has not answered this leader yet.</summary>
     internal int QuietTicks { get; set; } = NeverHeard;
 
+    /// <summary>Whether it expects no heartbeats.</summary>
+    internal bool Quiesced { get; set; }
+
     /// <summary>The newest read round that it confirmed in this term.</summary>
     internal long ReadRound { get; private set; }
 
@@ -66,7 +69,7 @@ internal sealed class Progress(Member member)
         (Silent, RecentlyActive, QuietTicks, ReadRound, Snapshot, SnapshotOffset, BackOff, Shortfalls) = (false, false, NeverHeard, 0, null, 0, 0, 0);
     }
 
-    internal void Sent(long sequence) => (InFlight, InFlightTicks) = (sequence, 0);
+    internal void Sent(long sequence) => (InFlight, InFlightTicks, Quiesced) = (sequence, 0, false);
 
     internal void SentChunk(long sequence)
     {

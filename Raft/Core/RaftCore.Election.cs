@@ -15,7 +15,13 @@ public sealed partial class RaftCore
     public void StartElection() => Campaign(forced: false);
 
     /// <summary>Whether a leader was active within the last election timeout. This member then grants no votes to others.</summary>
-    private bool IsLoyal => !Leader.IsNone && (Role == RaftRole.Leader || _electionElapsed < _options.ElectionTicks);
+    private bool IsLoyal => HasPromised || (!Leader.IsNone && (Role == RaftRole.Leader || _electionElapsed < _options.ElectionTicks));
+
+    /// <summary>
+    /// Whether a leader's lease may rest on this member. It then neither votes nor campaigns, in any term, unless a leader orders the
+    /// election. The driver sets this by its clock.
+    /// </summary>
+    internal bool HasPromised { get; set; }
 
     /// <summary>Handles a message of a later term.</summary>
     /// <returns>Whether the message needs further handling.</returns>
@@ -71,6 +77,7 @@ public sealed partial class RaftCore
     {
         ResetElectionTimer();
         if (Role == RaftRole.Leader || IsRemoved || !MayCampaign || _storageStalled) return;
+        if (HasPromised && !forced) return;
         _campaignForced = forced;
         // The leader ordered this election to transfer its leadership, so no pre-vote is needed.
         if (forced) BecomeCandidate();

@@ -52,6 +52,26 @@ public sealed partial class RaftCore
         if (_forwardSequence == sequence) FailForwardedReads();
     }
 
+    /// <summary>Whether reads wait for a round.</summary>
+    internal bool HasWaitingReads => _readsWaiting.Count > 0;
+
+    /// <summary>
+    /// Whether this member may rely on its followers' promises. Its commit index must be the group's. After it has told a member to
+    /// campaign, the promises of this term are void for good, because that message may arrive at any time.
+    /// </summary>
+    internal bool MayHoldLease => Role == RaftRole.Leader && _abdicatedIn != Term && Log.TryTermAt(Commit, out Term own) && own == Term;
+
+    /// <summary>
+    /// Confirms this node's waiting reads without a round (dissertation §6.4.1). The driver has seen the lease hold after they arrived.
+    /// A follower's read keeps its round, whose heartbeat brings it the commit index.
+    /// </summary>
+    internal void ConfirmReadsByLease()
+    {
+        foreach (PendingRead waiting in _readsWaiting)
+            if (waiting.Request is null) EndRead(waiting, confirmed: true, Commit);
+        _readsWaiting.RemoveAll(static waiting => waiting.Request is null);
+    }
+
     /// <summary>Starts a round for the waiting reads, if the leader has committed an entry of its own term (dissertation §6.4).</summary>
     private void StartReadRound()
     {
@@ -60,7 +80,7 @@ public sealed partial class RaftCore
         _readBatches.Enqueue(new ReadBatch(++_readRound, Commit, [.. _readsWaiting]));
         _readsWaiting.Clear();
         _heartbeatElapsed = 0;
-        SendHeartbeats();
+        SendHeartbeats(toQuiet: true);
         ConfirmReads(); // a single voter is its own majority
     }
 

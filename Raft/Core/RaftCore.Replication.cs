@@ -100,10 +100,12 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Sends an empty AppendEntries to all members, in addition to requests in flight.</summary>
-    private void SendHeartbeats()
+    /// <param name="toQuiet">Whether followers that expect no heartbeats get one, too.</param>
+    private void SendHeartbeats(bool toQuiet = false)
     {
         foreach (Progress peer in _peers.Values)
         {
+            if (peer.Quiesced && !toQuiet) continue;
             // Begin where the logs are known to match, so that the follower never refuses. The follower handles a heartbeat like any other AppendEntries.
             bool known = Log.TryTermAt(peer.Match, out Term term);
             SendNow(new RaftMessage

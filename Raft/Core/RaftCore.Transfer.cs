@@ -20,6 +20,7 @@ public enum TransferStatus
 public sealed partial class RaftCore
 {
     private MemberId _transferTarget;
+    private Term _abdicatedIn; // the last term in which this member has sent TimeoutNow
     private bool _storageStalled;
     private bool _storageFull;
     private bool _letsOthersCampaign;
@@ -92,8 +93,11 @@ public sealed partial class RaftCore
         BecomeFollower(Term, MemberId.None);
     }
 
-    private void SendTimeoutNow(MemberId target) =>
+    private void SendTimeoutNow(MemberId target)
+    {
+        _abdicatedIn = Term;
         SendNow(new RaftMessage { Kind = MessageKind.TimeoutNow, From = Self, To = target, Term = Term, Sequence = ++_sequence });
+    }
 
     private void StepTimeoutNow(RaftMessage message)
     {

@@ -9,7 +9,7 @@ namespace Quorleans.Raft;
 /// <remarks>
 /// Storage is always asynchronous: the core continues while its writes are in progress. It holds back everything that must not be sent before
 /// they are durable: granted votes, acknowledgements, its own vote, and its own share in a commit. The files are split by topic: Election, Replication,
-/// Reads, Snapshots, Durability, Transfer, Configuration, Membership.
+/// Reads, Snapshots, Durability, Transfer, Configuration, Membership, Quiet.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftCore

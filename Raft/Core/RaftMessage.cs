@@ -58,6 +58,16 @@ public sealed class RaftMessage
     /// <summary>AppendEntriesReply: the state of the follower's disk, from cluster version 4 on. Only the drivers use it.</summary>
     internal DiskRoom DiskRoom { get; init; }
 
+    /// <summary>AppendEntries: the time of the leader's node, if no heartbeats follow this one. Only the drivers use it.</summary>
+    internal long? NodeTimeMs { get; init; }
+
+    /// <summary>An accepting AppendEntriesReply: the time for which the follower elects no other leader. Only the drivers use it.</summary>
+    /// <remarks>This and <see cref="IsQuiet"/> take the place of the conflict, which earlier programs send as 0 and ignore.</remarks>
+    internal long PromiseMs => Accepted ? ConflictIndex.Value : 0;
+
+    /// <summary>An accepting AppendEntriesReply: whether the follower expects no more heartbeats. Only the drivers use it.</summary>
+    internal bool IsQuiet => Accepted && ConflictTerm.Value == 1;
+
     /// <summary>Checkup and its reply: how long operations of the sender's disk take; the maximum if it must not lead.</summary>
     internal int DiskDelayMs { get; init; }
 
@@ -127,12 +137,20 @@ public sealed class RaftMessage
         Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Index = Index, IndexTerm = IndexTerm, Commit = Commit, ReadRound = ReadRound, Time = Time,
     };
 
-    /// <summary>A copy of an AppendEntriesReply with <see cref="IsMemoryFull"/> and <see cref="DiskRoom"/>.</summary>
-    internal RaftMessage WithShortage(bool isMemoryFull, DiskRoom disk) => new()
+    /// <summary>A copy of an AppendEntriesReply with the state of the follower's node. Only an accepting one has the last two.</summary>
+    internal RaftMessage WithState(bool isMemoryFull, DiskRoom disk, long promiseMs = 0, bool isQuiet = false) => new()
     {
         Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Context = Context, Accepted = Accepted,
-        IsMemoryFull = isMemoryFull, DiskRoom = disk,
-        Index = Index, Match = Match, ConflictIndex = ConflictIndex, ConflictTerm = ConflictTerm, ReadRound = ReadRound,
+        IsMemoryFull = isMemoryFull, DiskRoom = disk, Index = Index, Match = Match, ReadRound = ReadRound,
+        ConflictIndex = Accepted ? new LogIndex(promiseMs) : ConflictIndex,
+        ConflictTerm = Accepted ? new Term(isQuiet ? 1 : 0) : ConflictTerm,
+    };
+
+    /// <summary>A copy of a heartbeat with <see cref="NodeTimeMs"/>.</summary>
+    internal RaftMessage AsLastHeartbeat(long nodeTimeMs) => new()
+    {
+        Kind = Kind, From = From, To = To, Term = Term, Sequence = Sequence, Index = Index, IndexTerm = IndexTerm, Commit = Commit,
+        ReadRound = ReadRound, Time = Time, NodeTimeMs = nodeTimeMs,
     };
 
     /// <summary>A copy of a request with the receiving driver's number for it.</summary>

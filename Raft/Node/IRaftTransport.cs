@@ -28,6 +28,15 @@ public interface IRaftTransport
     Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames) => SendTogetherAsync(node, frames);
 #pragma warning restore CS0618
 
+    /// <summary>
+    /// Sends a node's sign of life to another node, which passes it to <see cref="RaftNode.Handle"/>. Idle groups send no heartbeats to a
+    /// node that answers these. Must return at once.
+    /// </summary>
+    /// <param name="node">The receiving node.</param>
+    /// <param name="frame">The encoded pulse.</param>
+    /// <returns>The encoded answer; null if there is no link for pulses, which is the default.</returns>
+    Task<byte[]>? TrySendPulse(string node, byte[] frame) => null;
+
     /// <summary>The earlier name of <see cref="SendBatchAsync"/>. A transport must implement one of the two.</summary>
     /// <param name="node">The receiving node.</param>
     /// <param name="frames">The encoded requests.</param>

@@ -68,10 +68,10 @@ internal sealed class ReplicaCall<T>(ReplicaPort port, Func<Replica, T> call, Ta
     internal override void Abandon(string reason) => _result.Abandon(reason);
 }
 
-/// <summary>A peer's answer to a request of this replica.</summary>
-internal sealed class ReplyReceived(ReplicaPort port, RaftMessage reply) : ReplicaEvent(port)
+/// <summary>A peer's answer to a request that this replica sent at a time, by the clock of leases.</summary>
+internal sealed class ReplyReceived(ReplicaPort port, RaftMessage reply, TimeSpan sent) : ReplicaEvent(port)
 {
-    internal override void Run(Replica replica) => replica.OnReply(reply);
+    internal override void Run(Replica replica) => replica.OnReply(reply, sent);
 
     internal override void Abandon(string reason) { }
 }

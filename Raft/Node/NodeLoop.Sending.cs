@@ -73,6 +73,7 @@ internal sealed partial class NodeLoop
     {
         _traffic.Sent(1);
         (ReplicaPort port, Member to, RaftMessage message) = request;
+        TimeSpan sent = LeaseTime;
         try
         {
             byte[] frame = MessageCodec.Encode(Options.ClusterId, port.Group, message);
@@ -81,7 +82,7 @@ internal sealed partial class NodeLoop
             await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.IsCompletedSuccessfully && ReadAnswer(request, call.Result) is { } answer)
             {
-                _inbox.Post(new ReplyReceived(port, answer));
+                _inbox.Post(new ReplyReceived(port, answer, sent));
                 return;
             }
         }
@@ -97,6 +98,7 @@ internal sealed partial class NodeLoop
     {
         _traffic.Sent(requests.Length);
         NodeEvent[] outcomes = new NodeEvent[requests.Length];
+        TimeSpan sent = LeaseTime;
         try
         {
             GroupFrame[] frames = Array.ConvertAll(requests, request => new GroupFrame(request.Port.Group, MessageCodec.Encode(Options.ClusterId, request.Port.Group, request.Message)));
@@ -104,7 +106,8 @@ internal sealed partial class NodeLoop
             await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.IsCompletedSuccessfully && call.Result.Length == requests.Length)
                 for (int i = 0; i < requests.Length; i++)
-                    if (ReadAnswer(requests[i], call.Result[i]) is { } answer) outcomes[i] = new ReplyReceived(requests[i].Port, answer);
+                    if (ReadAnswer(requests[i], call.Result[i]) is { } answer)
+                        outcomes[i] = new ReplyReceived(requests[i].Port, answer, sent);
         }
         catch (Exception)
         {

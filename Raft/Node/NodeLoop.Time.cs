@@ -39,6 +39,7 @@ internal sealed partial class NodeLoop
         bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal || DiskHealth.IsInUse;
         int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
+        if (_sendsPulses) idle = (int)Math.Clamp(_nextPulse - Ticks, 1, idle);
         _plannedTicks = idle;
         _loopClock.Sleep(idle);
     }
@@ -73,6 +74,7 @@ internal sealed partial class NodeLoop
         // Each deletion causes a snapshot, which may fail or free no space. While clients delete, MakesSpace alone would delay the transfer forever.
         bool full = IsLogFull && (!MakesSpace || _fullTicks > DiskQuota.ElectionsWithoutSpace * Options.Raft.ElectionTicks);
         CleanRetired();
+        SendPulses();
         bool heartbeats = false;
         for (int i = 0; i < _due.Length; i++)
         {

@@ -50,6 +50,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         Clock = new TurnClock(options.Raft, options.Time);
         Watchdog = new DiskWatchdog(Clock);
         Memory = new NodeMemory(options);
+        Started = LeaseTime;
         if (options.MaxGather > TimeSpan.Zero) _gatherTimer = options.Time.CreateTimer(OnGathered, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         log.Completed = _ => OnLogCompleted();
     }

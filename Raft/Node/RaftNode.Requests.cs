@@ -177,6 +177,7 @@ public sealed partial class RaftNode
         ArgumentNullException.ThrowIfNull(answers);
         if (StopReason is null && FindReceiver(frame) is { } port && MessageCodec.TryDecode(Options.ClusterId, port.Group, frame, out RaftMessage? message) == MessageError.None
             && message!.To == port.Self) _inbox.Post(new LinkedRequest(port, message, Options.ClusterId, number, answers));
+        else if (Pulse.Decode(Options.ClusterId, frame) is { } pulse) _inbox.Post(new PulseReceived(pulse, number, answers));
         else _ = HandleApartAsync(frame, number, answers);
     }
 

@@ -81,6 +81,19 @@ public sealed record RaftNodeOptions
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
+    /// Whether a leader answers reads without asking its followers, while a majority has recently promised to elect no other. Reads then
+    /// stay linearizable only if each node's monotonic clock runs within 10 % of the true rate. A node without it gives no promises.
+    /// Default: false.
+    /// </summary>
+    public bool LeaseReads { get; init; }
+
+    /// <summary>The clock of leases.</summary>
+    internal Func<TimeSpan> LeaseClock { get; init; } = BootClock.Now;
+
+    /// <summary>The duration of a follower's promise. It ends before any election timeout, so it delays no failover.</summary>
+    internal long PromiseMs => LeaseReads ? (Raft.ElectionTicks - 1L) * Raft.TickMilliseconds : 0;
+
+    /// <summary>
     /// Reduces the sizes of segments and snapshots on a small disk, which must have space for a log of ten segments and two snapshots.
     /// </summary>
     /// <param name="diskBytes">The size of the disk.</param>

@@ -71,6 +71,8 @@ internal sealed partial class Replica
         _checkups = new(core, Peers, Health, _diskQuota, node.DiskHealth, node.Watchdog, _io);
         Guard = new(core, Peers, _checkups, clock, options.Node);
         _slowDiskHandover = new(core, _checkups, node.DiskHealth, node.Watchdog, clock, _logger);
+        Lease = new(core, options, node.Started);
+        Quiet = new(core, node.Links, clock, options.Raft.TickMilliseconds);
 
         _disk?.Start(_io);
         if (core.Snapshot is { } snapshot && snapshotFile is not null)
@@ -98,6 +100,10 @@ internal sealed partial class Replica
     internal PeerRecords Peers { get; }
 
     internal RollbackGuard Guard { get; }
+
+    internal ReadLease Lease { get; }
+
+    internal Quiescence Quiet { get; }
 
     /// <summary>Deletes the files of a removed replica.</summary>
     /// <returns>False while work on another thread uses one of them.</returns>

@@ -12,7 +12,7 @@ internal sealed partial class Replica
     {
         if (Core.Role != RaftRole.Leader && (!query.OnFollower || _node.DiskHealth.Hangs))
         {
-            query.SetResult(Answer(OutcomeStatus.NotLeader));
+            query.SetResult(Redirect());
             return;
         }
 

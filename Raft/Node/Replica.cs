@@ -47,7 +47,7 @@ internal sealed partial class Replica : ReplicaPort
     {
         if (Core.Role != RaftRole.Leader)
         {
-            proposal.SetResult(Answer(OutcomeStatus.NotLeader));
+            proposal.SetResult(Redirect());
             return;
         }
 
@@ -118,7 +118,10 @@ internal sealed partial class Replica : ReplicaPort
         if (message.Entries.Length > 0 && (Snapshots.LogIsTooLong || !TryClaimRoom(message.Entries))) message = message.WithoutEntries();
         long context = ++_context;
         _requests.Add(context, request);
+        Lease.Expire();
         Core.Step(message.WithContext(context));
+        if (message.Kind == MessageKind.AppendEntries && message.Term == Core.Term) Lease.Promise();
+        Quiet.OnRequest(message);
     }
 
     /// <summary>
@@ -135,13 +138,16 @@ internal sealed partial class Replica : ReplicaPort
     }
 
     /// <summary>Handles a member's answer to a request of this replica.</summary>
-    internal void OnReply(RaftMessage reply)
+    internal void OnReply(RaftMessage reply, TimeSpan sent)
     {
         if (reply.Kind == MessageKind.AppendEntriesReply) _shortages.Note(reply);
         if (reply.Kind == MessageKind.RepairReply) _repairClient.OnAnswered(reply.From, reply.Sequence, reply);
         else if (reply.Kind == MessageKind.CheckupReply) OnCheckup(reply);
         else if (!Guard.Withholds(reply)) Core.Step(reply);
         Guard.OnReply(reply);
+        if (reply.Kind != MessageKind.AppendEntriesReply) return;
+        Lease.OnPromise(reply.From, reply.Term, sent, reply.PromiseMs);
+        Quiet.OnReply(reply);
     }
 
     internal void OnUndelivered(RaftMessage request)
@@ -194,6 +200,7 @@ internal sealed partial class Replica : ReplicaPort
         Core.OnStorageStalled(isDiskStalled);
         bool givesWay = _diskQuota.WatchReserve(ticks);
         Core.OnStorageFull(givesWay || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
+        Lease.Expire();
         for (int i = 0; i < ticks; i++) Core.Tick();
         Repairer.Tick();
         _damageHandover.Tick();
@@ -202,7 +209,11 @@ internal sealed partial class Replica : ReplicaPort
     }
 
     /// <summary>Gets the core's output.</summary>
-    internal void TakeOutput() => Core.TakeOutput(_output);
+    internal void TakeOutput()
+    {
+        if (Core.HasWaitingReads && Lease.IsHeld) Core.ConfirmReadsByLease();
+        Core.TakeOutput(_output);
+    }
 
     /// <summary>Adds the output's records to the log's pending batch.</summary>
     internal void Write()
@@ -232,7 +243,7 @@ internal sealed partial class Replica : ReplicaPort
         {
             if (message.Context != 0)
             {
-                if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(WithShortage(message));
+                if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(WithState(message));
             }
             else if (message.Kind == MessageKind.InstallSnapshot)
             {
@@ -240,7 +251,7 @@ internal sealed partial class Replica : ReplicaPort
             }
             else
             {
-                _node.SendRequest(this, message);
+                _node.SendRequest(this, Quiet.Mark(message));
             }
         }
     }
@@ -281,12 +292,13 @@ internal sealed partial class Replica : ReplicaPort
     /// Adds this node's state to an answer. A follower that withholds entries for lack of memory says nothing about it: deletions would
     /// not reach it, and the group would refuse writes for good.
     /// </summary>
-    private RaftMessage WithShortage(RaftMessage answer)
+    private RaftMessage WithState(RaftMessage answer)
     {
         if (answer.Kind != MessageKind.AppendEntriesReply) return answer;
         (bool isMemoryFull, DiskRoom disk) =
             (_node.Memory.IsFull && !_memoryQuota.WithholdsEntries, IsBlockedAndFull ? DiskRoom.Blocked : _diskQuota.Room);
-        return isMemoryFull || disk != DiskRoom.Enough ? answer.WithShortage(isMemoryFull, disk) : answer;
+        bool isQuiet = IsQuiet, isUsual = !isMemoryFull && disk == DiskRoom.Enough && Lease.PromiseMs == 0 && !isQuiet;
+        return isUsual ? answer : answer.WithState(isMemoryFull, disk, Lease.PromiseMs, isQuiet);
     }
 
     private void Apply()

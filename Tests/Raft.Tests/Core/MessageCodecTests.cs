@@ -112,7 +112,7 @@ public sealed class MessageCodecTests
     public void Shortages_ReachTheLeader(bool isMemoryFull, int disk)
     {
         RaftMessage reply = Build((int)MessageKind.AppendEntriesReply, (9, 5, 1, 7), (true, true, true), [], null!, [])
-            .WithShortage(isMemoryFull, (DiskRoom)disk);
+            .WithState(isMemoryFull, (DiskRoom)disk);
         byte[] bytes = MessageCodec.Encode(Cluster, Group, reply);
         Assert.Equal(MessageError.None, MessageCodec.TryDecode(Cluster, Group, bytes, out RaftMessage? decoded));
         AssertSame(reply, decoded!);

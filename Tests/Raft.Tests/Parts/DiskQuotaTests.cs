@@ -31,7 +31,7 @@ public sealed class DiskQuotaTests
     [Fact]
     public void FullFollower_StopsWrites_UntilItsReportIsOutdated()
     {
-        _shortages.Note(_node.From(1, MessageKind.AppendEntriesReply).WithShortage(isMemoryFull: false, DiskRoom.Full));
+        _shortages.Note(_node.From(1, MessageKind.AppendEntriesReply).WithState(isMemoryFull: false, DiskRoom.Full));
         _node.Clock.Advance(2 * _node.Clock.ElectionTicks);
         Assert.StartsWith("Node n2, which has a replica of g1, has no space", _quota.Admit()?.Reason, StringComparison.Ordinal);
 
