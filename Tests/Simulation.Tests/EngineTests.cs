@@ -248,7 +248,7 @@ public sealed partial class EngineTests
 
     private static long RunBytes(SimulatedNode node) => RunFiles(node).Sum(node.Disk.LengthOf);
 
-    private static byte[] GetOf(string key)
+    internal static byte[] GetOf(string key)
     {
         ReadBatchBuilder builder = new(KeyValueLimits.Default);
         builder.Begin();

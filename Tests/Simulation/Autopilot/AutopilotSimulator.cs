@@ -41,6 +41,7 @@ internal sealed class AutopilotSimulator
             {
                 Machines = machines, Raft = swarm.Raft, SnapshotChunkBytes = swarm.SnapshotChunkBytes, LogSegmentBytes = 64 << 10,
                 SnapshotThresholdBytes = swarm.SnapshotThresholdBytes[0], RetainedBytes = swarm.RetainedBytes[0],
+                SendsPulses = swarm.SendsPulses, LeaseReads = swarm.LeaseReads,
             },
             new ShardedClusterOptions { Shards = shards, Watch = _checker, Started = OnStarted, PollsEvery = 5, AsksAllNodes = true },
                 network);

@@ -67,6 +67,7 @@ internal sealed partial class Checker
     public void Hears(SimulatedNode node, GroupId group, RaftMessage request, RaftMessage? reply)
     {
         if (request.Kind is MessageKind.Repair or MessageKind.Checkup) return;
+        if (reply is { IsQuiet: true, Kind: MessageKind.AppendEntriesReply }) marks.Reached("follower: falls quiet");
         RaftRole role = CoreOf(node)?.Role ?? RaftRole.Follower;
         int heard = reply is null ? 3 : reply.Accepted ? 0 : reply.Term > request.Term ? 2 : 1;
         marks.Reached(HearMarks[(int)role, AskedBy(request), heard]);

@@ -15,6 +15,7 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
     private readonly List<Chosen> _chosen = [new Chosen(Term.Zero, Term.Zero, EntryKind.Noop, 0) { Digest = emptyDigest }]; // by index; 0 is the empty log
     private readonly SortedList<Term, MemberId> _leaders = [];
     private readonly Dictionary<SimulatedNode, Watched> _watched = [];
+    private Term _leasedTerm;
 
     /// <summary>A node as it was seen last, and what its disk holds.</summary>
     private sealed class Watched
@@ -91,6 +92,7 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
         bool leads = core.Role == RaftRole.Leader;
         bool elected = leads && (seen.Role != RaftRole.Leader || seen.Term != core.Term);
         if (elected) CheckNewLeader(node, core);
+        if (leads && node.Options.LeaseReads) CheckLeases();
         for (LogIndex index = seen.Commit.Next; index <= core.Commit; index = index.Next) CheckCommitted(node, core, index);
         if (leads && core.Commit > seen.Commit) CheckQuorumHolds(node, core);
         if (core.IsRemoved) RequireGone(node, core.Self);
@@ -134,6 +136,19 @@ internal sealed partial class Checker(SimulatedCluster cluster, Marks marks, UIn
             if (chosen.CommittedIn >= core.Term) continue;
             RequireHolds("leader completeness", node, core, index);
             break; // with this one it holds all before it (log matching)
+        }
+    }
+
+    /// <summary>No leader holds a lease once a later one was elected, even if it is paused (dissertation §6.4.1).</summary>
+    private void CheckLeases()
+    {
+        foreach (SimulatedNode node in cluster.Nodes)
+        {
+            if (CoreOf(node) is not { } core || node.ReplicaOf(GroupName) is not { Failure: null, Lease.IsHeld: true }) continue;
+            Term latest = _leaders.GetKeyAtIndex(_leaders.Count - 1);
+            if (core.Term < latest) Fail("a lease ends before the next leader begins", $"{node.Name}: term {core.Term}, not {latest}");
+            else if (core.Term != _leasedTerm) marks.Reached("leader: holds a lease");
+            _leasedTerm = core.Term;
         }
     }
 

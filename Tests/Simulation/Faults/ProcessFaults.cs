@@ -71,6 +71,7 @@ internal static class ProcessFaults
         SimulatedNode node = f.Random.Of(f.Nodes);
         if (node.ClockRate != 1_000_000) return false;
         node.ClockRate = f.Random.OneIn(2) ? f.Random.Between(300_000, 950_000) : f.Random.Between(1_050_000, 3_000_000);
+        if (node.Options.LeaseReads) node.ClockRate = Math.Clamp(node.ClockRate, 900_000, 1_100_000);
         return f.For(() => node.ClockRate = 1_000_000);
     }
 }

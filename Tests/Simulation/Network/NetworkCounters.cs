@@ -3,7 +3,7 @@ namespace Quorleans.Simulation;
 /// <summary>Counts sent packets. Lost and repeated ones count once.</summary>
 public sealed class NetworkCounters
 {
-    private readonly long[] _packets = new long[4];
+    private readonly long[] _packets = new long[Enum.GetValues<PacketKind>().Length];
     private readonly Dictionary<string, long> _requestsTo = new(StringComparer.Ordinal);
 
     /// <summary>Requests sent, of Raft's members and of clients.</summary>

@@ -16,6 +16,9 @@ public enum PacketKind
 
     /// <summary>The answer to one.</summary>
     ClientReply,
+
+    /// <summary>A node's sign of life, or its answer.</summary>
+    Pulse,
 }
 
 /// <summary>One packet. Requests and their answers are separate packets.</summary>

@@ -35,6 +35,29 @@ internal sealed class NodeTransport(World world, SimulatedNetwork network, Simul
         return answer.Task;
     }
 
+    /// <inheritdoc/>
+    public Task<byte[]>? TrySendPulse(string node, byte[] frame)
+    {
+        if (!Node.Options.SendsPulses) return null;
+        PulseCall call = new(this, Node.Life, new Packet(PacketKind.Pulse, Node.Name, node, "", default, frame, world.NowUs));
+        network.Request(call.Request, Node, (receiver, _) => receiver.Raft?.Handle(frame, 0, call), _ => call.Fail());
+        return call.Task;
+    }
+
+    private sealed class PulseCall(NodeTransport transport, int life, Packet request) : TaskCompletionSource<byte[]>, IAnswerSink
+    {
+        internal Packet Request => request;
+
+        public void Answer(long number, byte[] answer)
+        {
+            transport.World.Trace?.Line($"{request.To} -> {request.From} answers a pulse: {PulseReply.Decode(answer)}");
+            Packet reply = request with { From = request.To, To = request.From, Bytes = answer };
+            transport.Network.Reply(reply, transport.Node, life, () => TrySetResult(answer), Fail);
+        }
+
+        internal void Fail() => TrySetResult([]);
+    }
+
     private void Send(string to, MessageKind kind, GroupFrame[] frames, byte[] bytes, Action<byte[][]?> settle)
     {
         Call call = new(this, frames, node.Life, new Packet(PacketKind.RaftRequest, node.Name, to, frames[0].Group.Name, kind, bytes, world.NowUs), settle);

@@ -20,6 +20,8 @@ public sealed class SimulatedNode : SimulatedProcess
     private readonly NodeLog _log;
     private readonly Dictionary<string, IStateMachine> _machines = new(StringComparer.Ordinal);
     private readonly SimulationRandom _random;
+    private TimeSpan _bootTime;
+    private long _rateSetUs;
 
     /// <summary>Creates a machine with an empty disk; it is not started.</summary>
     /// <param name="world">Where it lives.</param>
@@ -49,7 +51,15 @@ public sealed class SimulatedNode : SimulatedProcess
     public DiskTimes DiskTimes { get; } = new();
 
     /// <summary>How fast its clock runs, in parts of a million; 1,000,000 is right.</summary>
-    public long ClockRate { get; set; } = 1_000_000;
+    public long ClockRate
+    {
+        get;
+        set
+        {
+            (_bootTime, _rateSetUs) = (BootTime(), World.NowUs);
+            field = value;
+        }
+    } = 1_000_000;
 
     /// <summary>The running node, or null.</summary>
     public RaftNode? Raft { get; private set; }
@@ -92,6 +102,7 @@ public sealed class SimulatedNode : SimulatedProcess
             SnapshotGrowth = Options.SnapshotGrowth, LogSegmentBytes = Options.LogSegmentBytes, RetainedBytes = Options.RetainedBytes, SnapshotChunkBytes = Options.SnapshotChunkBytes,
             NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
             ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod, MemoryBudgetBytes = Options.MemoryBudgetBytes,
+            LeaseReads = Options.LeaseReads, LeaseClock = BootTime,
         };
         WatchedDisk disk = new(Disk);
         Engine = Options.Engine is { } sizes ? NewEngine(disk, sizes) : null;
@@ -234,6 +245,9 @@ public sealed class SimulatedNode : SimulatedProcess
             answer(new ClerkReply(outcome.Status, outcome.Result, outcome.Leader, outcome.Time.Milliseconds, outcome.Error, RetryAfterMs: outcome.RetryAfterMs));
         }
     }
+
+    /// <summary>The machine's clock for leases. It counts through pauses and restarts.</summary>
+    private TimeSpan BootTime() => _bootTime + TimeSpan.FromTicks((World.NowUs - _rateSetUs) * ClockRate / 100_000);
 
     internal long Elapsing(long delayUs) => delayUs * 1_000_000 / ClockRate;
 

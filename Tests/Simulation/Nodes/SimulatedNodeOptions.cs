@@ -38,6 +38,12 @@ public sealed record SimulatedNodeOptions
     /// <summary>The node's memory budget in bytes. By default it has none.</summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
 
+    /// <summary>Whether its transport carries pulses, so that idle groups fall silent.</summary>
+    public bool SendsPulses { get; init; }
+
+    /// <summary>Whether it gives promises, and answers reads under a lease.</summary>
+    public bool LeaseReads { get; init; }
+
     /// <summary>The largest chunk of a snapshot in one message.</summary>
     public int SnapshotChunkBytes { get; init; } = 512 << 10;
 }

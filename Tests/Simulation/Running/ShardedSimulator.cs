@@ -87,7 +87,7 @@ internal sealed class ShardedSimulator
             _cluster.Base.Nodes[i].Options = setup! with
             {
                 SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i],
-                Engine = _swarm.Engines[i],
+                Engine = _swarm.Engines[i], SendsPulses = _swarm.SendsPulses, LeaseReads = _swarm.LeaseReads,
             };
         foreach (SimulatedNode node in _cluster.Base.Nodes) node.DiskTimes.SyncUs = _swarm.SyncUs;
         SimulatedClerk[] clerks = new SimulatedClerk[_swarm.Clients];

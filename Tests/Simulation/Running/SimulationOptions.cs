@@ -35,7 +35,7 @@ public sealed record SimulationOptions
     /// <summary>The names of all profiles.</summary>
     public static IReadOnlyList<string> Profiles { get; } =
     [
-        "full", "network", "process", "disk", "leader", "client", "membership", "calm",
+        "full", "network", "process", "disk", "leader", "client", "membership", "calm", Simulator.LeaseProfile,
         ShardedSimulator.Profile, ShardedSimulator.WatchProfile, ShardedSimulator.TransactionProfile, ShardedSimulator.CaptureProfile,
         ShardedSimulator.DamageProfile, ShardedSimulator.EvictionProfile, ShardedSimulator.ArchiveProfile,
         AutopilotSimulator.Profile,

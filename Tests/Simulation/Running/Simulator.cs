@@ -6,6 +6,9 @@ namespace Quorleans.Simulation;
 /// <summary>One run of one seed: a cluster and its clients under faults, then healed, then judged.</summary>
 public sealed class Simulator
 {
+    /// <summary>The profile in which every seed has leases.</summary>
+    internal const string LeaseProfile = "leases";
+
     /// <summary>In a healthy cluster a key is removed at most a second after its time. Another second may be lost with the leader that the faults left.</summary>
     private const long LatestEndUs = 2_000_000;
     private readonly SimulationOptions _options;
@@ -35,7 +38,7 @@ public sealed class Simulator
             _cluster.Nodes[i].Options = nodes with
             {
                 SnapshotThresholdBytes = _swarm.SnapshotThresholdBytes[i], RetainedBytes = _swarm.RetainedBytes[i],
-                Engine = _swarm.Engines[i],
+                Engine = _swarm.Engines[i], SendsPulses = _swarm.SendsPulses, LeaseReads = _swarm.LeaseReads,
             };
         foreach (SimulatedNode node in _cluster.Nodes) node.DiskTimes.SyncUs = _swarm.SyncUs;
         SimulatedClerk[] clerks = new SimulatedClerk[_swarm.Clients];

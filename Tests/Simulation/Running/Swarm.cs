@@ -39,6 +39,12 @@ internal sealed record Swarm
 
     internal required RaftOptions Raft { get; init; }
 
+    /// <summary>Whether idle groups fall silent.</summary>
+    internal required bool SendsPulses { get; init; }
+
+    /// <summary>Whether leaders answer reads under leases. Clocks then drift by a tenth at most.</summary>
+    internal required bool LeaseReads { get; init; }
+
     /// <summary>One for each node, so that a node may still have log entries that another has removed.</summary>
     internal required IReadOnlyList<long> SnapshotThresholdBytes { get; init; }
 
@@ -87,6 +93,9 @@ internal sealed record Swarm
 
     internal static Swarm Of(SimulationOptions options)
     {
+        bool forcesLeases = options.Profile == Simulator.LeaseProfile;
+        if (forcesLeases) options = options with { Profile = "full" };
+        SimulationRandom liveness = new(options.Seed * 0x9E3779B97F4A7C15 + 21);
         SimulationRandom random = new(options.Seed * 0x9E3779B97F4A7C15 + 1);
         // A random generator of its own, so that seeds without spare nodes, transactions or overload keep their runs.
         SimulationRandom members = new(options.Seed * 0x9E3779B97F4A7C15 + 2);
@@ -136,6 +145,8 @@ internal sealed record Swarm
             Reads = 15 + random.Below(55),
             FollowerReads = random.OneIn(3),
             Raft = raft,
+            SendsPulses = !liveness.OneIn(3),
+            LeaseReads = forcesLeases || liveness.OneIn(4),
             SnapshotThresholdBytes = Each([1_500, 6_000, 30_000, 1 << 20]),
             RetainedBytes = Each([0, 0, 500, 4_000, 1 << 20]),
             SnapshotChunkBytes = random.Of([300, 1_000, 512 << 10]),
