@@ -77,6 +77,9 @@ public sealed record NodeServiceOptions
     /// <summary>The part of the heap that the node can get at most.</summary>
     internal long HeapBytes { get; init; } = ProcessHeapBytes;
 
+    /// <inheritdoc cref="RaftNodeOptions.LeaseReads"/>
+    public bool LeaseReads { get; init; }
+
     /// <summary>The node's clock. Default: the system's.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -91,7 +94,7 @@ public sealed record NodeServiceOptions
         {
             ClusterId = cluster.ClusterId, Node = Node, NodeId = diskId, Raft = Raft, SnapshotThresholdBytes = SnapshotThresholdBytes,
             LogSegmentBytes = LogSegmentBytes, MaxGather = MaxGather, Time = Time, MemoryBudgetBytes = MemoryBudgetBytes,
-            HeapBytes = HeapBytes,
+            HeapBytes = HeapBytes, LeaseReads = LeaseReads,
         };
         return raft with { MaxSubmissionBytes = Math.Min(raft.MaxSubmissionBytes, BufferBytes(cluster.Limits)) };
     }

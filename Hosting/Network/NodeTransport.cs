@@ -13,6 +13,7 @@ namespace Quorleans.Hosting;
 /// <code>
 /// members        a direct connection, else HTTP/2. Orleans sends no message before it has this group's table
 /// other groups   grain calls. With RaftTransport.Direct, and for a node that outlives its silo, a direct connection, else grain calls
+/// pulses         a direct connection. They are no Raft messages
 /// </code>
 /// </summary>
 /// <param name="peers">Has the addresses of the nodes, the certificates and the <see cref="RaftTransport"/>.</param>
@@ -71,6 +72,10 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     public Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames) => IsDirect(node) && Find(node) is { } connection
         ? connection.SendBatchAsync(Array.ConvertAll(frames, static frame => frame.Bytes))
         : _silo?.Grains.SendBatchAsync(node, frames) ?? NotUp<byte[][]>(node);
+
+    /// <inheritdoc/>
+    /// <remarks>Without both silos, grain calls fail. The groups must then notice that by their heartbeats.</remarks>
+    public Task<byte[]>? TrySendPulse(string node, byte[] frame) => _silo?.AreSilosUp(node) == true ? Find(node)?.SendAsync(frame) : null;
 
     /// <summary>Ends all direct connections.</summary>
     public void Dispose() => _connections.Dispose();

@@ -25,6 +25,7 @@ internal static class ApplicationPlan
             IsSilo = endpoints is not null, HasApplicationTls = hasOwnTls,
         };
         if (!options.MayCreateStore) configuration = configuration with { MayCreateStore = false };
+        if (options.LeaseReads) configuration = configuration with { LeaseReads = true };
         if (options.RaftTransport != RaftTransport.GrainCalls) configuration = configuration with { RaftTransport = options.RaftTransport };
         if (options.ReadSecret(root) is { } secret) configuration = configuration.WithSecret(secret, options.TlsMode);
         else if (options.TlsMode != TlsMode.Require)

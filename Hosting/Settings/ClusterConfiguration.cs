@@ -39,6 +39,9 @@ public sealed record ClusterConfiguration
     /// <summary>How a node sends Raft's messages. Nodes may differ. Default: <see cref="RaftTransport.GrainCalls"/>.</summary>
     public RaftTransport RaftTransport { get; init; }
 
+    /// <summary>See <see cref="QuorleansOptions.LeaseReads"/>.</summary>
+    internal bool LeaseReads { get; init; }
+
     /// <summary>See <see cref="QuorleansOptions.MayCreateStore"/>.</summary>
     internal bool MayCreateStore { get; init; } = true;
 

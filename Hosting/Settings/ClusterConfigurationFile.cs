@@ -142,6 +142,7 @@ public static class ClusterConfigurationFile
             Tls = tls, HasUsers = text.Users ?? false, Source = source, MemoryBudgetBytes = CheckBudget(text.MemoryBudgetBytes, source),
             Secret = secret, TlsMode = mode, RaftTransport = ReadTransport(text.RaftTransport, source),
             Autopilot = ReadAutopilot(text.Autopilot, source), MayCreateStore = text.MayCreateStore ?? true,
+            LeaseReads = text.LeaseReads ?? false,
         };
     }
 
@@ -286,7 +287,7 @@ public static class ClusterConfigurationFile
         string? Cluster, string? Data, IReadOnlyList<string>? Members, IReadOnlyList<string>? Replicas, IReadOnlyList<NodeText>? Nodes,
         TlsText? Tls, bool? Users, int? MaxValueBytes, long? MemoryBudgetBytes,
         string? SecretFile, string? SecretVariable, string? TlsMode, string? RaftTransport, AutopilotText? Autopilot,
-        bool? MayCreateStore);
+        bool? MayCreateStore, bool? LeaseReads);
 
     private sealed record AutopilotText(bool? Enabled, int? Voters, int? SecondsUntilDead);
 

@@ -78,6 +78,12 @@ public sealed class QuorleansOptions
     public RaftTransport RaftTransport { get; set; }
 
     /// <summary>
+    /// Whether a leader answers reads without a round trip, while a majority has recently promised to elect no other. Reads then stay
+    /// linearizable only if each node's monotonic clock runs within 10 % of the true rate. Set it on all nodes. Default: false.
+    /// </summary>
+    public bool LeaseReads { get; set; }
+
+    /// <summary>
     /// Which of the nodes this process is, such as <c>n1</c>. Default: the listed one at an address of this machine. Without a list, the
     /// first one in <see cref="DataDirectory"/> that has no process, or a new one.
     /// </summary>

@@ -217,7 +217,7 @@ internal sealed partial class NodeHost
     private async Task<NodeService> OpenLogAsync(ConfiguredNode self, ClusterDescription store)
     {
         Progress.Enter(StartStep.OpenLog);
-        NodeServiceOptions options = new() { Node = self.Name, DataDirectory = self.Data };
+        NodeServiceOptions options = new() { Node = self.Name, DataDirectory = self.Data, LeaseReads = Plan.Configuration.LeaseReads };
         long? budget = Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes;
         options = Plan.Profile.Memory.Apply(options, budget);
         // The next writer of the archive must find the changes that were made during a failover.

@@ -13,7 +13,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>The grain calls that carry Raft's messages between the silos of an application.</summary>
 public sealed class RaftTransportTests
 {
-    private const int Writes = 20;
+    private const int Writes = 20, Reads = 60;
     private readonly AppendCalls _calls = new();
 
     [Fact]
@@ -41,6 +41,32 @@ public sealed class RaftTransportTests
         }
     }
 
+    [Fact]
+    public async Task IdleGroups_MakeNoCalls_NorDoReadsUnderALease_AlsoAfterEachNodeWasRestarted()
+    {
+        string secret = ClusterSecret.Create();
+        await using SecuredSilos silos = new(3);
+        await silos.StartAllAsync(options => options.Secret = secret, Count);
+        Assert.InRange(await CountCallsOfReadsAsync("0"), Reads, int.MaxValue);
+        await Eventually.Holds("six heartbeats in a row are left out", () => Task.FromResult(_calls.Silence.TotalMilliseconds > 500));
+
+        for (int silo = 0; silo < 3; silo++)
+        {
+            await silos.StartAsync(silo, options => (options.Secret, options.LeaseReads) = (secret, true), Count);
+            await CountCallsOfReadsAsync($"{silo + 1}");
+        }
+
+        await Eventually.Holds("most reads need no call", async () => await CountCallsOfReadsAsync("4") < Reads / 4);
+
+        async Task<int> CountCallsOfReadsAsync(string value)
+        {
+            await silos.ClerkOf(0).PutAsync("a", value);
+            int before = _calls.Keys.Count;
+            for (int i = 0; i < Reads; i++) Assert.Equal(value, await silos.ClerkOf(i % 3).GetStringAsync("a"));
+            return _calls.Keys.Count - before;
+        }
+    }
+
     [Theory]
     [InlineData(false, "g2/n1 g2/n1")]
     [InlineData(true, "g2/n1 n1 n1")]
@@ -60,6 +86,11 @@ public sealed class RaftTransportTests
 
     private sealed class AppendCalls : IIncomingGrainCallFilter
     {
+        private long _lastCall;
+
+        /// <summary>The time since the last call.</summary>
+        public TimeSpan Silence => TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastCall));
+
         /// <summary>The key of the grain of each call.</summary>
         public ConcurrentQueue<string> Keys { get; } = [];
 
@@ -69,6 +100,7 @@ public sealed class RaftTransportTests
         public Task Invoke(IIncomingGrainCallContext context)
         {
             if (context.MethodName != nameof(IRaftReplicaGrain.AppendEntries)) return context.Invoke();
+            Volatile.Write(ref _lastCall, TimeProvider.System.GetTimestamp());
             Keys.Enqueue(context.TargetId.Key.ToString()!);
             if (IsEarlierVersion && context.Request.GetArgument(0) is RaftFrame frame)
                 context.Request.SetArgument(0, new RaftFrame(frame.Bytes));

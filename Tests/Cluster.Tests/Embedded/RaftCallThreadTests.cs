@@ -12,6 +12,8 @@ public sealed class RaftCallThreadTests
         int onPool = 0, elsewhere = 0;
         await using RunningCluster running = await RunningCluster.StartAsync(options => options with
         {
+            // With so few heartbeats in an election timeout, idle groups do not fall silent.
+            ConfigureNode = static node => node with { Raft = node.Raft with { HeartbeatTicks = (node.Raft.ElectionTicks / 3) + 1 } },
             ConfigureSilo = (_, silo) => silo.AddOutgoingGrainCallFilter(call =>
             {
                 if (call.Grain is IRaftReplicaGrain && call.MethodName == nameof(IRaftReplicaGrain.AppendEntries))

@@ -126,7 +126,7 @@ internal sealed class CallFaults(int seed, Func<string, bool> concerns) : IIncom
         }
     }
 
-    /// <summary>A call that waits until others have overtaken it: on a replica's heartbeats at the latest, since they never end.</summary>
+    /// <summary>A call that waits until others have overtaken it: at the latest the heartbeats of the group that misses it.</summary>
     private sealed class Held(int calls) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public int Left { get; set; } = calls;
