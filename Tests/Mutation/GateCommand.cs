@@ -89,7 +89,7 @@ internal static class GateCommand
             Catch one = hunter switch
             {
                 "simulation" => hunt.Simulation(folder),
-                "sharded" or "watch" or "transactions" or "captures" or "damage" or "evictions" or "archive" or "autopilot" =>
+                "sharded" or "watch" or "transactions" or "captures" or "damage" or "evictions" or "archive" or "autopilot" or "leases" =>
                     hunt.Simulation(folder, hunter),
                 "programs" => hunt.Programs(folder),
                 "crash-points" => hunt.CrashPoints(folder),

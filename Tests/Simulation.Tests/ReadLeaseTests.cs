@@ -70,6 +70,7 @@ public sealed class ReadLeaseTests
             (SimulatedNode old, SimulatedNode voter, SimulatedNode rival) = (cluster.Leader, cluster.Followers[0], cluster.Followers[1]);
             (old.ClockRate, voter.ClockRate, rival.ClockRate) = (900_000, 1_100_000, 1_100_000);
             cluster.Loses = packet => Joins(packet, old, rival);
+            if (situation == "voter learns a later term") TellLaterTerm(rival, voter);
             cluster.Run(1_000 + (int)(seed * 7));
             Assert.True(HoldsLease(old));
 
