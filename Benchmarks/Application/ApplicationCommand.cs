@@ -1,21 +1,30 @@
 using System.CommandLine;
 using Quorleans.Benchmarks.Peers;
+using Quorleans.Benchmarks.Peers.Servers;
 using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Databases;
+using Quorleans.Tests.Shared.Processes;
 using Spectre.Console;
 
 namespace Quorleans.Benchmarks.Application;
 
-/// <summary><c>application</c>: three processes of a web application, with Quorleans, Redis and PostgreSQL as its storage.</summary>
+/// <summary><c>application</c>: one or three processes of a web application, with Quorleans, Redis and PostgreSQL as its storage.</summary>
 internal sealed class ApplicationCommand : Command
 {
-    private const string Placement = "placement", Streams = "streams";
+    private const string Cluster = "cluster", Cold = "cold", Single = "single", Leases = "leases", Streams = "streams";
     private readonly Option<int> _rounds = Number("--rounds", "How many rounds; each starts the application with each storage.", 5, 1);
-    private readonly Option<int> _warmUp = Number("--warm-up", "Seconds of load before the figures.", 60, 10);
-    private readonly Option<int> _seconds = Number("--seconds", "Seconds for the writes of 64 callers; other figures take half.", 10, 1);
+    private readonly Option<int> _warmUp = Number("--warm-up", "Seconds of writes before the early figure.", 60, 1);
+    private readonly Option<int> _seconds = Number("--seconds", "Seconds of one figure, and of one step of a warm-up.", 5, 1);
+    private readonly Option<int> _cold = Number("--cold", "Thousands of cold grains.", 100, 1);
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
     private readonly Option<FileInfo> _chart = new("--chart") { Description = "Draws a chart into this SVG file.", HelpName = "FILE" };
-    private readonly Option<string[]> _only = new("--only") { Description = "Only these parts.", AllowMultipleArgumentsPerToken = true };
+    private readonly Option<string[]> _only = Names("--only", "The groups of rows.", Cluster, Cold, Single, Leases);
+    private readonly Option<string[]> _stores = Names("--stores", "The storages.", "quorleans", "redis");
+
+    private readonly Option<FileInfo> _redis = new Option<FileInfo>("--redis")
+    {
+        Description = "The program of Redis, instead of redis-server on the PATH.", HelpName = "FILE",
+    }.AcceptExistingOnly();
 
     private readonly Option<DirectoryInfo> _packages = new Option<DirectoryInfo>("--packages")
     {
@@ -25,11 +34,13 @@ internal sealed class ApplicationCommand : Command
     private readonly Option<FileInfo> _program = NewProgramOption();
 
     public ApplicationCommand()
-        : base("application", "Measure three processes of a web application with Quorleans, Redis and PostgreSQL, and its streams: "
-            + "about 35 minutes. Status 1 when a mark is missed.")
+        : base("application", "Measure a web application with Quorleans, Redis or PostgreSQL as its storage, and its streams: "
+            + "about 7 minutes a round. Status 1 when a mark is missed.")
     {
-        _only.AcceptOnlyFromAmong("quorleans", "redis", "postgresql", Placement, Streams);
-        foreach (Option option in (Option[])[_rounds, _warmUp, _seconds, _only, _chart, _packages, _program, _folder]) Add(option);
+        _only.AcceptOnlyFromAmong(Cluster, Cold, Single, Leases, Streams);
+        _stores.AcceptOnlyFromAmong("quorleans", "redis", "postgresql");
+        Option[] options = [_rounds, _warmUp, _seconds, _cold, _only, _stores, _redis, _chart, _packages, _program, _folder];
+        foreach (Option option in options) Add(option);
         SetAction(RunAsync);
     }
 
@@ -49,11 +60,14 @@ internal sealed class ApplicationCommand : Command
         return option;
     }
 
-    private static bool IsInstalled(Store store)
+    private static Option<string[]> Names(string name, string description, params string[] standard) =>
+        new(name) { Description = description, DefaultValueFactory = _ => standard, AllowMultipleArgumentsPerToken = true };
+
+    private static bool IsInstalled(Store store, FileInfo? redis)
     {
         string? missing = store switch
         {
-            Store.Redis => StoreKind.Of(StoreKind.Redis).Missing(),
+            Store.Redis when redis is null => StoreKind.Of(StoreKind.Redis).Missing(),
             Store.PostgreSQL when OrleansPostgres.Folder is null => "PostgreSQL is not installed: apt install postgresql",
             _ => null,
         };
@@ -63,7 +77,7 @@ internal sealed class ApplicationCommand : Command
 
     private async Task<int> RunAsync(ParseResult parsed)
     {
-        Report.Begin("three processes of the application and its database share them");
+        Report.Begin("the processes of the application and its database share them");
         using Interruption interruption = new();
         DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
         try
@@ -87,10 +101,19 @@ internal sealed class ApplicationCommand : Command
 
     private async Task<Figures> MeasureAsync(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)
     {
-        string[] only = parsed.GetValue(_only) ?? [];
-        bool Wants(string part) => only.Length == 0 || only.Contains(part, StringComparer.OrdinalIgnoreCase);
-        Store[] stores = [Store.Quorleans, Store.Redis, Store.PostgreSQL];
-        stores = Array.FindAll(stores, store => Wants(store.ToString()) && IsInstalled(store));
+        bool Wants(string group) => parsed.GetValue(_only)!.Contains(group);
+        Store[] stores = [.. parsed.GetValue(_stores)!.Select(static name => Enum.Parse<Store>(name, ignoreCase: true))];
+        stores = Array.FindAll(stores, store => IsInstalled(store, parsed.GetValue(_redis)));
+        string redis = parsed.GetValue(_redis)?.FullName ?? RedisServer.Program;
+        if (stores.Contains(Store.Redis))
+        {
+            await using ChildProcess version = await ChildProcess.StartAsync(redis, ["--version"]);
+            await version.WaitAsync();
+            AnsiConsole.Console.MarkupLineInterpolated($"[grey]{version.Output.Trim()}[/]");
+        }
+
+        SlowSyncs? syncs = await SlowSyncs.CompileAsync(folder.FullName);
+        if (syncs is null) AnsiConsole.Console.MarkupLine("[yellow]Syncs of 1 ms are not measured: they need Linux and cc.[/]");
         string? program = parsed.GetValue(_program)?.FullName;
         if (program is null)
         {
@@ -99,12 +122,19 @@ internal sealed class ApplicationCommand : Command
                 folder.CreateSubdirectory("build").FullName, parsed.GetValue(_packages)?.FullName, cancellationToken);
         }
 
-        int count = parsed.GetValue(_rounds);
-        ApplicationRounds rounds =
-            new(program, folder, TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), TimeSpan.FromSeconds(parsed.GetValue(_seconds)));
+        (int count, int cold) = (parsed.GetValue(_rounds), Wants(Cold) ? 1000 * parsed.GetValue(_cold) : 0);
+        TimeSpan warmUp = TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), time = TimeSpan.FromSeconds(parsed.GetValue(_seconds));
+        ApplicationRounds rounds = new(program, folder, warmUp, time) { Redis = redis, Syncs = syncs };
         for (int round = 0; round < count; round++)
-            foreach (Store store in round % 2 == 0 ? stores : stores.Reverse()) await rounds.MeasureStatesAsync(store, cancellationToken);
-        if (Wants(Placement)) await rounds.MeasurePlacementAsync(count, cancellationToken);
+        {
+            AnsiConsole.Console.MarkupLineInterpolated($"Round {round + 1} of {count}");
+            Store[] order = round % 2 == 0 ? stores : [.. stores.Reverse()];
+            foreach (Store store in order.Where(store => Wants(Cluster) || cold > 0 || (Wants(Leases) && store != Store.Quorleans)))
+                await rounds.MeasureClusterAsync(store, Wants(Cluster), cold, cancellationToken);
+            foreach (Store store in Wants(Single) ? order : []) await rounds.MeasureAloneAsync(store, cancellationToken);
+        }
+
+        if (Wants(Leases) && stores.Contains(Store.Quorleans)) await rounds.MeasureLeasesAsync(count, cancellationToken);
         if (Wants(Streams)) await rounds.MeasureEventsAsync(count, cancellationToken);
         return rounds.Figures;
     }

@@ -8,12 +8,13 @@ using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Benchmarks.Application;
 
-/// <summary>Three processes of <c>Benchmarks/Carts</c>. Each has a content root of its own, as on three machines.</summary>
-internal sealed class CartProcesses : IPeerServers
+/// <summary>Processes of <c>Benchmarks/Carts</c>. Each has a content root of its own, as on several machines.</summary>
+/// <param name="count">Their number. A single process has no secret and no list of nodes, as in the README.</param>
+internal sealed class CartProcesses(int count = 3) : IPeerServers
 {
-    private const int Count = 3, Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4;
+    private const int Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50), Timeout = TimeSpan.FromMinutes(2);
-    private readonly int _firstPort = Ports.FindRun(Count * PortsOfOne);
+    private readonly int _firstPort = Ports.FindRun(count * PortsOfOne);
     private readonly List<ChildProcess> _processes = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
 
@@ -23,7 +24,7 @@ internal sealed class CartProcesses : IPeerServers
     /// <inheritdoc/>
     public IReadOnlyList<int> ProcessIds => [.. _processes.Select(static process => process.Id)];
 
-    private static IEnumerable<int> All => Enumerable.Range(0, Count);
+    public IEnumerable<int> All => Enumerable.Range(0, count);
 
     public ChildProcess this[int process] => _processes[process];
 
@@ -31,19 +32,20 @@ internal sealed class CartProcesses : IPeerServers
     /// <param name="program">The application.</param>
     /// <param name="folder">An empty folder.</param>
     /// <param name="database">The setting that names a database; null for Quorleans.</param>
-    /// <param name="features">The settings that add streams or the placement.</param>
+    /// <param name="features">Further settings, such as those that add streams or the placement.</param>
     /// <param name="cancellationToken">Gives up.</param>
     public async Task StartAsync(
         string program, DirectoryInfo folder, string? database, string[] features, CancellationToken cancellationToken)
     {
         // These are .NET's defaults, which QuickStart has changed.
         Dictionary<string, string> environment = new() { ["DOTNET_TieredPGO"] = "1", ["DOTNET_EnableWriteXorExecute"] = "1" };
-        if (database is null) environment["Orleans__Quorleans__Secret"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+        if (database is null && count > 1)
+            environment["Orleans__Quorleans__Secret"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         foreach (int i in All)
         {
-            string[] storage = database is null
-                ? [$"--Orleans:Quorleans:Node=n{i + 1}", .. All.Select(node => $"--Orleans:Quorleans:Nodes:{node}={Address(node, Peer)}")]
-                : [database, $"--PrimarySilo={Address(0, Silo)}"];
+            string[] storage = database is not null ? [database, $"--PrimarySilo={Address(0, Silo)}"]
+                : count == 1 ? []
+                : [$"--Orleans:Quorleans:Node=n{i + 1}", .. All.Select(node => $"--Orleans:Quorleans:Nodes:{node}={Address(node, Peer)}")];
             string[] arguments =
             [
                 $"--urls=http://{Address(i, Web)}", .. features, "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1",
@@ -54,12 +56,13 @@ internal sealed class CartProcesses : IPeerServers
             if (i == 0 && database is not null) await WaitForSilosAsync(0, 1, cancellationToken);
         }
 
-        foreach (int i in All) await WaitForSilosAsync(i, Count, cancellationToken);
+        foreach (int i in All) await WaitForSilosAsync(i, count, cancellationToken);
     }
 
     /// <summary>Spreads a load's callers over the processes.</summary>
     public async Task<Latencies> RunAsync(Load load, CancellationToken cancellationToken) => Latencies.Sum(
-        await Task.WhenAll(All.Select(i => RunAsync(i, load with { Callers = (load.Callers + i) / Count }, cancellationToken))));
+        await Task.WhenAll(All.Select(i => RunAsync(
+            i, load with { Callers = (load.Callers + i) / count, ColdCarts = (load.ColdCarts + i) / count }, cancellationToken))));
 
     /// <summary>Runs a load in one process.</summary>
     public async Task<Latencies> RunAsync(int process, Load load, CancellationToken cancellationToken)
@@ -70,11 +73,11 @@ internal sealed class CartProcesses : IPeerServers
             : throw Failure($"A call failed in {load}.");
     }
 
-    /// <summary>The calls a second of one caller, who works in each process for a third of the time.</summary>
+    /// <summary>The calls a second of one caller, who works in each process for an equal time.</summary>
     public async Task<double> RunAloneAsync(Work work, TimeSpan time, bool isBesideLeader, CancellationToken cancellationToken)
     {
         List<Latencies> parts = [];
-        foreach (int i in All) parts.Add(await RunAsync(i, new Load(work, 1, time / Count, isBesideLeader), cancellationToken));
+        foreach (int i in All) parts.Add(await RunAsync(i, new Load(work, 1, time / count, isBesideLeader), cancellationToken));
         return parts.Sum(static part => part.Calls()) / parts.Sum(static part => part.Seconds);
     }
 

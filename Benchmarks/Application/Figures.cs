@@ -1,6 +1,6 @@
 namespace Quorleans.Benchmarks.Application;
 
-/// <summary>The storages, and the ways to send events or place grains that ours are compared with.</summary>
+/// <summary>The storages, and the ways to send events that ours are compared with.</summary>
 internal enum Store
 {
     Quorleans,
@@ -8,7 +8,6 @@ internal enum Store
     PostgreSQL,
     MemoryStreams,
     TwoCalls,
-    LocalPlacement,
 }
 
 /// <summary>A row of the table.</summary>
@@ -21,15 +20,26 @@ internal sealed record Figure(string Name, string Unit, double? Target, Store Pe
     public const string Rate = "/s";
 
     public static readonly Figure
-        Writes = new("writes, 64 callers", Rate, 1.2),
-        P99 = new("p99 of these writes", "ms", 1),
-        FirstWrites = new("writes in the first 10 s", Rate, 0.8),
+        FirstWrites = new("writes in the first 10 s", Rate, null),
+        EarlyWrites = new("writes after", Rate, 1),
+        WarmUp = new("time until the JIT is quiet", "s", null),
+        Writes = new("warm writes, 64 callers", Rate, 2),
+        P99 = new("p99 of these writes", "ms", null),
+        Reads = new("warm reads, 64 callers", Rate, 3),
         SingleWrites = new("writes, one caller", Rate, null),
-        PlacedWrites = new("writes, one caller beside the leader", Rate, 0.8),
+        PlacedWrites = new("writes, one caller beside the leader", Rate, null),
+        SlowWrites = new("writes, one caller, syncs of 1 ms", Rate, null),
+        PlacedSlowWrites = new("writes, one caller beside the leader, syncs of 1 ms", Rate, 0.9),
         SingleReads = new("reads, one caller", Rate, null),
-        PlacedReads = new("reads, one caller beside the leader", Rate, 0.8),
-        IdleCpu = new("CPU of all processes, 5 s after the load", "%", 1.5),
-        Memory = new("memory of one process", "MB", 1.3),
+        PlacedReads = new("reads, one caller beside the leader", Rate, null),
+        LeaseReads = new("reads with leases, one caller", Rate, 1),
+        PlacedLeaseReads = new("reads with leases, one caller beside the leader", Rate, 5),
+        AloneWarmUp = new("a single process: time until the JIT is quiet", "s", null),
+        AloneWrites = new("a single process: warm writes", Rate, 2.5),
+        AloneReads = new("a single process: warm reads", Rate, 4),
+        Activations = new("activations of cold grains", Rate, null),
+        IdleCpu = new("idle CPU of all processes", "%", 1.5),
+        Memory = new("idle memory of one process", "MB", 1.5),
         Events = new("stream events, 64 producers", Rate, 0.5, Store.MemoryStreams),
         Outbox = new("writes with an event, 64 callers", Rate, 1, Store.TwoCalls);
 }
@@ -43,7 +53,6 @@ internal sealed class Figures
     {
         Store.MemoryStreams => "memory streams",
         Store.TwoCalls => "two calls",
-        Store.LocalPlacement => "without the placement",
         _ => store.ToString(),
     };
 
@@ -58,7 +67,10 @@ internal sealed class Figures
     /// <summary>For each figure the medians with their ranges, and the median of the rounds' ratios.</summary>
     public IEnumerable<Mark> ToMarks()
     {
-        foreach (Figure figure in _values.Select(static one => one.Figure).Distinct())
+        // A database also has the peers of rows that were not asked for.
+        bool hasOurs = _values.Exists(static one => one.Store == Store.Quorleans);
+        IEnumerable<Figure> rows = _values.Where(one => !hasOurs || one.Store == Store.Quorleans).Select(static one => one.Figure);
+        foreach (Figure figure in rows.Distinct())
         {
             foreach ((Store store, double median) in MediansOf(figure))
             {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime;
 
 namespace Quorleans.Benchmarks.Carts;
 
@@ -11,30 +12,33 @@ internal sealed class Callers(IGrainFactory grains)
 
     public async Task<Latencies> RunAsync(Load load)
     {
-        int count = load.Callers == 1 ? CartsOfSingleCaller : load.Callers;
+        int count = load.ColdCarts > 0 ? load.ColdCarts : load.Callers == 1 ? CartsOfSingleCaller : load.Callers;
         string type = (load.IsBesideLeader ? typeof(LeaderCartGrain) : typeof(LocalCartGrain)).FullName!;
         // An active grain stays when its shard moves, so each load with the placement has new carts.
         Guid owner = load.IsBesideLeader ? Guid.NewGuid() : _owner;
+        string kind = load.ColdCarts > 0 ? "cold-" : "";
         List<ICartGrain> carts = [];
         for (int i = 0; i < count; i++)
         {
-            ICartGrain cart = grains.GetGrain<ICartGrain>(FormattableString.Invariant($"{owner}-{i}"), type);
+            ICartGrain cart = grains.GetGrain<ICartGrain>(FormattableString.Invariant($"{owner}-{kind}{i}"), type);
             if (load.IsBesideLeader && await cart.GetProcessAsync() != Environment.ProcessId) continue;
             if (load.Work == Work.Read) await cart.RunAsync(Work.Write);
             carts.Add(cart);
         }
 
         int[] histogram = new int[Latencies.Buckets];
-        long start = Stopwatch.GetTimestamp();
+        long start = Stopwatch.GetTimestamp(), compiled = JitInfo.GetCompiledMethodCount();
         await Task.WhenAll(Enumerable.Range(0, Math.Min(load.Callers, carts.Count)).Select(CallAsync));
-        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram);
+        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram, JitInfo.GetCompiledMethodCount() - compiled);
+
+        bool GoesOn(int next) => load.ColdCarts > 0 ? next < carts.Count : Stopwatch.GetElapsedTime(start) < load.Time;
 
         async Task CallAsync(int caller)
         {
-            for (int next = caller; Stopwatch.GetElapsedTime(start) < load.Time; next = (next + load.Callers) % carts.Count)
+            for (int next = caller; GoesOn(next); next += load.Callers)
             {
                 long sent = Stopwatch.GetTimestamp();
-                await carts[next].RunAsync(load.Work);
+                await carts[next % carts.Count].RunAsync(load.Work);
                 Interlocked.Increment(ref histogram[Latencies.BucketOf(Stopwatch.GetElapsedTime(sent))]);
             }
         }

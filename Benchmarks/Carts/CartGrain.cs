@@ -29,6 +29,7 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
     private const int Lines = 5;
     private static readonly string Text = new('x', 1000);
     private long _sent;
+    private bool _isUsed;
 
     private IAsyncStream<CartEvent> Stream => field ??= StreamOf(Events.Quorleans);
 
@@ -40,12 +41,15 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
     {
         if (work == Work.Read) await cart.ReadStateAsync();
         if (work == Work.WriteWithOutbox) cart.AddToOutbox(Stream, NextEvent());
-        if (work is Work.Write or Work.WriteWithOutbox or Work.WriteThenSend)
+        if (work == Work.Activate && (_isUsed || !cart.RecordExists)) throw new InvalidOperationException("The cart was not cold.");
+        _isUsed = true;
+        if (work is Work.Write or Work.WriteAndLeave or Work.WriteWithOutbox or Work.WriteThenSend)
         {
             Change(cart.State);
             await cart.WriteStateAsync();
         }
 
+        if (work == Work.WriteAndLeave) DeactivateOnIdle();
         if (work is Work.Send or Work.WriteThenSend) await Stream.OnNextAsync(NextEvent());
         if (work == Work.SendInMemory) await SendInMemoryAsync(NextEvent());
     }

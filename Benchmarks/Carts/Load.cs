@@ -9,6 +9,12 @@ public enum Work
     /// <summary>It reads its state from the storage.</summary>
     Read,
 
+    /// <summary>It changes and writes its state, and deactivates.</summary>
+    WriteAndLeave,
+
+    /// <summary>It only checks that its activation has read a state.</summary>
+    Activate,
+
     /// <summary>It sends an event by Quorleans' streams.</summary>
     Send,
 
@@ -27,12 +33,14 @@ public enum Work
 /// <param name="Callers">The number of calls at a time.</param>
 /// <param name="Time">The duration.</param>
 /// <param name="IsBesideLeader">Whether the carts have the placement beside their data. Only those of this process are called.</param>
-internal sealed record Load(Work Work, int Callers, TimeSpan Time, bool IsBesideLeader = false);
+/// <param name="ColdCarts">The number of carts that are called once each, however long that takes; 0 for a load with a duration.</param>
+internal sealed record Load(Work Work, int Callers, TimeSpan Time, bool IsBesideLeader = false, int ColdCarts = 0);
 
 /// <summary>The result of a <see cref="Load"/>.</summary>
 /// <param name="Seconds">The time until the last answer.</param>
 /// <param name="Histogram">The numbers of calls by their latency. Each bucket is 2 % wider than the one before.</param>
-internal sealed record Latencies(double Seconds, int[] Histogram)
+/// <param name="Compiled">The number of methods that the JIT compiler has compiled meanwhile, in the process with the most.</param>
+internal sealed record Latencies(double Seconds, int[] Histogram, long Compiled)
 {
     public const int Buckets = 1000;
     private const double Growth = 1.02;
@@ -40,8 +48,9 @@ internal sealed record Latencies(double Seconds, int[] Histogram)
     public static int BucketOf(TimeSpan latency) => Math.Min((int)Math.Log(latency.TotalMicroseconds + 1, Growth), Buckets - 1);
 
     /// <summary>Combines loads that ran at the same time.</summary>
-    public static Latencies Sum(Latencies[] all) =>
-        new(all.Max(static one => one.Seconds), [.. Enumerable.Range(0, Buckets).Select(i => all.Sum(one => one.Histogram[i]))]);
+    public static Latencies Sum(Latencies[] all) => new(
+        all.Max(static one => one.Seconds), [.. Enumerable.Range(0, Buckets).Select(i => all.Sum(one => one.Histogram[i]))],
+        all.Max(static one => one.Compiled));
 
     public int Calls() => Histogram.Sum();
 

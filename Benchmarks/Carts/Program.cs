@@ -1,4 +1,6 @@
 using System.Net;
+using System.Reflection;
+using System.Runtime.InteropServices;
 using Orleans.Configuration;
 using Quorleans.Benchmarks.Carts;
 using StackExchange.Redis;
@@ -7,6 +9,13 @@ using StackExchange.Redis;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 ConfigurationManager settings = builder.Configuration;
+// .NET looks for an imported function in the named library itself, so LD_PRELOAD would not reach the log's syncs.
+if (settings["SyncLibrary"] is { } library)
+{
+    NativeLibrary.SetDllImportResolver(
+        Assembly.Load("Quorleans.Raft.Storage"), (name, _, _) => name == "libc" ? NativeLibrary.Load(library) : IntPtr.Zero);
+}
+
 builder.UseOrleans(silo =>
 {
     if (settings["Redis"] is { } redis)

@@ -7,14 +7,20 @@ namespace Quorleans.Benchmarks.Peers.Servers;
 /// <summary>One Redis node that syncs its log before it answers a write.</summary>
 internal static class RedisServer
 {
+    /// <summary>The program on the PATH.</summary>
+    public const string Program = "redis-server";
+
     /// <summary>Starts it.</summary>
     /// <param name="folder">An empty folder for its data.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public static Task<IPeerServers> StartAsync(string folder, CancellationToken cancellationToken)
+    /// <param name="program">The server's program.</param>
+    /// <param name="preload">A library for <c>LD_PRELOAD</c>, or null.</param>
+    public static Task<IPeerServers> StartAsync(
+        string folder, CancellationToken cancellationToken, string program = Program, string? preload = null)
     {
         int port = Ports.FindRun(1);
         return ServerProcesses.StartAsync(
-            FormattableString.Invariant($"127.0.0.1:{port}"), "redis-server",
+            FormattableString.Invariant($"127.0.0.1:{port}"), program,
             [["--port", FormattableString.Invariant($"{port}"), "--bind", "127.0.0.1", "--dir", folder, "--appendonly", "yes", "--appendfsync", "always", "--save", "", "--daemonize", "no"]],
             async cancellation =>
             {
@@ -25,6 +31,7 @@ internal static class RedisServer
                 using StreamReader reader = new(stream, Encoding.ASCII);
                 return await reader.ReadLineAsync(cancellation) == "+PONG";
             },
-            cancellationToken);
+            cancellationToken,
+            preload is null ? null : new Dictionary<string, string> { ["LD_PRELOAD"] = preload });
     }
 }

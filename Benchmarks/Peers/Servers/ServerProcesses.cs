@@ -20,13 +20,16 @@ internal sealed class ServerProcesses(string endpoints, IReadOnlyList<ChildProce
     /// <param name="arguments">The arguments of each process.</param>
     /// <param name="isReady">Asks whether the store serves. May throw while it does not.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public static async Task<IPeerServers> StartAsync(string endpoints, string program, string[][] arguments, Func<CancellationToken, Task<bool>> isReady, CancellationToken cancellationToken)
+    /// <param name="environment">Further variables of the processes.</param>
+    public static async Task<IPeerServers> StartAsync(
+        string endpoints, string program, string[][] arguments, Func<CancellationToken, Task<bool>> isReady,
+        CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null)
     {
         List<ChildProcess> processes = [];
         ServerProcesses servers = new(endpoints, processes);
         try
         {
-            foreach (string[] one in arguments) processes.Add(await ChildProcess.StartAsync(program, one));
+            foreach (string[] one in arguments) processes.Add(await ChildProcess.StartAsync(program, one, environment: environment));
             long start = Stopwatch.GetTimestamp();
             while (!await AskAsync(isReady, cancellationToken))
             {
