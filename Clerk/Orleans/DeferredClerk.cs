@@ -11,7 +11,8 @@ internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout
 {
     private IClerk? _unrestricted;
 
-    private IClerk? Opened => opening.Value is { IsCompletedSuccessfully: true } opened ? opened.Result : null;
+    /// <summary>The Clerk that does the work; null until it is open.</summary>
+    public IClerk? Opened => opening.Value is { IsCompletedSuccessfully: true } opened ? opened.Result : null;
 
     /// <inheritdoc/>
     public IClerk Unrestricted => LazyInitializer.EnsureInitialized(
@@ -22,37 +23,38 @@ internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout
 
     /// <inheritdoc/>
     public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.GetAsync(key, cancellationToken) : WaitAsync(clerk => clerk.GetAsync(key, cancellationToken), cancellationToken);
+        RunAsync(key, static (clerk, key, token) => clerk.GetAsync(key, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.PutAsync(key, value, cancellationToken) : WaitAsync(clerk => clerk.PutAsync(key, value, cancellationToken), cancellationToken);
+        RunAsync((key, value), static (clerk, put, token) => clerk.PutAsync(put.key, put.value, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<long> AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.AppendAsync(key, value, cancellationToken) : WaitAsync(clerk => clerk.AppendAsync(key, value, cancellationToken), cancellationToken);
+        RunAsync((key, value), static (clerk, append, token) => clerk.AppendAsync(append.key, append.value, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<bool> DeleteAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.DeleteAsync(key, cancellationToken) : WaitAsync(clerk => clerk.DeleteAsync(key, cancellationToken), cancellationToken);
+        RunAsync(key, static (clerk, key, token) => clerk.DeleteAsync(key, token), cancellationToken);
 
     /// <inheritdoc/>
-    public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, long expectedVersion, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk
-            ? clerk.CompareAndSetAsync(key, expectedVersion, value, cancellationToken)
-            : WaitAsync(clerk => clerk.CompareAndSetAsync(key, expectedVersion, value, cancellationToken), cancellationToken);
+    public Task<CompareAndSetResult> CompareAndSetAsync(
+        ReadOnlyMemory<byte> key, long expectedVersion, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        RunAsync(
+            (key, expectedVersion, value),
+            static (clerk, set, token) => clerk.CompareAndSetAsync(set.key, set.expectedVersion, set.value, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.ExecuteAsync(operation, cancellationToken) : WaitAsync(clerk => clerk.ExecuteAsync(operation, cancellationToken), cancellationToken);
+        RunAsync(operation, static (clerk, operation, token) => clerk.ExecuteAsync(operation, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<TxnResult> TransactAsync(Txn transaction, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.TransactAsync(transaction, cancellationToken) : WaitAsync(clerk => clerk.TransactAsync(transaction, cancellationToken), cancellationToken);
+        RunAsync(transaction, static (clerk, transaction, token) => clerk.TransactAsync(transaction, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken = default) =>
-        Opened is { } clerk ? clerk.ScanAsync(request, cancellationToken) : WaitAsync(clerk => clerk.ScanAsync(request, cancellationToken), cancellationToken);
+        RunAsync(request, static (clerk, request, token) => clerk.ScanAsync(request, token), cancellationToken);
 
     /// <inheritdoc/>
     public IWatch Watch(WatchRequest request) => Opened?.Watch(request) ?? new DeferredWatch(OpenAsync, request);
@@ -61,8 +63,13 @@ internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout
     public async Task<StoreCapture> CaptureAsync(CancellationToken cancellationToken = default) =>
         await (await OpenAsync(cancellationToken).ConfigureAwait(false)).CaptureAsync(cancellationToken).ConfigureAwait(false);
 
-    private async Task<T> WaitAsync<T>(Func<IClerk, Task<T>> operation, CancellationToken cancellationToken) =>
-        await operation(await OpenAsync(cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+    // The arguments are passed and not captured, so that an operation of an open Clerk allocates nothing here.
+    private Task<T> RunAsync<TState, T>(TState state, Func<IClerk, TState, CancellationToken, Task<T>> run, CancellationToken token) =>
+        Opened is { } clerk ? run(clerk, state, token) : WaitAsync(state, run, token);
+
+    private async Task<T> WaitAsync<TState, T>(
+        TState state, Func<IClerk, TState, CancellationToken, Task<T>> run, CancellationToken token) =>
+        await run(await OpenAsync(token).ConfigureAwait(false), state, token).ConfigureAwait(false);
 
     private async Task<IClerk> OpenAsync(CancellationToken cancellationToken)
     {

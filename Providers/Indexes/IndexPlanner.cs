@@ -60,7 +60,7 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
         StateKey key, RecordBasis basis, StateChange change, bool readsClaims, CancellationToken cancellationToken)
     {
         if (basis is not { Version: > 0, Sections: null } || Catalogs.Current.Covering(key).Length > 0)
-            return new(PlanAsync(key, basis, catalog => SectionsAfter(key, basis, change, catalog), true, readsClaims, cancellationToken));
+            return new(PlanAsync(key, basis, SectionsAfter(key, basis, change), true, readsClaims, cancellationToken));
         Catalogs.CountUnguardedWrite();
         return new(new WritePlan(basis.Version, null, [], []));
     }
@@ -144,7 +144,7 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
         if ((before > 1) != (after > 1)) yield return after > 1 ? Do.Put(duplicate, "") : Do.Delete(duplicate);
     }
 
-    private IndexSections SectionsAfter(StateKey key, RecordBasis basis, StateChange change, CatalogIndex[] covering)
+    private Func<CatalogIndex[], IndexSections> SectionsAfter(StateKey key, RecordBasis basis, StateChange change) => covering =>
     {
         // A missing record of a state that expires accepts every ETag. So a deletion leaves a record until that expires, too.
         if (change.Write is null && !covering.Any(static index => index.Definition.IsExpiry)) return IndexSections.None;
@@ -158,7 +158,7 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
                 ? new(values)
                 : new(basis.Sections?.ByIndex.GetValueOrDefault(index.Id)?.Values ?? [], IsPending: true);
         }
-    }
+    };
 
     private async Task<(TransactionCompare, long)> ReadClaimAsync(
         StateKey key, CatalogIndex index, string value, bool mustBeFree, CancellationToken cancellationToken)
@@ -184,6 +184,6 @@ internal readonly record struct StateChange(WriteId? Write, bool Exists, IReadOn
     /// <summary>The events that are committed with it; null for none.</summary>
     public Mail? Mail { get; init; }
 
-    /// <summary>The length of the serialized state.</summary>
-    public int Bytes { get; init; }
+    /// <summary>The serialized state.</summary>
+    public ReadOnlyMemory<byte> Content { get; init; }
 }

@@ -41,7 +41,9 @@ internal sealed class QuorleansGrainStorage(
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
-        (StateETag etag, ReadOnlyMemory<byte>? content) = await store.ReadAsync(keys.Of(grainId, stateName), cancellationToken).ConfigureAwait(false);
+        StateKey key = keys.Of(grainId, stateName);
+        (StateETag etag, ReadOnlyMemory<byte>? content, _) =
+            await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(GrainScheduler.IsCurrent);
         grainState.State = content is { } bytes ? Deserialize<T>(bytes) : EmptyState.Create<T>(activators);
         grainState.RecordExists = content is not null;
         grainState.ETag = etag.Text;
@@ -60,7 +62,7 @@ internal sealed class QuorleansGrainStorage(
             try
             {
                 etag = await store.WriteAsync(key, grainState, grainState.ETag, write.Content, write.Values, cancellationToken, write.Mail)
-                    .ConfigureAwait(false);
+                    .ConfigureAwait(GrainScheduler.IsCurrent);
             }
             catch (UniqueIndexException e)
             {

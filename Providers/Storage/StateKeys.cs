@@ -11,6 +11,8 @@ namespace Quorleans.Providers.Storage;
 /// </summary>
 internal sealed class StateKeys
 {
+    private const int KeptBytes = 4096;
+    [ThreadStatic] private static ArrayBufferWriter<byte>? _buffer;
     private readonly byte[] _beginning;
 
     /// <summary>Prepares the keys of a service.</summary>
@@ -40,7 +42,8 @@ internal sealed class StateKeys
     /// <param name="stateName">The state's name within the grain.</param>
     public StateKey Of(GrainId grain, string stateName)
     {
-        ArrayBufferWriter<byte> key = new(256);
+        ArrayBufferWriter<byte> key = _buffer is { Capacity: <= KeptBytes } kept ? kept : _buffer = new(256);
+        key.ResetWrittenCount();
         key.Write(_beginning);
         KeyText.Append(key, grain.Type.AsSpan());
         key.Write("/"u8);

@@ -28,7 +28,6 @@ internal sealed class StateStore
 
     private static readonly TimeSpan MaxCleaning = TimeSpan.FromSeconds(1);
 
-    private readonly IClerk _clerk;
     private readonly StateParts _parts;
     private readonly PendingRemovals _removals = new();
     private readonly int _maxValueBytes;
@@ -37,6 +36,9 @@ internal sealed class StateStore
 
     // Stands for the id of a deletion. A missing record has the same one.
     private static WriteId Deletion => default;
+
+    // After the store has opened, operations go directly to its Clerk.
+    private IClerk Clerk => field is DeferredClerk { Opened: { } opened } ? field = opened : field;
 
     // Most processes never have one, and the table has a lock.
     private volatile bool _hasFailures;
@@ -49,7 +51,7 @@ internal sealed class StateStore
     public StateStore(IClerk clerk, KeyValueLimits limits, long maxStateBytes, TimeProvider? time = null)
     {
         Planner = new IndexPlanner(clerk, time ?? TimeProvider.System);
-        _clerk = clerk;
+        Clerk = clerk;
         _parts = new StateParts(clerk, limits);
         _maxValueBytes = limits.MaxValueBytes;
         _maxStateBytes = Math.Min(maxStateBytes, _parts.MaxStateBytes);
@@ -97,7 +99,7 @@ internal sealed class StateStore
         {
             for (long reads = 1, incomplete = 0; ; reads++)
             {
-                GetResult found = await _clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
+                GetResult found = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(GrainScheduler.IsCurrent);
                 StateRecord record = found.Found ? StateRecord.Decode(key, found.Value) : default;
                 ReadOnlyMemory<byte>? content = record.Exists ? record.Content : default(ReadOnlyMemory<byte>?);
                 if (record.IsInParts)
@@ -144,40 +146,39 @@ internal sealed class StateStore
     /// <exception cref="InconsistentStateException">The ETag is not the record's.</exception>
     /// <exception cref="QuorleansStorageException">The store failed.</exception>
     /// <exception cref="UniqueIndexException">Another state has one of the values.</exception>
-    public async Task<StateETag> WriteAsync(
+    public Task<StateETag> WriteAsync(
         StateKey key, object holder, string? etag, ReadOnlyMemory<byte>? content, IReadOnlyDictionary<IndexDefinition, string[]>? values,
         CancellationToken cancellationToken, Mail? mail = null)
     {
-        int length = content?.Length ?? 0;
-        if (length > _maxStateBytes) throw TooLarge(key);
+        if (content?.Length > _maxStateBytes) throw TooLarge(key);
         StateETag expected = Parse(key, etag);
-        WriteId write = WriteId.Next(Writer);
-        StateChange change = new(write, content is not null, values) { Mail = mail, Bytes = length };
-        if (length > _maxValueBytes - StateRecord.Overhead(key))
-            return await WriteInPartsAsync(key, holder, expected, change, content.GetValueOrDefault(), cancellationToken)
-                .ConfigureAwait(false);
+        StateChange change = new(WriteId.Next(Writer), content is not null, values) { Mail = mail, Content = content.GetValueOrDefault() };
+        StateFlags flags = content is null ? StateFlags.None : StateFlags.Exists;
+        if (IsInParts(key, change)) return WriteInPartsAsync(key, holder, expected, change, cancellationToken);
+        return expected.MayHaveParts || HasLeftParts(holder)
+            ? ReplacePartsAsync(key, holder, expected, change, flags, cancellationToken)
+            : SettleAsync(key, holder, expected, change, flags, cancellationToken);
+    }
 
+    private async Task<StateETag> ReplacePartsAsync(
+        StateKey key, object holder, StateETag expected, StateChange change, StateFlags flags, CancellationToken cancellationToken)
+    {
         // The new record says whether it may have parts, and so does the ETag, which must be equal to the one that is read later.
-        bool hasParts = (expected.MayHaveParts || HasLeftParts(holder)) && await HasPartsAsync(key, cancellationToken).ConfigureAwait(false);
-        StateFlags flags = (content is null ? StateFlags.None : StateFlags.Exists) | (hasParts ? StateFlags.MayHaveParts : StateFlags.None);
-        StateETag written = await SettleAsync(key, holder, expected, change, plan => plan.ExecuteAsync(
-            _clerk, key, StateRecord.Encode(key, flags | plan.Flags, write, content.GetValueOrDefault().Span), cancellationToken),
-            cancellationToken).ConfigureAwait(false);
+        bool hasParts = await HasPartsAsync(key, cancellationToken).ConfigureAwait(false);
+        if (hasParts) flags |= StateFlags.MayHaveParts;
+        StateETag written = await SettleAsync(key, holder, expected, change, flags, cancellationToken).ConfigureAwait(false);
         if (hasParts) await _parts.CleanAsync(key, written.Version, null, 0, cancellationToken).ConfigureAwait(false);
         return written with { MayHaveParts = hasParts };
     }
 
     private async Task<StateETag> WriteInPartsAsync(
-        StateKey key, object holder, StateETag expected, StateChange change, ReadOnlyMemory<byte> content,
-        CancellationToken cancellationToken)
+        StateKey key, object holder, StateETag expected, StateChange change, CancellationToken cancellationToken)
     {
-        WriteId write = change.Write.GetValueOrDefault();
+        (WriteId write, ReadOnlyMemory<byte> content) = (change.Write.GetValueOrDefault(), change.Content);
         StateETag written;
         try
         {
-            written = await SettleAsync(
-                key, holder, expected, change, plan => _parts.WriteAsync(key, plan, write, content, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
+            written = await SettleAsync(key, holder, expected, change, default, cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -210,9 +211,7 @@ internal sealed class StateStore
         StateETag expected = Parse(key, etag);
         bool mayHaveParts = expected.MayHaveParts || HasLeftParts(holder);
         StateFlags flags = StateFlags.Deleted | StateFlags.Indexed | (mayHaveParts ? StateFlags.MayHaveParts : StateFlags.None);
-        StateETag left = await SettleAsync(key, holder, expected, change: default, plan => plan.ExecuteAsync(
-            _clerk, key, plan.Sections is null ? null : StateRecord.Encode(key, flags, Deletion, default), cancellationToken),
-            cancellationToken).ConfigureAwait(false);
+        StateETag left = await SettleAsync(key, holder, expected, change: default, flags, cancellationToken).ConfigureAwait(false);
         if (!mayHaveParts || await _parts.CleanAsync(key, left.Version, null, 0, cancellationToken).ConfigureAwait(false)) return;
         FailuresOf(holder).LeftParts = true;
         _removals.Add(() => _parts.CleanAsync(key, CancellationToken.None));
@@ -236,12 +235,11 @@ internal sealed class StateStore
     /// <param name="holder">The object that holds the state and its ETag in the grain.</param>
     /// <param name="etag">The ETag that the record must have.</param>
     /// <param name="change">The change.</param>
-    /// <param name="send">Sends the change with a plan. Returns the new version, or null when a condition is false.</param>
+    /// <param name="flags">The flags of the new record, unless the state is in parts.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <returns>The record's new ETag, without the mark for parts. Its version is 0 when the record was deleted.</returns>
     private async Task<StateETag> SettleAsync(
-        StateKey key, object holder, StateETag etag, StateChange change, Func<WritePlan, Task<long?>> send,
-        CancellationToken cancellationToken)
+        StateKey key, object holder, StateETag etag, StateChange change, StateFlags flags, CancellationToken cancellationToken)
     {
         WriteId? write = change.Write;
         bool isOpen = false;
@@ -258,7 +256,8 @@ internal sealed class StateStore
                 {
                     WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
                     if (change.Mail is not null) plan = await AddMailAsync(key, change, plan, cancellationToken).ConfigureAwait(false);
-                    if (await send(plan).ConfigureAwait(false) is { } version)
+                    Task<long?> sent = SendAsync(key, change, flags, plan, cancellationToken);
+                    if (await sent.ConfigureAwait(GrainScheduler.IsCurrent) is { } version)
                     {
                         StateETag written = Settled(holder, version, plan.Sections is null ? null : write);
                         if (plan.Sections is { } entries) Planner.Remember(holder, written, entries);
@@ -276,7 +275,7 @@ internal sealed class StateStore
                     violation = e;
                 }
 
-                GetResult now = await _clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
+                GetResult now = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
                 StateRecord record = now.Found ? StateRecord.Decode(key, now.Value) : default;
 
                 // The deletion of a state that expires must leave a record. A missing one would accept the ETag of a stale activation.
@@ -330,12 +329,25 @@ internal sealed class StateStore
         }
     }
 
+    /// <summary>Sends a change with a plan. Returns the new version, or null when a condition is false.</summary>
+    private Task<long?> SendAsync(StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken cancellationToken)
+    {
+        WriteId write = change.Write ?? Deletion;
+        if (IsInParts(key, change)) return _parts.WriteAsync(key, plan, write, change.Content, cancellationToken);
+        bool leavesRecord = change.Write is not null || plan.Sections is not null;
+        byte[]? record = leavesRecord ? StateRecord.Encode(key, flags | plan.Flags, write, change.Content.Span) : null;
+        return plan.ExecuteAsync(Clerk, key, record, cancellationToken);
+    }
+
+    private bool IsInParts(StateKey key, StateChange change) =>
+        change.Write is not null && change.Content.Length > _maxValueBytes - StateRecord.Overhead(key);
+
     // The record takes a comparison and a put. A state in parts compares every other part instead of carrying its content.
     private ValueTask<WritePlan> AddMailAsync(StateKey key, StateChange change, WritePlan plan, CancellationToken cancellationToken)
     {
-        bool isInParts = change.Bytes > _maxValueBytes - StateRecord.Overhead(key);
-        int operations = 2 + (isInParts ? (change.Bytes / _maxValueBytes / 2) + 2 : 0);
-        long bytes = (operations * (key.Record.Length + 128L)) + StateRecord.Overhead(key) + (isInParts ? 0 : change.Bytes);
+        (bool isInParts, int length) = (IsInParts(key, change), change.Content.Length);
+        int operations = 2 + (isInParts ? (length / _maxValueBytes / 2) + 2 : 0);
+        long bytes = (operations * (key.Record.Length + 128L)) + StateRecord.Overhead(key) + (isInParts ? 0 : length);
         return change.Mail!.AddToAsync(plan, operations, bytes, cancellationToken);
     }
 
