@@ -9,7 +9,8 @@ public sealed partial class OrleansClerk
     {
         public ShardFunction Shards => clerk._shards;
 
-        public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) => clerk.GetAsync(key, cancellationToken);
+        public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+            clerk.Start(new PendingGet(key) { MayEndAtOnce = GrainScheduler.IsCurrent }, cancellationToken);
 
         public Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
             clerk.Start(new PendingWrite(OperationKind.Put, key, value), cancellationToken);

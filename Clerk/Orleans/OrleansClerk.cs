@@ -270,12 +270,12 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         }
 
         if (flush) Queue(this);
-        else if (effects is not null) SendAtOnce(effects);
+        else if (effects is not null) SendAtOnce(effects, operation is PendingGet { MayEndAtOnce: true });
         return operation.Task;
     }
 
     /// <summary>Sends a single batch on the caller's thread, which is faster than waking another one. Grain calls need that other one, because they would inherit the caller's grain.</summary>
-    private void SendAtOnce(ClerkEffects effects)
+    private void SendAtOnce(ClerkEffects effects, bool mayEndAtOnce)
     {
         if (effects is not { Sends: [var attempt], Completions.Count: 0 } || ((Route)attempt.Route!).DirectTo(attempt.Node, attempt.Payload.Length) is not { } direct)
         {
@@ -284,18 +284,17 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         }
 
         effects.Clear();
+        lock (_lock) _spare = effects;
         bool flows = !ExecutionContext.IsFlowSuppressed();
         AsyncFlowControl control = flows ? ExecutionContext.SuppressFlow() : default;
         try
         {
-            _ = SendAsync([attempt], direct);
+            _ = SendAsync([attempt], direct, mayEndAtOnce);
         }
         finally
         {
             if (flows) control.Undo();
         }
-
-        lock (_lock) _spare = effects;
     }
 
     private void Watch(Route route)
@@ -404,12 +403,14 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     /// <summary>Sends one batch or many in one call. All have the same node and route.</summary>
     /// <param name="attempts">The batches.</param>
     /// <param name="direct">The result of <see cref="Route.DirectTo"/> if this runs on a caller's thread; otherwise null.</param>
-    private async Task SendAsync(ClerkAttempt[] attempts, INodeLink? direct = null)
+    /// <param name="mayEndAtOnce">Whether the silo's own node may complete the operation on that caller's thread.</param>
+    private async Task SendAsync(ClerkAttempt[] attempts, INodeLink? direct = null, bool mayEndAtOnce = false)
     {
         (string node, Route route) = (attempts[0].Node, (Route)attempts[0].Route!);
         ClerkMetrics.Sent(attempts.Length, route.Node != node);
         int changes = route.Changes;
         Task<SubmitReply>[] replies;
+        bool isNested = true;
         try
         {
             SubmitRequests request = new(
@@ -417,16 +418,17 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
                 Array.ConvertAll(attempts, static attempt => new SubmitRequest(incarnation: 0, attempt.IsQuery, attempt.Payload)));
             INodeLink link = direct ?? route.To(node, attempts.Sum(static attempt => attempt.Payload.Length));
             Task<Task<SubmitReply>[]> call = link.SubmitAsync(request);
-            // The next attempt may be a grain call, which must not inherit the caller's grain.
-            bool leavesCaller = direct is not null && call.IsCompleted;
-            replies = await call.ConfigureAwait(leavesCaller ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
+            isNested = link is IHomeNode && call.IsCompleted && (direct is null || mayEndAtOnce);
+            // The next attempt must not nest. It may also be a grain call, which must not inherit the caller's grain.
+            bool leavesThread = !isNested && (direct is not null || link is IHomeNode);
+            replies = await call.ConfigureAwait(leavesThread ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None);
         }
 #pragma warning disable CA1031 // Any exception means that the attempts failed. The operations' callers learn of it at their deadlines.
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            if (e is NodeUnavailableException) End(attempts, [], changes, AttemptFailure.NotDelivered, e.Message);
-            else End(attempts, [], changes, AttemptFailure.Unknown, Describe(e));
+            if (e is NodeUnavailableException) End(attempts, [], changes, isNested, AttemptFailure.NotDelivered, e.Message);
+            else End(attempts, [], changes, isNested, AttemptFailure.Unknown, Describe(e));
             return;
         }
 
@@ -443,7 +445,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
             ready++;
         }
 
-        End(attempts.AsSpan(0, ready), replies.AsSpan(0, ready), changes);
+        End(attempts.AsSpan(0, ready), replies.AsSpan(0, ready), changes, isNested);
     }
 
     /// <summary>Waits for a reply that was pending when the others in its call arrived.</summary>
@@ -463,8 +465,8 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
         // The event loop of the silo's own node may have completed the reply, and must not run callers' code.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        if (problem is null) End([attempt], [reply], changes);
-        else End([attempt], [], changes, AttemptFailure.Unknown, problem);
+        if (problem is null) End([attempt], [reply], changes, isNested: false);
+        else End([attempt], [], changes, isNested: false, AttemptFailure.Unknown, problem);
     }
 
     private static string Describe(Exception failure) => $"{failure.GetType().Name}: {failure.Message}";
@@ -473,8 +475,9 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     /// Reports outcomes to the core: the replies, or the failure if there are none. After an answer to several callers, a queued flush sends the next call.
     /// These callers run before the flush. The call therefore contains their next operations, too, which reduces the number of calls.
     /// </summary>
+    /// <remarks>A nested call runs inside the sender, perhaps in a grain. It leaves further attempts to the pool.</remarks>
     private void End(
-        ReadOnlySpan<ClerkAttempt> attempts, ReadOnlySpan<Task<SubmitReply>> replies, int changes,
+        ReadOnlySpan<ClerkAttempt> attempts, ReadOnlySpan<Task<SubmitReply>> replies, int changes, bool isNested,
         AttemptFailure failure = AttemptFailure.Unknown, string problem = "")
     {
         ClerkEffects? effects;
@@ -507,7 +510,8 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
         try
         {
-            CarryOut(effects);
+            if (isNested && effects is { Sends.Count: > 0 }) Queue(new QueuedEffects(this, effects));
+            else CarryOut(effects);
         }
         finally
         {

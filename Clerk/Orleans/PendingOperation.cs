@@ -99,6 +99,12 @@ internal abstract class PendingOperation<T> : PendingOperation
 
 internal sealed class PendingGet(ReadOnlyMemory<byte> key) : PendingOperation<GetResult>(OperationKind.Get, key)
 {
+    /// <summary>
+    /// Whether the silo's own node may complete the read before its call returns. Only the providers' reads in a grain allow it. An
+    /// application's loop that polls a key would otherwise never yield its thread.
+    /// </summary>
+    public bool MayEndAtOnce { get; init; }
+
     protected override GetResult Result => new(ResultFlag, ResultValue, ResultVersion);
 }
 

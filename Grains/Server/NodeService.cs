@@ -243,12 +243,7 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Handles a client's batch.</summary>
     /// <param name="group">The group's name.</param>
     /// <param name="request">The batch.</param>
-    public async Task<SubmitReply> SubmitAsync(string group, SubmitRequest request)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        Task<SubmitReply>[] replies = await Submissions.SubmitAsync(new SubmitRequests([group], [request])).ConfigureAwait(false);
-        return await replies[0].ConfigureAwait(false);
-    }
+    public Task<SubmitReply> SubmitAsync(string group, SubmitRequest request) => Submissions.SubmitAsync(group, request);
 
     /// <summary>Handles a client's batches for several groups.</summary>
     /// <param name="request">The batches.</param>

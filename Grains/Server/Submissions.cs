@@ -13,18 +13,26 @@ namespace Quorleans.Grains.Raft;
 internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures)
 {
     private const int VersionRetryMs = 50;
+    private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
 
     // Several times the duration of a commit with a fast disk. Clients wait for later replies separately, which costs little compared
     // with a slow disk.
     private static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(20);
-    private static readonly SubmitReply Forged =
-        new(OutcomeStatus.Invalid, default) { Error = "A step of a hand-off or the cluster version cannot be submitted." };
 
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
 
     /// <summary>Counts the operations.</summary>
     public NodeActivity Activity { get; } = new(replicas.Node);
+
+    /// <summary>Submits one batch.</summary>
+    public Task<SubmitReply> SubmitAsync(string group, SubmitRequest batch)
+    {
+        ArgumentNullException.ThrowIfNull(batch);
+        return replicas.Raft is { } raft
+            ? SubmitAloneAsync(raft, group, batch, Stopwatch.GetTimestamp())
+            : Refuse(OutcomeStatus.Unavailable, replicas.Problem);
+    }
 
     /// <summary>Submits one batch or many. The writes of a call share one write to the log.</summary>
     /// <param name="request">The batches.</param>
@@ -60,7 +68,10 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     }
 
     private static Task<SubmitReply>[] RefuseAll(SubmitRequest[] batches, OutcomeStatus status, string? error) =>
-        [.. Enumerable.Repeat(Task.FromResult(new SubmitReply(status, default) { Error = error }), batches.Length)];
+        [.. Enumerable.Repeat(Refuse(status, error), batches.Length)];
+
+    private static Task<SubmitReply> Refuse(OutcomeStatus status, string? error) =>
+        Task.FromResult(new SubmitReply(status, default) { Error = error });
 
     // Only the leader proposes steps of a hand-off and the cluster version. Such a command from a client is forged.
     private static bool IsForged(SubmitRequest batch) =>
@@ -74,6 +85,15 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         return false;
     }
 
+    private static bool HasOnlyGets(ReadOnlySpan<byte> payload)
+    {
+        if (payload is not [KeyValueCodec.ReadBatch, ..]) return false;
+        ReadBatchReader batch = new(payload);
+        while (batch.TryRead(out ReadOperationView read))
+            if (read.Kind != OperationKind.Get) return false;
+        return true;
+    }
+
     // Clients need these groups to find all others.
     private static bool IsUrgent(string group, SubmitRequest batch) =>
         group is GroupNames.Controller or GroupNames.Members || KeyValueCodec.IsUrgent(batch.Payload);
@@ -83,19 +103,30 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
 
     private int DelayOf(string group, SubmitRequest write) => DelayOfWrites?.Invoke(group, write.Payload) ?? 0;
 
-    private async Task<SubmitReply> SubmitAloneAsync(RaftNode raft, string group, SubmitRequest batch, long arrived)
+    private Task<SubmitReply> SubmitAloneAsync(RaftNode raft, string group, SubmitRequest batch, long arrived)
     {
-        if (IsForged(batch)) return Forged;
-        if (!batch.IsQuery)
+        bool isUrgent = IsUrgent(group, batch);
+        if (batch.IsQuery)
         {
-            if (DelayOf(group, batch) is > 0 and int delay) await Task.Delay(delay).ConfigureAwait(false);
-            if (captures.HoldOf(group) is { } hold) await hold.ConfigureAwait(false);
+            if (!isUrgent && HasOnlyGets(batch.Payload) && raft.TryQueryAtOnce(group, batch.Incarnation, batch.Payload) is { } answer)
+                return Task.FromResult(Reply(batch, answer, arrived));
+            Task<Outcome> read = raft.QueryAsync(group, batch.Incarnation, batch.Payload, batch.OnFollower, isUrgent);
+            return ReplyAsync(raft, group, batch, read, arrived);
         }
 
-        Task<Outcome> outcome = batch.IsQuery
-            ? raft.QueryAsync(group, batch.Incarnation, batch.Payload, batch.OnFollower, IsUrgent(group, batch))
-            : raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: IsUrgent(group, batch));
-        return await ReplyAsync(raft, group, batch, outcome, arrived).ConfigureAwait(false);
+        if (IsForged(batch)) return Refuse(OutcomeStatus.Invalid, Forged);
+        int delayMs = DelayOf(group, batch);
+        Task<Outcome> outcome = delayMs > 0 || captures.HoldOf(group) is not null
+            ? ProposeLaterAsync(raft, group, batch, delayMs)
+            : raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: isUrgent);
+        return ReplyAsync(raft, group, batch, outcome, arrived);
+    }
+
+    private async Task<Outcome> ProposeLaterAsync(RaftNode raft, string group, SubmitRequest batch, int delayMs)
+    {
+        if (delayMs > 0) await Task.Delay(delayMs).ConfigureAwait(false);
+        if (captures.HoldOf(group) is { } hold) await hold.ConfigureAwait(false);
+        return await raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: IsUrgent(group, batch)).ConfigureAwait(false);
     }
 
     private async Task<SubmitReply> ReplyAsync(RaftNode raft, string group, SubmitRequest batch, Task<Outcome> pending, long arrived)
@@ -103,6 +134,11 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         Outcome outcome = await pending.ConfigureAwait(false);
         if (outcome.Status == OutcomeStatus.Invalid && !batch.IsQuery)
             outcome = await ConfirmRefusalAsync(raft, group, batch.Payload, outcome).ConfigureAwait(false);
+        return Reply(batch, outcome, arrived);
+    }
+
+    private SubmitReply Reply(SubmitRequest batch, in Outcome outcome, long arrived)
+    {
         SubmitReply reply = new(outcome.Status, outcome.Result)
         {
             LeaderHint = outcome.Leader, LogTimeMs = outcome.Time.Milliseconds, Error = outcome.Error, RetryAfterMs = outcome.RetryAfterMs,

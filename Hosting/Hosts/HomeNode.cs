@@ -5,8 +5,8 @@ using Quorleans.Grains.Raft;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Gives the silo's Clerks its own node, which stays open until the silo has stopped. Every answer continues on the thread pool: a node that cannot serve answers at once, and the
-/// Clerk's next attempts would otherwise nest.
+/// Gives the silo's Clerks its own node, which stays open until the silo has stopped. A watch continues on the thread pool: a node that
+/// cannot serve answers at once, and the next attempts would otherwise nest.
 /// </summary>
 /// <param name="host">Has the node.</param>
 internal sealed class HomeNode(NodeHost host) : IHomeNode
@@ -20,8 +20,7 @@ internal sealed class HomeNode(NodeHost host) : IHomeNode
     public bool IsUp(string node) => host.IsUp(node);
 
     /// <inheritdoc/>
-    public async Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request) =>
-        await Service.Submissions.SubmitAsync(request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+    public Task<Task<SubmitReply>[]> SubmitAsync(SubmitRequests request) => Service.Submissions.SubmitAsync(request);
 
     /// <inheritdoc/>
     public async Task<WatchReply> WatchAsync(long channel, int waitMs, byte[] request) => await Service.WatchAsync(channel, waitMs, request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

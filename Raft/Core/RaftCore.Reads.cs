@@ -19,6 +19,9 @@ public sealed partial class RaftCore
     /// <summary>The reads of one round. The leader numbers the rounds, because numbers chosen by callers can repeat (etcd#20418).</summary>
     private readonly record struct ReadBatch(long Round, LogIndex Index, PendingRead[] Reads);
 
+    /// <summary>Whether this leader needs neither a round nor a promise for a read, because it is its own majority.</summary>
+    internal bool LeadsAlone => MayHoldLease && !Membership.IsJoint && Membership.Voters is [var only] && only.Id == Self;
+
     /// <summary>Requests a read index. The result is a <see cref="ReadState"/> with the same context.</summary>
     /// <param name="context">The driver's number for the read; never reused.</param>
     /// <param name="isUrgent">Whether the cluster itself needs the read. Twice as many of these may wait.</param>

@@ -9,6 +9,9 @@ internal sealed class LoopClock(TimeSpan tick, TimeProvider time)
     private long _last = time.GetTimestamp();
     private long _next = time.GetTimestamp();
 
+    /// <summary>Whether <see cref="TakeTicks"/> would return any.</summary>
+    internal bool HasTicks => time.GetTimestamp() - _last >= _tick;
+
     /// <summary>The number of ticks since the last call.</summary>
     /// <param name="now">The current timestamp.</param>
     internal int TakeTicks(long now)

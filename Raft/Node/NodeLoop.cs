@@ -138,6 +138,31 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         if (HasWork) _inbox.Schedule();
     }
 
+    /// <summary>
+    /// Answers a read between two turns, on the caller's thread. That thread may belong to a grain, so it must not run a turn, which sends
+    /// messages and answers other callers. No event or tick may be waiting: the replica is then in the state that a turn would find.
+    /// </summary>
+    internal Outcome? TryQueryAtOnce(ReplicaPort port, ReadOnlyMemory<byte> payload)
+    {
+        if (!_inbox.TryClaim()) return null;
+        try
+        {
+            if (HasWork || _isAbandoned || _loopClock?.HasTicks == true) return null;
+            using EventLoop.Scope turn = EventLoop.Enter();
+            return Open(port).TryAnswerAtOnce(payload);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A turn repeats the read, and handles the failure.
+            return null;
+        }
+        finally
+        {
+            _inbox.Release();
+            if (HasWork) _inbox.Schedule();
+        }
+    }
+
     private bool HasWork => !_inbox.IsEmpty || _unfinished.Count > 0 || _hasMoreToEvict || (_inbox.StopReason is not null && !_isAbandoned);
 
     private void TurnOrStop()

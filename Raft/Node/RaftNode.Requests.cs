@@ -68,6 +68,15 @@ public sealed partial class RaftNode
         return source.Task;
     }
 
+    /// <summary>Answers a linearizable read on this thread, if the loop is free and needs neither a message nor the disk.</summary>
+    /// <param name="incarnation">The group's incarnation, or 0 for any.</param>
+    /// <param name="payload">A short request, which <see cref="IStateMachine.Detach"/> would leave on the loop.</param>
+    /// <returns>Null if <see cref="QueryAsync"/> must answer or refuse the read.</returns>
+    internal Outcome? TryQueryAtOnce(string group, long incarnation, ReadOnlyMemory<byte> payload) =>
+        _ports.TryGetValue(group, out ReplicaPort? port) && (incarnation == 0 || port.Group.Incarnation == incarnation)
+            ? _queryAtOnce(port, payload)
+            : null;
+
     /// <summary>
     /// Finds the replica, and admits a batch before validating it. Under overload most batches are refused here, which must be cheap.
     /// </summary>

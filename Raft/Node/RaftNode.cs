@@ -15,6 +15,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     private readonly ConcurrentDictionary<string, ReplicaPort> _ports;
     private readonly ConcurrentDictionary<string, ReplicaPort>.AlternateLookup<ReadOnlySpan<char>> _portsByName;
     private readonly NodeInbox _inbox;
+    private readonly Func<ReplicaPort, ReadOnlyMemory<byte>, Outcome?> _queryAtOnce;
     private readonly INodeScheduler _scheduler;
     private readonly ILogger _logger;
     private readonly ReplicaLedger _ledger;
@@ -33,7 +34,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         (Options, _inbox, _ports, _scheduler, _logger, _ledger) = (options, inbox, ports, scheduler, logger, ledger);
         (Load, Traffic, Statistics) = (new LoadStatistics(admission), traffic, loop.Log.Statistics);
         (_stop, _close, _ended, Failed) = (loop.Stop, loop.Dispose, loop.Ended, loop.Failed);
-        Memory = loop.Memory;
+        (Memory, _queryAtOnce) = (loop.Memory, loop.TryQueryAtOnce);
         _portsByName = ports.GetAlternateLookup<ReadOnlySpan<char>>();
         loop.RoleChanged = state => _roleChanged?.Invoke(state);
     }

@@ -29,6 +29,18 @@ internal sealed partial class Replica
         RefuseAsBusy(query, Reads, "Too many reads are waiting.");
     }
 
+    /// <summary>Answers a short read if nothing has to be awaited or refused. Otherwise it returns null, and has no effect.</summary>
+    internal Outcome? TryAnswerAtOnce(ReadOnlyMemory<byte> payload)
+    {
+        if (Failure is not null || IsBlocked || Health.AcceptsLoss || DiskUse.IsPartial) return null;
+        if (Core.Applied < Core.Commit || !(Core.LeadsAlone || Lease.IsHeld) || Validate(payload, isQuery: true) is not null) return null;
+        using IFetch? fetch = _disk?.Prefetch(payload, FetchPurpose.Query);
+        if (fetch is not null) return null;
+        Elapse();
+        _taken++;
+        return Answer(OutcomeStatus.Ok, Machine.Query(payload));
+    }
+
     private void EndRead(ReadState read)
     {
         if (!_queries.Remove(read.Context, out Query? query)) return;

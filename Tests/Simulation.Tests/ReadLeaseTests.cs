@@ -57,6 +57,26 @@ public sealed class ReadLeaseTests
         Assert.Equal([OutcomeStatus.NotLeader], outcome);
     }
 
+    [Fact]
+    public void IsolatedLeader_AnswersReadsAtOnce_ButOnlyBeforeItsSuccessorsElection()
+    {
+        LivenessCluster cluster = new(leases: true);
+        (SimulatedNode old, SimulatedNode[] others) = (cluster.Leader, cluster.Followers);
+        cluster.Loses = packet => packet.From == old.Name || packet.To == old.Name;
+        int answers = 0;
+        for (int ms = 0; ms < 3_000; ms++)
+        {
+            cluster.Run(1);
+            if (old.Raft!.TryQueryAtOnce("g1", incarnation: 0, EngineTests.GetOf("k")) is null) continue;
+            Assert.Same(old, cluster.Leader);
+            answers++;
+        }
+
+        // The lease ends before the leader steps down.
+        Assert.InRange(answers, 1, 0.8 * old.Raft!.Options.PromiseMs);
+        Assert.Contains(cluster.Leader, others);
+    }
+
     // The leader reaches one follower only. The other one campaigns all the time, and needs just that follower's vote.
     [Theory]
     [InlineData("slow leader, fast voters")]

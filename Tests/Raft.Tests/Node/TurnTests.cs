@@ -50,6 +50,42 @@ public sealed class TurnTests
     }
 
     [Fact]
+    public void ASingleVoter_AnswersAReadAtOnce_UnlessTheLoopHasWork()
+    {
+        SoloNode solo = new(["g1"]);
+        Assert.Equal(OutcomeStatus.Ok, solo.Node.TryQueryAtOnce("g1", 1, new byte[1])?.Status);
+        Assert.Null(solo.Node.TryQueryAtOnce("g1", incarnation: 2, new byte[1]));
+        Task<Outcome> write = solo.Node.ProposeAsync("g1", 1, new byte[1]);
+        Assert.Null(solo.Node.TryQueryAtOnce("g1", 1, new byte[1]));
+        solo.Settle();
+        Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(write));
+        solo.Node.Kill("crashed");
+        solo.Settle();
+        Assert.Null(solo.Node.TryQueryAtOnce("g1", 1, new byte[1]));
+    }
+
+    [Fact]
+    public void AnEventThatArrivesDuringAReadAtOnce_IsHandledByAnotherThread_AlsoIfTheReadFails()
+    {
+        SoloNode solo = new(["g1"]);
+        Task<Outcome>? write = null;
+        solo.Machines["g1"].Reading = () => write = solo.Node.ProposeAsync("g1", 1, new byte[1]);
+        solo.Machines["g1"].FailingQueries = 1;
+        Assert.Null(solo.Node.TryQueryAtOnce("g1", 1, new byte[1]));
+        Assert.Null(VirtualTrio.StatusOf(write!));
+        solo.Settle();
+        Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(write!));
+    }
+
+    [Fact]
+    public void MembersOfALargerGroup_AnswerNoReadAtOnce()
+    {
+        VirtualTrio trio = new();
+        Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(trio.Propose(trio.AwaitLeader(), new byte[1])));
+        Assert.All(VirtualTrio.Names, name => Assert.Null(trio[name].TryQueryAtOnce("g1", 1, new byte[1])));
+    }
+
+    [Fact]
     public void AWriteWaits_ForAFewReadsOnly()
     {
         SoloNode solo = new(["g1"]);
