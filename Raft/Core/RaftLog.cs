@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.InteropServices;
 
 namespace Quorleans.Raft;
 
@@ -115,7 +116,7 @@ public sealed class RaftLog
         Invariant.Check(entry.Index == LastIndex.Next, $"Appending {entry.Index} after {LastIndex}.");
         Invariant.Check(entry.Term >= LastTerm, $"Appending term {entry.Term} after term {LastTerm} at {entry.Index}.");
         if (_head + _count == _entries.Length) MakeRoom();
-        _entries[_head + _count++] = entry.Payload.Length is >= LongPayload and < LargeObject ? entry with { Payload = Settle(entry.Payload) } : entry;
+        _entries[_head + _count++] = entry with { Payload = Settle(entry.Payload) };
         Bytes += entry.Size;
     }
 
@@ -156,9 +157,17 @@ public sealed class RaftLog
     /// <summary>
     /// Copies a long payload to pinned memory, which the garbage collector does not move. Entries stay in memory until a snapshot contains them.
     /// Without the copy, the collector would move the messages in which they arrived twice, and all callers would wait.
+    /// A short payload from a long message is copied, too. It would keep that message in memory, beside the copies of its long payloads.
     /// </summary>
     private static ReadOnlyMemory<byte> Settle(ReadOnlyMemory<byte> payload)
     {
+        if (payload.Length >= LargeObject) return payload;
+        if (payload.Length < LongPayload)
+        {
+            bool isInLongMessage = MemoryMarshal.TryGetArray(payload, out ArraySegment<byte> slice) && slice.Array!.Length >= LongPayload;
+            return isInLongMessage ? payload.ToArray() : payload;
+        }
+
         byte[] settled = GC.AllocateUninitializedArray<byte>(payload.Length, pinned: true);
         payload.Span.CopyTo(settled);
         return settled;

@@ -192,6 +192,7 @@ internal sealed partial class Replica : ReplicaPort
         ReceiveHeldRequests();
         _assembler.DropIfUnneeded(Core.Applied);
         _purger.Purge();
+        Snapshots.Tick();
         _chunks.ReleaseChunk();
         EstimateWait();
         MemoryMeter.Measure();

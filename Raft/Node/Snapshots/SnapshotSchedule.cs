@@ -13,7 +13,11 @@ internal sealed class SnapshotSchedule(
     // After a crash, each changed key may have to be read from the disk again.
     private const long MostChangedKeys = 100_000;
 
+    // A log that grows by less than this in that time is idle. Leases and polls still add a few entries.
+    private const long IdleMs = 30_000, IdleGrowthBytes = 256 << 10, LeastIdleLogBytes = 8 << 20;
+
     private Backoff _retry;
+    private (long Tick, long LogBytes) _lastLook;
     private long _snapshotBegan;
     private bool _isDamaged; // the last snapshot's file is damaged, and another must take its place
     private long _nextRepairTick;
@@ -108,6 +112,16 @@ internal sealed class SnapshotSchedule(
         if (IsBusy || _isShortOfMemory) return false;
         _isShortOfMemory = true;
         return true;
+    }
+
+    /// <summary>Requests a snapshot of an idle group with a long log, whose entries would otherwise stay in memory for good.</summary>
+    internal void Tick()
+    {
+        if (clock.MsSince(_lastLook.Tick) < IdleMs) return;
+        long bytes = catalog.LogBytes;
+        bool isIdle = Math.Abs(bytes - _lastLook.LogBytes) < IdleGrowthBytes;
+        _lastLook = (clock.Ticks, bytes);
+        if (isIdle && bytes > Math.Max(LeastIdleLogBytes, catalog.NewestBytes)) Request();
     }
 
     /// <summary>Takes another snapshot, because followers need the newest one and its file is damaged.</summary>

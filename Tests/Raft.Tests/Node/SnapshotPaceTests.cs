@@ -46,6 +46,25 @@ public sealed class SnapshotPaceTests
         Assert.Equal(trio.State(leader).Applied, trio.State(follower).Applied);
     }
 
+    [Theory]
+    [InlineData(7, 0, false)]
+    [InlineData(9, 0, true)]
+    [InlineData(9, 1, false)]
+    public void ALongLog_LeavesTheMemory_OnlyWhenItsGroupIsIdle(int mebibytes, int laterWritesPerSecond, bool isDropped)
+    {
+        const int EntryBytes = 32 << 10;
+        SoloNode solo = new(["g1"], static options => options with { SnapshotThresholdBytes = 32 << 20, LogSegmentBytes = 4 << 20 });
+        for (int bytes = 0; bytes < mebibytes << 20; bytes += EntryBytes) Assert.Equal(OutcomeStatus.Ok, solo.Put("g1", EntryBytes));
+        for (int seconds = 0; seconds < 62; seconds++)
+        {
+            for (int i = 0; i < laterWritesPerSecond; i++) solo.Put("g1", EntryBytes);
+            solo.Tick(100);
+        }
+
+        ReplicaState state = solo.State("g1");
+        Assert.Equal(isDropped ? state.Last.Next : new LogIndex(1), state.First);
+    }
+
     private static void Write(VirtualTrio trio, string leader) => Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(trio.Propose(leader, new byte[WriteBytes])));
 
     private static string Other(string leader) => VirtualTrio.Names.First(name => name != leader);
