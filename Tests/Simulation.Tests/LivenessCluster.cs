@@ -1,4 +1,3 @@
-using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
 using Xunit;
