@@ -23,7 +23,7 @@ internal sealed class Catalog : ISnapshotFiles
         (_files, Sets, Index) = (files, sets, index);
         foreach (RunSet set in sets)
         {
-            (LiveBytes, MostRuns) = (LiveBytes + set.LiveBytes, Math.Max(MostRuns, set.Runs.Length));
+            (LiveBytes, MostRuns) = (LiveBytes + set.LiveBytes, Math.Max(MostRuns, MergePolicy.DepthOf(set.Runs)));
             foreach (Run run in set.Runs) Length += run.AddReference().Info.Length;
         }
     }
@@ -43,7 +43,7 @@ internal sealed class Catalog : ISnapshotFiles
     /// <summary>The bytes of all keys and values.</summary>
     public long LiveBytes { get; }
 
-    /// <summary>The highest number of runs in a shard.</summary>
+    /// <summary>The highest <see cref="MergePolicy.DepthOf"/> of a shard.</summary>
     public int MostRuns { get; }
 
     /// <summary>See <see cref="DiskUse.MergeReserve"/>. Only the loop uses it.</summary>

@@ -34,7 +34,7 @@ internal sealed class Checkpoint : ICheckpoint
             // A shard without keys needs none of its runs.
             Shard shard = state.DataOf(i);
             bool continues = shard.Keys > 0 && _before is not null && shard.Cache.Stored == _before.Sets[i];
-            if (mayRewrite && IsMostlyChanged(shard)) continues = false;
+            if (mayRewrite && !state.IsBeingCopied(i) && IsMostlyChanged(shard)) continues = false;
             if (!shard.Cache.IsPartial && shard.Cache.Stored?.Damage is not null) continues = false;
             _parts[i] = new Part(shard, shard.Cache.BeginCheckpoint(), continues);
         }

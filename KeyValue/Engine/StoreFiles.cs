@@ -147,7 +147,12 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         {
             RunSet set = catalog.Sets[i];
             if (best is { Shard: var other } && catalog.Sets[other].Runs.Length >= set.Runs.Length) continue;
-            if (store.State.DataOf(i).Cache.Stored == set && Plan(set, roomBytes, isSending) is { } plan) best = (i, plan);
+            if (store.State.DataOf(i).Cache.Stored != set) continue;
+
+            // The runs of a copy share no key, so a merge would only write them again. One whole merge follows the copy.
+            bool isCopy = store.State.IsBeingCopied(i) && MergePolicy.CountOrdered(set.Runs) == set.Runs.Length;
+            if (isCopy && set.Runs.Length < MergePolicy.MaxCopiedRuns) continue;
+            if (Plan(set, roomBytes, postponesWhole: isSending || isCopy) is { } plan) best = (i, plan);
         }
 
         if (best is not { } chosen) return null;
@@ -291,7 +296,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
         return best;
     }
 
-    private MergePlan? Plan(RunSet set, long roomBytes, bool isSending)
+    private MergePlan? Plan(RunSet set, long roomBytes, bool postponesWhole)
     {
         // Runs above a damaged or pinned one, or above a merge, are merged among themselves. The policy spares the oldest that it sees.
         int busy = Array.FindIndex(set.Runs, CannotMerge);
@@ -301,7 +306,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
             return newer is { } above && above.Start + above.Count <= busy && Fits(above) ? above : null;
         }
 
-        bool allowsWhole = !isSending || set.Runs.Sum(static run => run.Info.Bytes) > 3 * set.LiveBytes;
+        bool allowsWhole = !postponesWhole || set.Runs.Sum(static run => run.Info.Bytes) > 3 * set.LiveBytes;
         MergePlan whole = new(0, set.Runs.Length, IsWhole: true);
         if (allowsWhole && set.HasCostlyMarks && Fits(whole)) return whole;
         if (MergePolicy.Choose(set.Runs, set.LiveBytes, allowsWhole) is not { } plan) return null;

@@ -16,6 +16,10 @@ internal sealed record KeyBounds(byte[] First, byte[] Last)
     public bool MayOverlap(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to) =>
         (to.IsEmpty || to.SequenceCompareTo(First) > 0) && !IsBelow(from);
 
+    /// <summary>Whether all keys of the run are certainly below those of another run.</summary>
+    public bool Precedes(KeyBounds other) =>
+        Last.Length is > 0 and < MostBytes ? Last.AsSpan().SequenceCompareTo(other.First) < 0 : IsBelow(other.First);
+
     public bool Equals(KeyBounds? other) =>
         other is not null && First.AsSpan().SequenceEqual(other.First) && Last.AsSpan().SequenceEqual(other.Last);
 

@@ -79,6 +79,9 @@ internal sealed class StoreState
     /// <summary>The object with a shard's items: the import if there is one, because the shard itself is empty then.</summary>
     public Shard DataOf(int shard) => Slots[shard].Import?.Shard ?? Shards[shard];
 
+    /// <summary>Whether a shard's chunks are still arriving from another group.</summary>
+    public bool IsBeingCopied(int shard) => Slots[shard].Import is { IsCopied: false };
+
     /// <summary>The part of the digest for the shards' moves: 0 if the group owns all shards and none ever moved.</summary>
     public UInt128 HandoffDigest()
     {

@@ -40,6 +40,32 @@ public sealed class MergePolicyTests
         Assert.Equal((0L, 18L, 7L, 0L), (merged.AfterRevision, merged.LastRevision, merged.Items, merged.Marks));
     }
 
+    [Theory]
+    [InlineData(0, "e f, c d, a b", 1)]
+    [InlineData(0, "b0 c, a b", 1)]
+    [InlineData(0, "b c, a b", 2)]
+    [InlineData(0, "a f, e f, c d, a b", 2)]
+    [InlineData(0, "e f, a d, a b", 3)]
+    [InlineData(127, "c d, a bb", 1)]
+    [InlineData(128, "b e, a c", 2)] // the bounds are cut off, and equal
+    public void OldestRuns_CountAsOne_IfTheyFollowEachOtherInKeyOrder(int prefix, string keys, int depth)
+    {
+        using RunStore store = Store(new SimulatedDisk(1));
+        Entries[] runs = [.. keys.Split(", ").Select(run => Items(run.Split(' ').Select(key => new string('k', prefix) + key)))];
+
+        Assert.Equal(depth, MergePolicy.DepthOf(Write(store, runs)));
+        Assert.Equal(runs.Length, MergePolicy.DepthOf(Write(store, RunFormat.Plain, runs)));
+    }
+
+    [Fact]
+    public void OrderedRuns_CountAgain_WhenMergesAreFarBehind()
+    {
+        using RunStore store = Store(new SimulatedDisk(1));
+        Entries[] runs = [.. Enumerable.Range(0, (2 * MergePolicy.MaxCopiedRuns) + 30).Reverse().Select(static i => Items([$"{i:d4}"]))];
+
+        Assert.Equal(31, MergePolicy.DepthOf(Write(store, runs)));
+    }
+
     [Fact]
     public void IdleShard_LeavesASharedFile_WhenTheRestIsDead()
     {
@@ -85,6 +111,9 @@ public sealed class MergePolicyTests
 
         Assert.InRange((double)written / (Checkpoints * Checkpoint), 1, 7);
     }
+
+    private static Entries Items(IEnumerable<string> keys) =>
+        new(keys.ToDictionary(static key => key, static _ => new Entry("v", 1)), StringComparer.Ordinal);
 
     private static RunShape Shape(long length) => new(length, length, 0, length);
 

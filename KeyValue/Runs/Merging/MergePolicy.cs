@@ -24,6 +24,9 @@ internal static class MergePolicy
     /// <summary>A merge is always due in a shard with more runs.</summary>
     public const int MaxRuns = 16;
 
+    /// <summary>The number of runs in key order at which a shard is merged although it is still being copied.</summary>
+    public const int MaxCopiedRuns = 128;
+
     /// <summary>Less dead space in a shared file is not worth a merge.</summary>
     private const long MinDeadBytes = 64 << 10;
 
@@ -46,6 +49,20 @@ internal static class MergePolicy
         if (allowsWhole && NeedsWhole(runs, liveBytes)) return new MergePlan(0, runs.Length, IsWhole: true);
         return FullTier(runs[..^1]) ?? (runs.Length > MaxRuns ? Cheapest(runs[..^1]) : Straggler(runs));
     }
+
+    /// <summary>The number of a shard's oldest runs that follow each other in key order, as the runs of a copy do.</summary>
+    /// <param name="runs">The shard's runs, the newest first.</param>
+    public static int CountOrdered(ReadOnlySpan<Run> runs)
+    {
+        int count = Math.Min(1, runs.Length);
+        while (count < runs.Length && runs[^count].Info.Bounds.Precedes(runs[^(count + 1)].Info.Bounds)) count++;
+        return count;
+    }
+
+    /// <summary>The number of runs that a read of one key may examine. Ordered runs count as one, unless merges are far behind.</summary>
+    /// <param name="runs">The shard's runs, the newest first.</param>
+    public static int DepthOf(ReadOnlySpan<Run> runs) =>
+        runs.IsEmpty ? 0 : runs.Length - Math.Min(CountOrdered(runs), 2 * MaxCopiedRuns) + 1;
 
     private static bool NeedsWhole(ReadOnlySpan<RunShape> runs, long liveBytes)
     {

@@ -89,10 +89,16 @@ internal sealed class EntryCursor : IDisposable
     {
         if (_disposed) return;
         _disposed = true;
+        ReleaseBuffers();
+        Run.Release();
+    }
+
+    /// <summary>Returns the buffers of a cursor that has ended.</summary>
+    public void ReleaseBuffers()
+    {
         _block = default;
         _blocks.Dispose();
         _values.Dispose();
-        Run.Release();
     }
 
     private bool NextBlock()

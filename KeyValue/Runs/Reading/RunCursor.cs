@@ -149,7 +149,13 @@ internal sealed class RunCursor : IDisposable
         {
             EntryCursor top = Top;
             long before = top.BytesPassed;
-            if (!top.MoveNext()) _heap[0] = _heap[--_count];
+            if (!top.MoveNext())
+            {
+                // The many runs of a copied shard are read one after another, so their merge needs the buffers of only one.
+                top.ReleaseBuffers();
+                _heap[0] = _heap[--_count];
+            }
+
             BytesPassed += top.BytesPassed - before;
             Sink(0);
         }

@@ -1,3 +1,4 @@
+using Quorleans.KeyValue.Runs;
 using Quorleans.KeyValue.Store;
 using Quorleans.Simulation;
 using static Quorleans.KeyValue.Tests.HandoffPair;
@@ -62,6 +63,32 @@ public sealed class ColdMoveTests : IDisposable
         Assert.Empty(_source.RunFiles);
     }
 
+    [Theory]
+    [InlineData(Keys, false)]
+    [InlineData(4 * Keys, true)]
+    public void Copy_IsMergedOnlyAtItsEnd_OrWithTooManyRuns_AndItsRunsHoldNoWriteBack(int keys, bool mergesEarly)
+    {
+        Begin(keys);
+        int mostRuns = 0;
+        for (_pair.Take(Pull()); Status(_pair.Destination).Stage == ImportStage.Copying; _destination.Checkpoint())
+        {
+            _destination.MergeAll();
+            _destination.EvictAll();
+            mostRuns = Math.Max(mostRuns, _destination.Files.Current?.Sets[0].Runs.Length ?? 0);
+            Assert.InRange(_destination.Files.Measure().MostRuns, 0, 1);
+            Assert.Equal(HandoffOutcome.Done, _pair.Take(Pull()));
+        }
+
+        Assert.InRange(mostRuns, 50, MergePolicy.MaxCopiedRuns - 1);
+        Assert.Equal(mergesEarly, _destination.Files.Merges > 0);
+        _destination.MergeAll();
+        Assert.InRange(_destination.Files.Current!.Sets[0].Runs.Length, 1, mergesEarly ? MergePolicy.MaxRuns : 1);
+
+        _pair.Source.Step(Command(HandoffKind.Freeze));
+        Assert.Equal(HandoffOutcome.Done, _pair.Take(Pull()));
+        Assert.Equal(ShardPhase.Serving, _destination.Machine.DescribeShard(new ShardId(0)).Phase);
+    }
+
     [Fact]
     public void Backlog_EndsTheAttempt_WhenItIsManyTimesTheShard()
     {
@@ -113,9 +140,9 @@ public sealed class ColdMoveTests : IDisposable
     private static ColdStore NewStore(GroupRef group, bool ownsAll) =>
         new(() => new TestStore(null, One, group, ownsAll, Sizes).Machine, blockBytes: 256);
 
-    private void Begin()
+    private void Begin(int keys = Keys)
     {
-        for (int i = 0; i < Keys; i++) _pair.Source.Apply1(1, Put(++_sequence, $"key-{i}", new string('v', 100), floor: _sequence - 1));
+        for (int i = 0; i < keys; i++) _pair.Source.Apply1(1, Put(++_sequence, $"key-{i}", new string('v', 100), floor: _sequence - 1));
         _source.Checkpoint();
         _source.EvictAll();
         _pair.Source.Step(Command(HandoffKind.ExportBegin));
