@@ -36,7 +36,10 @@ public sealed class SubmitReply(OutcomeStatus status, ReadOnlyMemory<byte> resul
     [Id(4)]
     public string? Error { get; init; }
 
-    /// <summary>With <see cref="OutcomeStatus.Busy"/>: the milliseconds after which to try again; 0 if the replica does not say.</summary>
+    /// <summary>
+    /// With <see cref="OutcomeStatus.Busy"/>: the milliseconds after which to try again; 0 if the replica does not say. With a part of a
+    /// moving shard: the milliseconds for which its copy should spare the source's clients.
+    /// </summary>
     [Id(5)]
     public int RetryAfterMs { get; init; }
 

@@ -3,6 +3,7 @@ using Orleans.Dashboard;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.Grains.Sharding;
+using Quorleans.KeyValue;
 using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
@@ -47,7 +48,11 @@ public sealed class RaftReplicaGrain(NodeService service, ShardingService shardi
 
     /// <inheritdoc/>
     [NoProfiling]
-    public Task<SubmitReply> Submit(SubmitRequest request) => service.SubmitAsync(Key.Group, request);
+    public Task<SubmitReply> Submit(SubmitRequest request)
+    {
+        Task<SubmitReply> reply = service.SubmitAsync(Key.Group, request);
+        return request?.Payload is [KeyValueCodec.HandoffRequest, ..] ? sharding.WithStrainAsync(reply) : reply;
+    }
 
     /// <inheritdoc/>
     [NoProfiling]

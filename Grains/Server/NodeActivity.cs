@@ -14,13 +14,16 @@ internal sealed class NodeActivity(string node)
     private readonly Lock _lock = new();
     private long[] _now = new long[Buckets], _before = new long[Buckets];
     private long _windowBegan = Stopwatch.GetTimestamp();
-    private long _reads, _writes;
+    private long _reads, _writes, _batches, _waitedUs;
 
     /// <summary>The number of answered reads of clients.</summary>
     public long Reads => Volatile.Read(ref _reads);
 
     /// <summary>The number of answered writes of clients.</summary>
     public long Writes => Volatile.Read(ref _writes);
+
+    /// <summary>The number of answered batches of clients, and the sum of their durations in milliseconds.</summary>
+    public (long Batches, double Milliseconds) Waited => (Volatile.Read(ref _batches), Volatile.Read(ref _waitedUs) / 1000.0);
 
     /// <summary>The 99th percentile of the duration of batches in the last 5 to 10 seconds, in microseconds; 0 if there were none.</summary>
     public double LatencyP99Us
@@ -52,6 +55,8 @@ internal sealed class NodeActivity(string node)
         if (request.IsQuery) Interlocked.Add(ref _reads, operations);
         else Interlocked.Add(ref _writes, operations);
         double microseconds = Stopwatch.GetElapsedTime(arrived).TotalMicroseconds;
+        Interlocked.Increment(ref _batches);
+        Interlocked.Add(ref _waitedUs, (long)microseconds);
         NodeMetrics.Answered(node, request.IsQuery, microseconds / 1e6);
         int bucket = microseconds <= 1 ? 0 : Math.Min(Buckets - 1, (int)(Math.Log2(microseconds) * PerOctave));
         if (Stopwatch.GetElapsedTime(_windowBegan) > Window) Turn();

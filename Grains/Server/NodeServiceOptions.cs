@@ -29,13 +29,14 @@ public sealed record NodeServiceOptions
     public int LogSegmentBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// The options for moves of shards. By default a copy uses small chunks with long pauses between them, about 1 MB/s. The shard is served meanwhile, and
-    /// clients of other shards should not notice the copy.
+    /// The options for moves of shards. By default a copy runs at full speed, and pauses between its chunks while clients suffer. The
+    /// shard is served meanwhile.
     /// </summary>
     public HandoffDriverOptions Handoff { get; init; } = HandoffDriverOptions.Default with
     {
         // StepMs is the polling interval for changes that send no notification. Applied steps are handled at once.
-        StepMs = 20, ChunkWindow = 1, ChunkPauseMs = 5, ChunkRestTimes = 8, DeltaRestTimes = 1, Limits = HandoffLimits.Default with { ChunkBytes = 32 << 10, DeltaBytes = 32 << 10 },
+        StepMs = 20, ChunkPauseMs = 5, ChunkRestTimes = 8, DeltaRestTimes = 1,
+        Limits = HandoffLimits.Default with { ChunkBytes = 32 << 10, DeltaBytes = 32 << 10 },
     };
 
     /// <summary>

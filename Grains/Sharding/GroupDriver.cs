@@ -93,6 +93,7 @@ internal sealed partial class GroupDriver : IAsyncDisposable
             _name, static (machine, leads, logTime) => leads
                 ? (leads, ((KeyValueStateMachine)machine).DescribeMoves(), ((KeyValueStateMachine)machine).DescribeTransactions(), logTime)
                 : (leads, [], (IReadOnlyList<OpenTransaction>)[], logTime)).ConfigureAwait(false);
+        if (_driver.IsBusy) _driver.SpareClients(NowMs, _sharding.MeasureStrain());
         _driver.Step(NowMs, isLeader, shards, view, effects);
         List<TidyRequest> requests = [];
         _tidier.Step(NowMs, logTime.Milliseconds, open, requests);
@@ -142,15 +143,20 @@ internal sealed partial class GroupDriver : IAsyncDisposable
         }
 
         // The next step reads the result from the group's state.
-        LookAgain();
+        if (outcome.Status == OutcomeStatus.Busy) _news.Writer.TryWrite(_ => _driver.Refused(NowMs, effect.Move, outcome.RetryAfterMs));
+        else LookAgain();
     }
 
     private async Task PullAsync(HandoffEffect effect, CancellationToken cancellationToken)
     {
         SubmitRequest request = new(effect.Peer.Incarnation, isQuery: true, effect.Payload.ToArray());
         SubmitReply reply = await _caller.CallAsync(GroupNames.Of(effect.Peer.Gid), NodesOf(effect.Peer), request, cancellationToken).ConfigureAwait(false);
-        if (reply.Status == OutcomeStatus.Ok && !PullAnswer.Read(reply.Result, out PullAnswer answer).IsError)
-            _news.Writer.TryWrite(effects => _driver.Answered(NowMs, answer, effects));
+        if (reply.Status != OutcomeStatus.Ok || PullAnswer.Read(reply.Result, out PullAnswer answer).IsError) return;
+        _news.Writer.TryWrite(effects =>
+        {
+            _driver.SpareClients(NowMs, reply.RetryAfterMs);
+            _driver.Answered(NowMs, answer, effects);
+        });
     }
 
     private async Task ReportAsync(ControllerCommand report, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.Grains.Raft;
 using Quorleans.KeyValue;
@@ -22,6 +23,8 @@ public sealed partial class ShardingService : IDisposable
     private readonly ConcurrentDictionary<string, GroupDriver> _drivers = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<GroupId, bool> _beginning = new();
     private readonly WriteDelays _delays;
+    private readonly ClientStrain _strain = new();
+    private readonly Lock _strainLock = new();
     private readonly BackgroundLoop _loop;
     private readonly NodeService _node;
     private readonly GroupCaller _caller;
@@ -105,6 +108,26 @@ public sealed partial class ShardingService : IDisposable
     /// <param name="delayMs">The delay in milliseconds; 0 for none.</param>
     internal void Slow(string group, ShardId shard, int delayMs) => _delays.Set(group, shard, delayMs);
 
+    /// <summary>The milliseconds for which copies should still spare this node's clients; 0 if they do not suffer.</summary>
+    internal int MeasureStrain()
+    {
+        lock (_strainLock)
+        {
+            (long batches, double waitedMs) = _node.Submissions.Activity.Waited;
+            return _strain.Sample((long)_time.GetElapsedTime(0).TotalMilliseconds, batches, waitedMs, isMoving: !IsIdle);
+        }
+    }
+
+    /// <summary>Adds to the answer for a move's destination how long it should spare the clients of this node.</summary>
+    internal async Task<SubmitReply> WithStrainAsync(Task<SubmitReply> pull)
+    {
+        SubmitReply reply = await pull.ConfigureAwait(false);
+        return reply.Status != OutcomeStatus.Ok ? reply : new SubmitReply(reply.Status, reply.Result)
+        {
+            LeaderHint = reply.LeaderHint, LogTimeMs = reply.LogTimeMs, RetryAfterMs = MeasureStrain(),
+        };
+    }
+
     // Returns another node for each call, because a node may be down.
     private string? NodeOf(ShardId shard) =>
         _map is { } map && map.Find(map.Shards[shard.Value].Owner) is { Nodes.IsEmpty: false } owner ? owner.Nodes[(int)(Interlocked.Increment(ref _referrals) % (uint)owner.Nodes.Length)].Name : null;
@@ -112,6 +135,9 @@ public sealed partial class ShardingService : IDisposable
     private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
         await RoundAsync(cancellationToken).ConfigureAwait(false);
+
+        // Learns the usual duration of clients' batches before a move.
+        MeasureStrain();
         return IsIdle ? IdleRest : TimeSpan.FromMilliseconds(_reconciler.PauseMs);
     }
 

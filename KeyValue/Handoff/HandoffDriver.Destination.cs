@@ -2,6 +2,9 @@ namespace Quorleans.KeyValue.Handoff;
 
 public sealed partial class HandoffDriver
 {
+    // The rests are whole at first, and shrink to nothing in this last part of the time for which clients are spared.
+    private const double FadeMs = ClientStrain.SpareMs * 0.75;
+
     private void StepDestination(long nowMs, in ShardMove move, ShardStatus shard, List<HandoffEffect> effects)
     {
         if (shard.Epoch >= move.Epoch)
@@ -36,7 +39,7 @@ public sealed partial class HandoffDriver
 
         if (work.IsAsking && nowMs - work.AskedAtMs < options.PullTimeoutMs) return;
         if (nowMs < work.RestsUntilMs) _restMs = Math.Min(_restMs, (int)(work.RestsUntilMs - nowMs));
-        if (nowMs < work.NextPullMs || !HasRoom(work, shard)) return;
+        if (nowMs < work.NextPullMs || work.RewindsAtMs is not null || !HasRoom(nowMs, work, shard)) return;
         work.IsAsking = true;
         work.AskedAtMs = nowMs;
         var request = new PullRequest
@@ -62,7 +65,8 @@ public sealed partial class HandoffDriver
         bool isOther = stage != work.Stage || attempt != work.Attempt || (isImporting && shard.Start != work.Start);
         // Request proposed entries again that were not committed, for example because the leader changed.
         bool isStuck = work.Next != shard.Next && nowMs - work.AppliedAtMs >= options.RetryMs;
-        if (!isOther && !isStuck && work.Next >= shard.Next) return;
+        if (!isOther && !isStuck && !(nowMs >= work.RewindsAtMs) && work.Next >= shard.Next) return;
+        work.RewindsAtMs = null;
         work.Stage = stage;
         work.Attempt = attempt;
         work.Start = isImporting ? shard.Start : 0;
@@ -73,19 +77,24 @@ public sealed partial class HandoffDriver
         if (isOther) work.NextPullMs = MoveWork.Never;
     }
 
+    /// <summary>The part of its rests that a copy takes, from 0 to 1. Clients wait for a frozen shard, so its copy takes none.</summary>
+    private double RestShare(long nowMs, MoveWork work) => work.IsFrozen ? 0 : Math.Clamp((_sparesUntilMs - nowMs) / FadeMs, 0, 1);
+
     private void Rest(long nowMs, MoveWork work)
     {
         // A large shard comes in larger chunks, which rest less. It would otherwise take hours.
         int afterChunk = Math.Max(Math.Min(1, options.ChunkRestTimes), options.ChunkRestTimes / work.ChunkScale);
         int times = work.Stage == ImportStage.Copying ? afterChunk : work.IsFullDelta ? options.DeltaRestTimes : 0;
-        if (times == 0 || work.IsAsking || work.IsFrozen) return;
-        work.NextPullMs = Math.Max(work.NextPullMs, nowMs + Math.Min(times * (nowMs - work.AskedAtMs), options.MaxRestMs));
+        double share = RestShare(nowMs, work);
+        if (times == 0 || share == 0 || work.IsAsking) return;
+        long restMs = (long)(share * Math.Min(times * (nowMs - work.AskedAtMs), options.MaxRestMs));
+        work.NextPullMs = Math.Max(work.NextPullMs, nowMs + restMs);
         work.RestsUntilMs = work.NextPullMs;
     }
 
-    private bool HasRoom(MoveWork work, ShardStatus shard) => work.Stage switch
+    private bool HasRoom(long nowMs, MoveWork work, ShardStatus shard) => work.Stage switch
     {
-        ImportStage.Copying => !work.IsCopied && work.Next - shard.Next < options.ChunkWindow,
+        ImportStage.Copying => !work.IsCopied && work.Next - shard.Next < (RestShare(nowMs, work) > 0 ? 1 : options.ChunkWindow),
         ImportStage.CatchingUp => work.Next == shard.Next,
         _ => true,
     };
@@ -103,13 +112,16 @@ public sealed partial class HandoffDriver
             case PullKind.Begin when !isSame || work.Stage == ImportStage.None:
                 Log(nowMs, HandoffKind.ImportBegin, work, answer, 0, effects);
                 break;
+            case PullKind.Chunk when work.RewindsAtMs is not null:
+                // It follows a refused chunk, so it would fill the log without effect.
+                break;
             case PullKind.Chunk when isSame && work.Stage == ImportStage.Copying && answer.Number == work.Next && !work.IsCopied:
                 Log(nowMs, HandoffKind.ImportChunk, work, answer, answer.Number, effects);
                 work.Next++;
                 work.Position = answer.Position;
                 work.ChunkScale = Math.Max(1, answer.Content.Length / Math.Max(1, options.Limits.ChunkBytes));
                 work.IsCopied = answer.IsLast;
-                work.NextPullMs = answer.IsLast || work.IsFrozen ? nowMs : nowMs + options.ChunkPauseMs;
+                work.NextPullMs = answer.IsLast ? nowMs : nowMs + (long)(RestShare(nowMs, work) * options.ChunkPauseMs);
                 break;
             case PullKind.Delta when isSame && work.Stage == ImportStage.CatchingUp && answer.From == work.Next && answer.To > answer.From:
                 Log(nowMs, HandoffKind.ImportDelta, work, answer, answer.From, effects);

@@ -22,6 +22,7 @@ public sealed partial class HandoffDriver(GroupRef self, HandoffDriverOptions op
     private readonly Dictionary<(GroupRef Peer, bool IsSource), int> _active = [];
     private ControllerView? _view;
     private int _restMs;
+    private long _sparesUntilMs = MoveWork.Never;
 
     /// <summary>Whether a move was in progress at the last step.</summary>
     public bool IsBusy { get; private set; }
@@ -91,6 +92,21 @@ public sealed partial class HandoffDriver(GroupRef self, HandoffDriverOptions op
         // The pending request may be answered with the state before this progress, so ask again after it.
         if (work.IsAsking) work.IsPoked = true;
         else work.NextPullMs = MoveWork.Never;
+    }
+
+    /// <summary>Lets the copies to this group rest, because clients suffer on its leader's node or on a source's.</summary>
+    /// <param name="nowMs">The time.</param>
+    /// <param name="forMs">The result of <see cref="ClientStrain.Sample"/> on that node.</param>
+    internal void SpareClients(long nowMs, int forMs) => _sparesUntilMs = Math.Max(_sparesUntilMs, nowMs + forMs);
+
+    /// <summary>Records that the group was too busy for a step of a move. It would ignore the chunks that follow a refused one.</summary>
+    /// <param name="nowMs">The time.</param>
+    /// <param name="move">The move.</param>
+    /// <param name="retryAfterMs">The pause that the group asks for.</param>
+    internal void Refused(long nowMs, in ShardMove move, int retryAfterMs)
+    {
+        if (_works.TryGetValue(KeyOf(move), out MoveWork? work) && work.Move.To == self)
+            work.RewindsAtMs ??= nowMs + Math.Clamp(retryAfterMs, options.PollMs, Math.Max(options.PollMs, options.RetryMs));
     }
 
     /// <summary>Completes a move that the controller no longer lists.</summary>

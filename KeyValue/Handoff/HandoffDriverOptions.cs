@@ -18,12 +18,14 @@ public sealed record HandoffDriverOptions
     /// <summary>The maximum number of concurrent moves between this group and another one, in each direction. A group that does not answer delays only its own moves. Default: 2.</summary>
     public int MovesPerPeer { get; init; } = 2;
 
-    /// <summary>The maximum number of chunks of a move that are proposed and not yet applied. Default: 4.</summary>
+    /// <summary>
+    /// The maximum number of chunks of a move that are proposed and not yet applied. While clients suffer, it is 1. Default: 4.
+    /// </summary>
     public int ChunkWindow { get; init; } = 4;
 
     /// <summary>
-    /// Milliseconds between a chunk and the request for the next one. Default: 0. A longer pause leaves more of the nodes to clients. The copy is not urgent, because
-    /// its shard is served meanwhile.
+    /// Milliseconds between a chunk and the request for the next one. Default: 0. A longer pause leaves more of the nodes to clients.
+    /// Like the other pauses, it applies only while clients suffer.
     /// </summary>
     public int ChunkPauseMs { get; init; }
 

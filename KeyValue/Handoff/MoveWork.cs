@@ -28,6 +28,9 @@ internal sealed class MoveWork(ShardMove move)
     /// <summary>Destination: the end of the pause after a chunk, at which the next one is due.</summary>
     public long RestsUntilMs { get; set; } = Never;
 
+    /// <summary>Destination: the time at which it asks again from the applied state, after its group has refused a step.</summary>
+    public long? RewindsAtMs { get; set; }
+
     /// <summary>Destination: the position of the next request, which is ahead of the applied state.</summary>
     public ImportStage Stage { get; set; }
 

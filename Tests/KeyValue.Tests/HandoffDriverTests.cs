@@ -6,6 +6,7 @@ namespace Quorleans.KeyValue.Tests;
 public sealed class HandoffDriverTests
 {
     private static readonly GroupRef Source = new(1, 1), Destination = new(2, 9);
+    private static readonly HandoffDriverOptions Resting = new() { ChunkPauseMs = 5, ChunkRestTimes = 8 };
 
     [Fact]
     public void SlowedWrites_AreSlowNoLonger_WhenTheLeadershipIsLost()
@@ -59,7 +60,7 @@ public sealed class HandoffDriverTests
     [Fact]
     public void ADestinationPausesBetweenChunks_AsLongAsItIsToldTo()
     {
-        HandoffDriver driver = new(Destination, HandoffDriverOptions.Default with { ChunkPauseMs = 5 });
+        HandoffDriver driver = Sparing(HandoffDriverOptions.Default with { ChunkPauseMs = 5 });
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Attempt = 1, Start = 3, Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
@@ -80,7 +81,7 @@ public sealed class HandoffDriverTests
     [InlineData(60, 160)] // held up by something: no longer than 100
     public void ADestinationRestsBetweenChunks_AsManyTimesAsLongAsTheLastOneTook(int tookMs, int nextMs)
     {
-        HandoffDriver driver = new(Destination, HandoffDriverOptions.Default with { StepMs = 20, ChunkPauseMs = 5, ChunkRestTimes = 8 });
+        HandoffDriver driver = Sparing(HandoffDriverOptions.Default with { StepMs = 20, ChunkPauseMs = 5, ChunkRestTimes = 8 });
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Attempt = 1, Start = 3, Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
@@ -100,7 +101,7 @@ public sealed class HandoffDriverTests
     [Fact]
     public void Destination_DoesNotRest_WhileItCopiesAFrozenShardAgain()
     {
-        HandoffDriver driver = new(Destination, new HandoffDriverOptions { ChunkWindow = 1, ChunkPauseMs = 5, ChunkRestTimes = 8 });
+        HandoffDriver driver = Sparing(new HandoffDriverOptions { ChunkWindow = 1, ChunkPauseMs = 5, ChunkRestTimes = 8 });
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
@@ -119,7 +120,7 @@ public sealed class HandoffDriverTests
     public void Destination_DoesNotRepeatAChunk_BecauseItsAnswerCameLate()
     {
         HandoffDriverOptions options = HandoffDriverOptions.Default with { ChunkWindow = 1 };
-        HandoffDriver driver = new(Destination, options);
+        HandoffDriver driver = Sparing(options);
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
@@ -139,7 +140,7 @@ public sealed class HandoffDriverTests
     [InlineData(20, 103, 104)] // or after it
     public void ADestinationRestsBehindDeltas_WhenTheyAreLargeAndTheShardIsServed(int bytes, int? pokedMs, int nextMs)
     {
-        HandoffDriver driver = new(Destination, HandoffDriverOptions.Default with { DeltaRestTimes = 1, Limits = HandoffLimits.Default with { DeltaBytes = 30 } });
+        HandoffDriver driver = Sparing(new HandoffDriverOptions { DeltaRestTimes = 1, Limits = new HandoffLimits { DeltaBytes = 30 } });
         List<HandoffEffect> effects = [];
         ShardStatus chasing = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Attempt = 1, Start = 3, Stage = ImportStage.CatchingUp };
         driver.Step(100, isLeader: true, [chasing], View(), effects);
@@ -161,7 +162,7 @@ public sealed class HandoffDriverTests
     public void Destination_RestsLessAfterTheLargerChunksOfALargeShard(int scale, int nextMs)
     {
         HandoffDriverOptions options = new() { ChunkPauseMs = 5, ChunkRestTimes = 8, Limits = new HandoffLimits { ChunkBytes = 100 } };
-        HandoffDriver driver = new(Destination, options);
+        HandoffDriver driver = Sparing(options);
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
@@ -213,7 +214,7 @@ public sealed class HandoffDriverTests
     [Fact]
     public void TheLastChunkIsNotFollowedByARest()
     {
-        HandoffDriver driver = new(Destination, HandoffDriverOptions.Default with { ChunkPauseMs = 5, ChunkRestTimes = 8 });
+        HandoffDriver driver = Sparing(HandoffDriverOptions.Default with { ChunkPauseMs = 5, ChunkRestTimes = 8 });
         List<HandoffEffect> effects = [];
         ShardStatus copying = new() { Shard = new ShardId(0), Phase = ShardPhase.Importing, Move = Move(0), Attempt = 1, Start = 3, Stage = ImportStage.Copying };
         driver.Step(100, isLeader: true, [copying], View(), effects);
@@ -224,6 +225,87 @@ public sealed class HandoffDriverTests
         driver.Step(110, isLeader: true, [copying with { Stage = ImportStage.CatchingUp }], View(), effects);
         Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
     }
+
+    [Fact]
+    public void Destination_KeepsItsWindowFull_WithoutRests_WhileNoClientSuffers()
+    {
+        HandoffDriver driver = new(Destination, Resting);
+        Assert.Equal([0, 1, 2, 3], PullAll(driver, 100, applied: 0));
+        Assert.Equal([4], PullAll(driver, 110, applied: 1));
+        Assert.Equal([5, 6, 7, 8], PullAll(driver, 120, applied: 5));
+    }
+
+    [Fact]
+    public void Destination_SendsOneChunkAtATime_WhileClientsSuffer()
+    {
+        HandoffDriver driver = new(Destination, Resting);
+        Assert.Equal([0, 1, 2, 3], PullAll(driver, 100, applied: 0));
+        driver.SpareClients(100, ClientStrain.SpareMs);
+        Assert.Empty(PullAll(driver, 110, applied: 3));
+        Assert.Empty(PullAll(driver, 110, applied: 4));
+        Assert.Equal([4], PullAll(driver, 190, applied: 4));
+        Assert.Empty(PullAll(driver, 400, applied: 4));
+    }
+
+    [Theory]
+    [InlineData(2000, 80)]
+    [InlineData(1510, 80)]
+    [InlineData(760, 40)]
+    [InlineData(10, 0)]
+    public void Rests_Fade_AfterClientsHaveStoppedSuffering(int spareMs, int restMs)
+    {
+        HandoffDriver driver = new(Destination, Resting with { ChunkWindow = 1 });
+        driver.SpareClients(100, spareMs);
+        Assert.Equal([0], PullAll(driver, 100, applied: 0));
+        for (int now = 110; now < 110 + restMs; now++) Assert.Empty(PullAll(driver, now, applied: 1));
+        Assert.Equal([1], PullAll(driver, 110 + restMs, applied: 1));
+    }
+
+    [Fact]
+    public void Destination_LogsNothingAfterARefusedChunk_AndAsksForItAgainAfterTheGroupsPause()
+    {
+        HandoffDriver driver = new(Destination, Resting);
+        List<HandoffEffect> effects = [];
+        Assert.Equal([0, 1, 2, 3], PullAll(driver, 100, applied: 0));
+        driver.Step(101, isLeader: true, [Copying(2)], View(), effects);
+        Assert.Single(effects, static effect => effect.Kind == HandoffEffectKind.Pull);
+
+        effects.Clear();
+        driver.Refused(102, Move(0), retryAfterMs: 30);
+        driver.Answered(103, new PullAnswer { Kind = PullKind.Chunk, Move = 9, Shard = default, Number = 4 }, effects);
+        Assert.Empty(effects);
+        Assert.Empty(PullAll(driver, 131, applied: 3));
+        Assert.Equal([3, 4, 5, 6], PullAll(driver, 132, applied: 3));
+    }
+
+    /// <summary>A destination whose clients suffer throughout the test.</summary>
+    private static HandoffDriver Sparing(HandoffDriverOptions options)
+    {
+        HandoffDriver driver = new(Destination, options);
+        driver.SpareClients(0, 100_000);
+        return driver;
+    }
+
+    /// <summary>Answers each request at once, until the driver waits.</summary>
+    /// <returns>The numbers of the chunks that it has proposed.</returns>
+    private static List<long> PullAll(HandoffDriver driver, long nowMs, long applied)
+    {
+        List<long> proposed = [];
+        for (List<HandoffEffect> effects = []; proposed.Count < 100; effects.Clear())
+        {
+            driver.Step(nowMs, isLeader: true, [Copying(applied)], View(), effects);
+            if (effects.Count == 0) break;
+            Assert.False(PullRequest.Read(Assert.Single(effects).Payload, out PullRequest request).IsError);
+            driver.Answered(nowMs, new PullAnswer { Kind = PullKind.Chunk, Move = 9, Shard = default, Number = request.Next }, effects);
+            Assert.Equal(HandoffEffectKind.Propose, effects[^1].Kind);
+            proposed.Add(request.Next);
+        }
+
+        return proposed;
+    }
+
+    private static ShardStatus Copying(long next) =>
+        new() { Shard = default, Phase = ShardPhase.Importing, Move = Move(0), Stage = ImportStage.Copying, Next = next };
 
     private static ShardMove Move(int shard) => new(9, new ShardId(shard), Source, Destination, 2);
 

@@ -76,7 +76,7 @@ internal sealed class ShardedSimulator
         ShardedClusterOptions cluster = new()
         {
             Shards = _sharded.Shards, Handoff = _sharded.Handoff, Driver = _sharded.Driver, Watch = _checker,
-            Changed = windows is null ? null : windows.Take,
+            HasStrain = _sharded.HasStrain, Changed = windows is null ? null : windows.Take,
         };
         SimulatedNodeOptions? setup = null;
         _cluster = new ShardedCluster(

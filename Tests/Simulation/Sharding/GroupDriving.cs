@@ -78,6 +78,7 @@ internal sealed class GroupDriving
             _name, static (machine, leads, logTime) => leads
                 ? (leads, StoreOf(machine).DescribeMoves(), StoreOf(machine).DescribeTransactions(), logTime)
                 : (leads, [], (IReadOnlyList<OpenTransaction>)[], logTime)).ConfigureAwait(false);
+        _driver.SpareClients(_sharding.NowMs, _sharding.MeasureStrain());
         _driver.Step(_sharding.NowMs, isLeader, shards, view, effects);
         List<TidyRequest> requests = [];
         _tidier.Step(_sharding.NowMs, logTime.Milliseconds, open, requests);
@@ -119,8 +120,16 @@ internal sealed class GroupDriving
     private async Task ProposeAsync(HandoffEffect effect)
     {
         if (_node.Raft is not { } raft) return;
-        await raft.ProposeAsync(_name, Self.Incarnation, effect.Payload, new LogTime(effect.NotBeforeMs), isUrgent: true).ConfigureAwait(false);
-        LookAgain();
+        Outcome outcome = await raft.ProposeAsync(_name, Self.Incarnation, effect.Payload, new LogTime(effect.NotBeforeMs), isUrgent: true)
+            .ConfigureAwait(false);
+        if (outcome.Status != OutcomeStatus.Busy)
+        {
+            LookAgain();
+            return;
+        }
+
+        _sharding.Watch?.Reached("driver: a step is refused as busy");
+        Tell(_ => _driver.Refused(_sharding.NowMs, effect.Move, outcome.RetryAfterMs));
     }
 
     private async Task PullAsync(HandoffEffect effect)
@@ -129,6 +138,7 @@ internal sealed class GroupDriving
         if (reply.Status == OutcomeStatus.Ok && !PullAnswer.Read(reply.Result, out PullAnswer answer).IsError)
         {
             _sharding.Trace?.Line($"{_node.Name}'s driver of {Self} hears {answer.Kind} {answer.Attempt}, move {answer.Move} of shard {answer.Shard}");
+            if (answer.Kind == PullKind.Chunk && _sharding.MeasureStrain() > 0) _sharding.Watch?.Reached("driver: a copy spares clients");
             Tell(effects => _driver.Answered(_sharding.NowMs, answer, effects));
         }
     }

@@ -49,6 +49,9 @@ internal sealed class NodeSharding
 
     internal long NowMs => _cluster.World.NowUs / 1000;
 
+    /// <summary>Stands in for <see cref="ClientStrain"/>: the clients suffer for a moment every four seconds.</summary>
+    internal int MeasureStrain() => _cluster.Options.HasStrain ? (int)Math.Max(0, ClientStrain.SpareMs - (NowMs % 4000)) : 0;
+
     internal void LookAgain()
     {
         if (_busy) _again = true;

@@ -88,6 +88,9 @@ internal sealed class ShardedChecker : INodeObserver, IShardingWatch
         if (effect.Kind != HandoffEffectKind.Propose) _marks.Reached($"driver: {effect.Kind}");
     }
 
+    /// <inheritdoc/>
+    public void Reached(string mark) => _marks.Reached(mark);
+
     private void OnMap(ShardMap map)
     {
         if (map.Revision <= _revision) return;

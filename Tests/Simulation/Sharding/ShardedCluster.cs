@@ -14,6 +14,11 @@ public interface IShardingWatch
 
     /// <summary>A driver of hand-offs wants something.</summary>
     void Effect(SimulatedNode node, GroupRef group, in HandoffEffect effect);
+
+    /// <summary>A driver of hand-offs has met a rare case.</summary>
+    void Reached(string mark)
+    {
+    }
 }
 
 /// <summary>How a sharded cluster is set up.</summary>
@@ -36,6 +41,9 @@ public sealed record ShardedClusterOptions
 
     /// <summary>How hand-offs are driven.</summary>
     public HandoffDriverOptions Driver { get; init; } = HandoffDriverOptions.Default;
+
+    /// <summary>Whether clients count as suffering from time to time, so that copies change between rests and full speed.</summary>
+    public bool HasStrain { get; init; }
 
     /// <summary>The observer, or null.</summary>
     public IShardingWatch? Watch { get; init; }

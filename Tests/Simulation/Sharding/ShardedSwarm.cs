@@ -17,6 +17,9 @@ internal sealed record ShardedSwarm
 
     internal required HandoffDriverOptions Driver { get; init; }
 
+    /// <summary>See <see cref="ShardedClusterOptions.HasStrain"/>.</summary>
+    internal required bool HasStrain { get; init; }
+
     internal required int Keys { get; init; }
 
     internal required long SafetyUs { get; init; }
@@ -43,8 +46,9 @@ internal sealed record ShardedSwarm
             Driver = new HandoffDriverOptions
             {
                 Limits = handoff, MovesPerPeer = random.Of([1, 2, 4]), ChunkWindow = random.Of([1, 4]), FreshMs = random.Of([50, 200, 1_000]), RetryMs = random.Of([100, 500]),
-                PullTimeoutMs = random.Of([100, 500]),
+                PullTimeoutMs = random.Of([100, 500]), ChunkPauseMs = 5, ChunkRestTimes = 8, DeltaRestTimes = 1,
             },
+            HasStrain = options.Seed % 4 == 3,
             Keys = 2 + random.Below(8),
             SafetyUs = options.Seconds > 0 ? Math.Min(safety, options.Seconds * 1_000_000L) : safety,
         };
