@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Text;
 using Quorleans.Clerk;
 using Quorleans.Cluster.Tests.Embedded;
+using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
+using Quorleans.Raft.Node;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.Sharding;
@@ -20,6 +22,7 @@ public sealed class LiveMoveTests(ITestOutputHelper output)
         IShardController controller = running.Controller(clerk);
         using CancellationTokenSource stop = new();
         Task<List<string>>[] writers = [.. Enumerable.Range(0, Writers).Select(writer => WriteAsync(clerk, writer, stop.Token))];
+        await Eventually.Holds("a source reports busy clients", async () => await SpareMsAsync(running, clerk) > 0, Expected.NoResponse);
 
         await controller.JoinAsync([new JoiningGroup(2, ["n1", "n2", "n3"])]);
         ShardMap joined = await MovedAsync(controller);
@@ -45,6 +48,17 @@ public sealed class LiveMoveTests(ITestOutputHelper output)
 
         output.WriteLine($"{written} acknowledged writes are there");
         Assert.True(written > 100, $"{written} writes are no load.");
+        await Eventually.Holds("a source reports no clients", async () => await SpareMsAsync(running, clerk) == 0, Expected.NoResponse);
+    }
+
+    /// <summary>Asks g1 as a move's destination does.</summary>
+    /// <returns>The milliseconds for which a copy should spare the clients of its leader's node; null without an answer.</returns>
+    private static async Task<int?> SpareMsAsync(RunningCluster running, OrleansClerk clerk)
+    {
+        PullRequest pull = new() { Move = new ShardMove(1, new ShardId(0), new GroupRef(8, 1), new GroupRef(9, 1), 2) };
+        IRaftReplicaGrain leader = running.Grains(clerk).GetGrain<IRaftReplicaGrain>($"g1/{await running.LeaderAsync()}");
+        SubmitReply reply = await leader.Submit(new SubmitRequest(0, isQuery: true, pull.ToArray()));
+        return reply.Status == OutcomeStatus.Ok ? reply.RetryAfterMs : null;
     }
 
     private static async Task<ShardMap> MovedAsync(IShardController controller)
