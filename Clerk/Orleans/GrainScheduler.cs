@@ -12,4 +12,19 @@ internal static class GrainScheduler
     public static bool IsCurrent =>
         TaskScheduler.Current is var current && current != TaskScheduler.Default
         && current.GetType().Namespace == "Orleans.Runtime.Scheduler" && SynchronizationContext.Current is null;
+
+    /// <summary>Begins an operation on this thread, and lets it continue on the pool, because the grain may block on it.</summary>
+    public static Task Avoid(Func<Task> begin)
+    {
+        SynchronizationContext? outer = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(outer ?? new SynchronizationContext());
+        try
+        {
+            return begin();
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(outer);
+        }
+    }
 }

@@ -26,16 +26,17 @@ internal sealed class QuorleansGrainStorage(
     public StateKey KeyOf(GrainId grain, string stateName) => keys.Of(grain, stateName);
 
     /// <inheritdoc/>
+    /// <remarks>Orleans' persistent states call the overloads with a token. Those without one serve the application's own code.</remarks>
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
+        GrainScheduler.Avoid(() => ReadStateAsync(stateName, grainId, grainState, CancellationToken.None));
 
     /// <inheritdoc/>
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
+        GrainScheduler.Avoid(() => WriteStateAsync(stateName, grainId, grainState, CancellationToken.None));
 
     /// <inheritdoc/>
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
+        GrainScheduler.Avoid(() => ClearStateAsync(stateName, grainId, grainState, CancellationToken.None));
 
     /// <inheritdoc/>
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)

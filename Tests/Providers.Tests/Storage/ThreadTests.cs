@@ -12,6 +12,9 @@ public sealed class ThreadTests(OneNode node)
     [Fact]
     public async Task CallsOfAGrain_EndOnItsScheduler() => Assert.True(await Grain.EndsOnItsScheduler());
 
+    [Fact]
+    public async Task AGrainThatBlocksOnCallsWithoutAToken_DoesNotDeadlock() => Assert.True(await Grain.Block());
+
     // A read takes the loop's way if a tick is due or the node has other work, so not every read ends at once.
     [Fact]
     public async Task ReadsOfAGrain_BesideASingleVoter_DoNotLeaveItsThread() => Assert.InRange(await Grain.CountReadsAtOnce(500), 50, 500);
@@ -52,6 +55,9 @@ public interface IThreadGrain : IGrainWithGuidKey
     [Alias("EndsOnItsScheduler")]
     Task<bool> EndsOnItsScheduler();
 
+    [Alias("Block")]
+    Task<bool> Block();
+
     [Alias("CountReadsAtOnce")]
     Task<int> CountReadsAtOnce(int reads);
 }
@@ -63,19 +69,27 @@ public sealed class ThreadGrain(IServiceProvider services) : Grain, IThreadGrain
 
     public async Task<bool> EndsOnItsScheduler()
     {
-        await _storage.WriteStateAsync("cart", this.GetGrainId(), _state);
+        await _storage.WriteStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None);
         TaskScheduler? written = _state.Scheduler;
-        await _storage.ReadStateAsync("cart", this.GetGrainId(), _state);
+        await _storage.ReadStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None);
         return written == TaskScheduler.Current && _state.Scheduler == written;
+    }
+
+    public Task<bool> Block()
+    {
+        _storage.WriteStateAsync("cart", this.GetGrainId(), _state).GetAwaiter().GetResult();
+        _storage.ClearStateAsync("cart", this.GetGrainId(), _state).GetAwaiter().GetResult();
+        _storage.ReadStateAsync("cart", this.GetGrainId(), _state).GetAwaiter().GetResult();
+        return Task.FromResult(!_state.RecordExists);
     }
 
     public async Task<int> CountReadsAtOnce(int reads)
     {
-        await _storage.WriteStateAsync("cart", this.GetGrainId(), _state);
+        await _storage.WriteStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None);
         int count = 0;
         for (int i = 0; i < reads; i++)
         {
-            Task read = _storage.ReadStateAsync("cart", this.GetGrainId(), _state);
+            Task read = _storage.ReadStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None);
             if (read.IsCompleted) count++;
             await read;
         }
