@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace Quorleans.Client;
+namespace Quorleans;
 
 /// <summary>
 /// Renders stored bytes so that a terminal does not interpret them: control and formatting characters and bytes that are not UTF-8 come out
