@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client.States;
 
@@ -23,8 +23,9 @@ internal static class GrainKeys
         GrainId typed = new(type, new IdSpan(ShellArguments.ToBytes(key)));
         IdSpan? stored = kind switch
         {
-            null => OfGuid(key) ?? OfInteger(key),
-            Integer => OfInteger(key) ?? throw ClientException.Usage($"{GrainText.Quote(key)} is no integer key; write 42 or 42+extension"),
+            null => TypedKeys.OfGuid(key) ?? TypedKeys.OfInteger(key),
+            Integer => TypedKeys.OfInteger(key)
+                ?? throw ClientException.Usage($"{GrainText.Quote(key)} is no integer key; write 42 or 42+extension"),
             Base64 => System.Buffers.Text.Base64.IsValid(key)
                 ? new IdSpan(Convert.FromBase64String(key))
                 : throw ClientException.Usage($"{GrainText.Quote(key)} is not Base64"),
@@ -46,7 +47,7 @@ internal static class GrainKeys
     public static GrainId Pick(string key, GrainId[] candidates, IReadOnlyList<GrainId> stored, bool writes)
     {
         if (candidates is not [var typed, var other]) return candidates[0];
-        if (OfGuid(key) is not null) return stored.Count > 0 ? stored[0] : writes ? throw AmbiguousGuid(key, other) : typed;
+        if (TypedKeys.OfGuid(key) is not null) return stored.Count > 0 ? stored[0] : writes ? throw AmbiguousGuid(key, other) : typed;
         if (stored.Count == 1 && (stored[0] == typed || !writes)) return stored[0];
         return stored.Count == 0 && !writes ? typed : throw ClientException.Usage(
             $"the key {GrainText.Quote(key)} may mean {GrainText.Of(typed)}, or the integer key that Orleans stores as "
@@ -66,17 +67,4 @@ internal static class GrainKeys
     private static ClientException AmbiguousGuid(string key, GrainId asGuid) => ClientException.Usage(
         $"no grain has the key {GrainText.Quote(key)}; for a new one with a Guid key write "
         + $"{GrainText.Escape(asGuid.Key.ToString() ?? "")}, and for one with a string key add --key-type {Text}");
-
-    private static IdSpan? OfGuid(string key) => key.Split('+', 2) is var parts && Guid.TryParse(parts[0], out Guid guid)
-        ? Join(guid.ToString("N"), parts)
-        : null;
-
-    private static IdSpan? OfInteger(string key) =>
-        key.Split('+', 2) is var parts
-        && long.TryParse(parts[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
-            ? Join(number.ToString("X", CultureInfo.InvariantCulture), parts)
-            : null;
-
-    private static IdSpan Join(string key, string[] parts) =>
-        new(Encoding.UTF8.GetBytes(parts is [_, var extension] ? $"{key}+{extension}" : key));
 }

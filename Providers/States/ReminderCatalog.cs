@@ -27,6 +27,15 @@ internal sealed class ReminderCatalog(RangeReader read)
         }
     }
 
+    /// <summary>The next time at which a reminder is due, in UTC; null if there is none.</summary>
+    public static DateTime? NextOf(ReminderEntry reminder, DateTime now)
+    {
+        if (reminder.Period <= TimeSpan.Zero) return null;
+        Int128 period = reminder.Period.Ticks, late = Math.Max(0, (now - reminder.StartAt).Ticks);
+        Int128 next = reminder.StartAt.Ticks + (late + period - 1) / period * period;
+        return next > DateTime.MaxValue.Ticks ? null : new DateTime((long)next, DateTimeKind.Utc);
+    }
+
     private static QuorleansStorageException Unreadable(ScanItem item) => new(ClerkError.Invalid, OperationOutcome.DidNotHappen,
         $"Cannot read the value of key {ReminderKeys.ToText(item.Key.Span)}: it is no reminder, or one of a newer version of Quorleans.");
 }

@@ -90,13 +90,6 @@ internal sealed class RemindersListCommand : GrainStoreCommand
         return count;
     }
 
-    private static string NextOf(ReminderEntry reminder, DateTime now)
-    {
-        if (reminder.Period <= TimeSpan.Zero) return "never";
-        Int128 period = reminder.Period.Ticks, late = Math.Max(0, (now - reminder.StartAt).Ticks);
-        Int128 next = reminder.StartAt.Ticks + (late + period - 1) / period * period;
-        return next > DateTime.MaxValue.Ticks
-            ? "never"
-            : new DateTime((long)next, DateTimeKind.Utc).ToString("s", CultureInfo.InvariantCulture) + "Z";
-    }
+    private static string NextOf(ReminderEntry reminder, DateTime now) =>
+        ReminderCatalog.NextOf(reminder, now) is { } next ? next.ToString("s", CultureInfo.InvariantCulture) + "Z" : "never";
 }

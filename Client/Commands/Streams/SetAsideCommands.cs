@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using Quorleans.Providers.Streams.Queues;
 
@@ -12,10 +11,6 @@ internal abstract class SetAsideCommand : ClusterCommand
 
     protected SetAsideCommand(ClientContext context, string name, string description, string details, params string[] examples)
         : base(context, name, description, details, examples) => Add(_provider);
-
-    /// <summary>The id of a record that is set aside for one subscription.</summary>
-    protected static string IdOf(QueueLog queue, SetAsideRecord failure) =>
-        string.Create(CultureInfo.InvariantCulture, $"{queue.Number}-{failure.Sequence:x}-{failure.Subscription:N}");
 
     /// <summary>Lists the records queue by queue, each in the order of sending. Records that are sent meanwhile are left out.</summary>
     protected async IAsyncEnumerable<(string Provider, QueueLog Queue, SetAsideRecord Failure)> ListAsync(
@@ -45,8 +40,8 @@ internal sealed class StreamsFailedCommand(ClientContext context) : SetAsideComm
         await foreach ((string provider, QueueLog queue, SetAsideRecord failure) in ListAsync(parsed, cluster, cancellationToken))
         {
             isEmpty = false;
-            if (Json(parsed)) WriteJson(IdOf(queue, failure), provider, failure);
-            else WriteText(IdOf(queue, failure), provider, failure);
+            if (Json(parsed)) WriteJson(queue.IdOf(failure), provider, failure);
+            else WriteText(queue.IdOf(failure), provider, failure);
         }
 
         if (isEmpty && !Json(parsed)) Output.Out.WriteLine("no events are set aside");
@@ -114,9 +109,9 @@ internal abstract class SetAsideChangeCommand : SetAsideCommand
         {
             await foreach ((_, QueueLog queue, SetAsideRecord failure) in ListAsync(parsed, cluster, cancellationToken))
             {
-                if (!parsed.GetValue(_all) && !missing.Contains(IdOf(queue, failure))) continue;
+                if (!parsed.GetValue(_all) && !missing.Contains(queue.IdOf(failure))) continue;
                 if (!await ChangeAsync(parsed, queue, failure, cancellationToken)) continue;
-                missing.Remove(IdOf(queue, failure));
+                missing.Remove(queue.IdOf(failure));
                 events += failure.Events;
                 progress.Report(++records);
             }

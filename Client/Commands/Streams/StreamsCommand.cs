@@ -34,7 +34,7 @@ internal sealed class StreamsCommand : ClusterCommand
             table.AddColumn(new TableColumn(name).RightAligned());
         foreach (StreamStore provider in await StreamProviders.FindAsync(Context, cluster, parsed.GetValue(_provider), cancellationToken))
         {
-            foreach (Figures queue in await Task.WhenAll(provider.Outboxes.Select(queue => ReadAsync(queue, cancellationToken))))
+            foreach (QueueFigures queue in await QueueFigures.ReadAsync(provider, cancellationToken))
             {
                 if (Json(parsed)) WriteJson(provider.Name, queue);
                 else AddRow(table, provider.Name, queue);
@@ -47,7 +47,7 @@ internal sealed class StreamsCommand : ClusterCommand
         return ExitCode.Ok;
     }
 
-    private static void AddRow(Table table, string provider, Figures queue) => table.AddRow(
+    private static void AddRow(Table table, string provider, QueueFigures queue) => table.AddRow(
         Markup.Escape(provider), Text(queue.Number), Text(queue.Backlog.Events), JobReports.Size(queue.Backlog.Bytes),
         queue.Age is { } age ? AgeText(age) : "", Text(queue.SetAside), Text(queue.Kept.Events), JobReports.Size(queue.Kept.Bytes),
         Text(queue.Outbox));
@@ -61,20 +61,7 @@ internal sealed class StreamsCommand : ClusterCommand
         _ => string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:F0} h"),
     };
 
-    private async Task<Figures> ReadAsync(QueueOutbox outbox, CancellationToken cancellationToken)
-    {
-        // In this order, an event that moves meanwhile is counted twice rather than not at all.
-        (QueueLog queue, OutboxBacklog waiting) = (outbox.Log, await outbox.ReadBacklogAsync([], cancellationToken));
-        (QueuePosition trimmed, QueuePosition delivered, QueuePosition end) = await queue.ReadPositionsAsync(cancellationToken);
-        TimeSpan? age = null;
-        if (await queue.ReadAsync(delivered.Sequence, end.Sequence, 1, cancellationToken) is [{ } oldest])
-            age = TimeSpan.FromTicks(Math.Max(0, (Context.Time.GetUtcNow() - oldest.SentAt).Ticks));
-        long setAside = 0;
-        await foreach (SetAsideRecord failure in queue.ListAsideAsync(end.Sequence, cancellationToken)) setAside += failure.Events;
-        return new Figures(queue.Number, waiting.Events, end.Since(delivered), age, setAside, delivered.Since(trimmed));
-    }
-
-    private void WriteJson(string provider, Figures queue) => Output.WriteJson(line =>
+    private void WriteJson(string provider, QueueFigures queue) => Output.WriteJson(line =>
     {
         line.WriteString("provider", provider);
         line.WriteNumber("queue", queue.Number);
@@ -86,9 +73,6 @@ internal sealed class StreamsCommand : ClusterCommand
         line.WriteNumber("kept", queue.Kept.Events);
         line.WriteNumber("keptBytes", queue.Kept.Bytes);
     });
-
-    private sealed record Figures(
-        int Number, long Outbox, (long Events, long Bytes) Backlog, TimeSpan? Age, long SetAside, (long Events, long Bytes) Kept);
 }
 
 /// <summary>Selects stream providers.</summary>

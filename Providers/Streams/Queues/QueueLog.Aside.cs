@@ -30,14 +30,21 @@ internal sealed partial class QueueLog
         }
     }
 
+    /// <summary>The id by which an operator names a record that is set aside for one subscription.</summary>
+    public string IdOf(SetAsideRecord failure) => FormattableString.Invariant($"{Number}-{failure.Sequence:x}-{failure.Subscription:N}");
+
     /// <summary>Lists the records that are set aside, in the order in which they were sent.</summary>
     /// <param name="through">The last sequence number.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
+    public IAsyncEnumerable<SetAsideRecord> ListAsideAsync(long through, CancellationToken cancellationToken) =>
+        ListAsideAsync(0, through, cancellationToken);
+
+    /// <summary>Lists those from one sequence number through another.</summary>
     public async IAsyncEnumerable<SetAsideRecord> ListAsideAsync(
-        long through, [EnumeratorCancellation] CancellationToken cancellationToken)
+        long from, long through, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         byte[] end = [.. QueueKeys.At(_keys.Failures, through), 0xFF];
-        ScanRequest request = new() { Prefix = _keys.Failures, To = end };
+        ScanRequest request = new() { Prefix = _keys.Failures, From = QueueKeys.At(_keys.Failures, from), To = end };
         await foreach (ScanItem item in clerk.ScanAllAsync(request, cancellationToken).ConfigureAwait(false))
             yield return SetAsideRecord.Decode(item.Value.Span);
     }

@@ -90,6 +90,10 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
         return sum;
     }
 
+    /// <summary>Lists the entries that wait, of the grain with a tag.</summary>
+    public IAsyncEnumerable<OutboxEntry> ListAsync(byte[] grain, CancellationToken cancellationToken) =>
+        clerk.ScanAllAsync(new ScanRequest { Prefix = (byte[])[.. Prefix.Span, .. grain] }, cancellationToken).Select(Decode);
+
     /// <summary>Reads one page. It has the oldest entries of each of its grains, because a page shows each shard at one moment.</summary>
     /// <param name="from">The result of an earlier call; empty for the first grain.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
