@@ -126,6 +126,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
             .Take(MaxPending + 1).ToListAsync(cancellationToken).ConfigureAwait(false);
         if (marks.Count > MaxPending)
             throw NotReady(index, $"More than {MaxPending} states from an import or a silo without the index wait to be indexed.");
+        if (marks.Count > 0 && index is StoredIndex) throw NotReady(index, "Some states wait for a silo that declares the index.");
         ConcurrentDictionary<string, Evaluation?> pending = [];
         ParallelOptions options = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(marks.Select(static mark => IndexKeys.Text(mark.Key)), options, async (mark, token) =>

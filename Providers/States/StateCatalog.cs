@@ -20,6 +20,9 @@ internal sealed class StateCatalog(RangeReader read)
     /// <summary>Whether lists have the records that stand for a deletion until an index has seen it. Default: false.</summary>
     public bool ShowsDeleted { get; init; }
 
+    /// <summary>Whether lists have damaged records, with <see cref="StateEntry.Damage"/>. Default: false, they throw.</summary>
+    public bool ShowsDamaged { get; init; }
+
     /// <summary>The selected scopes that have states.</summary>
     public IAsyncEnumerable<StateScope> ScopesAsync(ScopeFilter filter, CancellationToken cancellationToken) =>
         read.ScopesAsync(StateScope.StatesRoot.ToArray(), filter, cancellationToken);
@@ -42,7 +45,7 @@ internal sealed class StateCatalog(RangeReader read)
         {
             bool isHashed = first.Key.Record[beginning.Length] == '#';
             if (!isHashed) yield return first.Grain.Type;
-            rest = rest.Behind(isHashed ? [.. beginning, (byte)'#'] : PrefixOf(beginning, first.Grain.Type));
+            rest = rest.Behind(isHashed ? [.. beginning, (byte)'#'] : PrefixOf(scope, first.Grain.Type));
         }
     }
 
@@ -64,14 +67,20 @@ internal sealed class StateCatalog(RangeReader read)
     /// <param name="from">The first key of the store to look at; empty for the beginning.</param>
     /// <param name="expected">The number of states after which the caller probably stops.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
-    public async IAsyncEnumerable<StateEntry> ListAsync(
-        StateScope scope, GrainType type, byte[] from, int expected, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<StateEntry> ListAsync(
+        StateScope scope, GrainType type, byte[] from, int expected, CancellationToken cancellationToken) =>
+        SearchAsync(scope, type, [], from, expected, cancellationToken);
+
+    /// <summary>The states of those grains of a type whose keys begin with some bytes.</summary>
+    public async IAsyncEnumerable<StateEntry> SearchAsync(
+        StateScope scope, GrainType type, byte[] keyStart, byte[] from, int expected,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        foreach (KeyRange range in RangesOf(scope, type))
+        foreach (KeyRange range in RangesOf(scope, type, keyStart))
         {
             KeyRange rest = range.Intersect(new KeyRange(from, default));
             await foreach (StateEntry entry in ReadAsync(scope, rest, expected, cancellationToken).ConfigureAwait(false))
-                if (entry.Grain.Type == type) yield return entry;
+                if (entry.Grain.Type == type && entry.Grain.Key.AsSpan().StartsWith(keyStart)) yield return entry;
         }
     }
 
@@ -107,20 +116,23 @@ internal sealed class StateCatalog(RangeReader read)
         return StateEntry.IsRecord(key) && RangesOf(scope, type).Any(range => range.Contains(key)) ? key : null;
     }
 
-    internal static KeyRange[] RangesOf(StateScope scope, GrainType type)
+    internal static KeyRange[] RangesOf(StateScope scope, GrainType type, ReadOnlySpan<byte> keyStart = default)
     {
-        byte[] beginning = scope.Below(StateScope.StatesRoot), plain = PrefixOf(beginning, type), hashes = [.. beginning, (byte)'#'];
+        byte[] beginning = scope.Below(StateScope.StatesRoot), plain = PrefixOf(scope, type, keyStart), hashes = [.. beginning, (byte)'#'];
         if (plain.Length - beginning.Length > KeyText.MaxPlainBytes) return [KeyRange.OfPrefix(hashes)];
         return plain.AsSpan().SequenceCompareTo(hashes) < 0
             ? [KeyRange.OfPrefix(plain), KeyRange.OfPrefix(hashes)]
             : [KeyRange.OfPrefix(hashes), KeyRange.OfPrefix(plain)];
     }
 
-    private static byte[] PrefixOf(byte[] beginning, GrainType type)
+    /// <summary>The beginning of the keys of a type's states, without hashes.</summary>
+    internal static byte[] PrefixOf(StateScope scope, GrainType type, ReadOnlySpan<byte> keyStart = default)
     {
         ArrayBufferWriter<byte> escaped = new();
         KeyText.Append(escaped, type.AsSpan());
-        return [.. beginning, .. escaped.WrittenSpan, (byte)'/'];
+        escaped.Write("/"u8);
+        KeyText.Append(escaped, keyStart);
+        return [.. scope.Below(StateScope.StatesRoot), .. escaped.WrittenSpan];
     }
 
     private async IAsyncEnumerable<StateEntry> ReadAsync(
@@ -134,7 +146,8 @@ internal sealed class StateCatalog(RangeReader read)
             {
                 if (StateEntry.IsRecord(item.Key.Span))
                 {
-                    StateEntry entry = StateEntry.Read(scope, scopeBytes, item);
+                    StateEntry entry =
+                        ShowsDamaged ? StateEntry.ReadAny(scope, scopeBytes, item) : StateEntry.Read(scope, scopeBytes, item);
                     if (ShowsDeleted || !entry.Record.IsDeleted) yield return entry;
                 }
                 else if (item.Key.Span.LastIndexOf("/parts/"u8) is >= 0 and int at && at > item.Key.Span.IndexOf("}/"u8) + 1)

@@ -14,6 +14,9 @@ namespace Quorleans.Providers.States;
 /// <param name="Version">The record's version.</param>
 internal sealed record StateEntry(StateScope Scope, GrainId Grain, string Name, StateKey Key, StateRecord Record, long Version)
 {
+    /// <summary>The reason why the record cannot be read; null if it can. The whole value is then the record's content.</summary>
+    public string? Damage { get; private init; }
+
     /// <summary>The ETag that a grain gets with this record.</summary>
     public StateETag ETag => Record.ETag(Version);
 
@@ -31,16 +34,35 @@ internal sealed record StateEntry(StateScope Scope, GrainId Grain, string Name, 
     public static StateEntry Read(StateScope scope, int scopeBytes, ScanItem item)
     {
         StateKey key = new(item.Key.ToArray(), item.Key.Span.Contains((byte)'#') ? StateRecord.IdentityOf(item.Value.Span) : null);
-        StateRecord record = StateRecord.Decode(key, item.Value);
-        ReadOnlySpan<byte> full = key.Identity ?? key.Record, names = full[Math.Min(scopeBytes, full.Length)..];
-        int type = names.IndexOf((byte)'/'), end = names.IndexOf("}/"u8);
-        if (type < 0 || end <= type) throw Unreadable(item.Key.Span);
-        GrainId grain = new(new GrainType(KeyText.Unescape(names[..type])), new IdSpan(KeyText.Unescape(names[(type + 1)..end])));
-        return new StateEntry(scope, grain, Encoding.UTF8.GetString(KeyText.Unescape(names[(end + 2)..])), key, record, item.Version);
+        return Create(scope, scopeBytes, key, StateRecord.Decode(key, item.Value), item.Version) ?? throw Unreadable(item.Key.Span);
+    }
+
+    /// <summary>Reads a record that may be damaged. If its key has a hash in place of the grain, the entry has no grain.</summary>
+    public static StateEntry ReadAny(StateScope scope, int scopeBytes, ScanItem item)
+    {
+        try
+        {
+            return Read(scope, scopeBytes, item);
+        }
+        catch (QuorleansStorageException e)
+        {
+            (StateKey key, StateRecord whole) = (new(item.Key.ToArray(), null), new(StateFlags.Exists, default, default, item.Value));
+            return (Create(scope, scopeBytes, key, whole, item.Version) ?? new(scope, default, "", key, whole, item.Version))
+                with { Damage = e.Message };
+        }
     }
 
     /// <summary>Creates the error for a key whose names cannot be read.</summary>
     public static QuorleansStorageException Unreadable(ReadOnlySpan<byte> key) => new(
         ClerkError.Invalid, OperationOutcome.DidNotHappen,
         $"Cannot list key {Encoding.ASCII.GetString(key)}: it names no grain, or its ServiceId or KeyPrefix is longer than 1 KiB.");
+
+    private static StateEntry? Create(StateScope scope, int scopeBytes, StateKey key, StateRecord record, long version)
+    {
+        ReadOnlySpan<byte> full = key.Identity ?? key.Record, names = full[Math.Min(scopeBytes, full.Length)..];
+        int type = names.IndexOf((byte)'/'), end = names.IndexOf("}/"u8);
+        if (type < 0 || end <= type) return null;
+        GrainId grain = new(new GrainType(KeyText.Unescape(names[..type])), new IdSpan(KeyText.Unescape(names[(type + 1)..end])));
+        return new StateEntry(scope, grain, Encoding.UTF8.GetString(KeyText.Unescape(names[(end + 2)..])), key, record, version);
+    }
 }

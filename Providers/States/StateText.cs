@@ -52,6 +52,40 @@ internal static class StateText
         return false;
     }
 
+    /// <summary>Makes valid JSON of the beginning of an object or an array. A text that is cut off ends with an ellipsis.</summary>
+    /// <returns>Null if the bytes are no such beginning.</returns>
+    public static byte[]? Complete(ReadOnlySpan<byte> beginning)
+    {
+        const int textBytes = 1_000, longestEscape = 6;
+        Utf8JsonReader json = new(beginning, isFinalBlock: false, new JsonReaderState(new JsonReaderOptions { MaxDepth = MaxDepth }));
+        Stack<byte> open = new();
+        int end = 0;
+        try
+        {
+            while (json.Read())
+            {
+                if (json.TokenType == JsonTokenType.StartObject) open.Push((byte)'}');
+                else if (json.TokenType == JsonTokenType.StartArray) open.Push((byte)']');
+                else if (json.TokenType is JsonTokenType.EndObject or JsonTokenType.EndArray) open.Pop();
+                if (json.TokenType != JsonTokenType.PropertyName) end = (int)json.BytesConsumed;
+            }
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+
+        // The cut must not divide a character or an escape.
+        for (int cut = end + textBytes; cut < Math.Min(beginning.Length, end + textBytes + longestEscape); cut++)
+        {
+            byte[] withText = [.. beginning[..cut], .. "…\""u8, .. open];
+            if (IsJson(withText)) return withText;
+        }
+
+        byte[] whole = [.. beginning[..end], .. open];
+        return IsJson(whole) ? whole : null;
+    }
+
     /// <summary>Removes the white space of valid JSON. The provider's serializer finds the ids of objects only in this form.</summary>
     public static byte[] Compact(ReadOnlySpan<byte> json) => Format(json, isIndented: false);
 

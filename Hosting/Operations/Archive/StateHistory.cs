@@ -13,7 +13,11 @@ namespace Quorleans.Hosting;
 /// <param name="TimeMs">The time of the first restore point that has the write.</param>
 /// <param name="Content">The serialized state; null if it was cleared or deleted.</param>
 /// <param name="IsEarlier">Whether it comes from a base, and so was written at some unknown earlier time.</param>
-internal sealed record StateVersion(string Name, long Version, long TimeMs, byte[]? Content, bool IsEarlier);
+internal sealed record StateVersion(string Name, long Version, long TimeMs, byte[]? Content, bool IsEarlier)
+{
+    /// <summary>The size of the serialized state, also if its content was left out; null if it was cleared or deleted.</summary>
+    public long? Bytes { get; init; }
+}
 
 /// <summary>Reads the writes of one grain's states from an archive. Only the grain's current keys are in memory.</summary>
 /// <param name="archive">The archive.</param>
@@ -23,6 +27,9 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
 {
     private readonly Dictionary<ReadOnlyMemory<byte>, ScanItem> _items = new(KeyComparer.Instance);
     private readonly Dictionary<ReadOnlyMemory<byte>, (string Name, WriteId? Write)> _shown = new(KeyComparer.Instance);
+
+    /// <summary>Limits the history to the record of the state with this name. Versions in parts then have no content.</summary>
+    public string? OnlyRecordOf { get; init; }
 
     /// <summary>Finds two versions in a history.</summary>
     /// <param name="versions">The history.</param>
@@ -53,7 +60,8 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
     public async IAsyncEnumerable<StateVersion> ReadAsync(long sinceMs, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         List<StoredObject> bases = await archive.OpenBasesAsync([], cancellationToken);
-        KeyRange range = KeyRange.OfPrefix(scope.StateOf(grain, "").Record);
+        byte[] start = scope.StateOf(grain, OnlyRecordOf ?? "").Record;
+        KeyRange range = OnlyRecordOf is null ? KeyRange.OfPrefix(start) : KeyRange.OfKey(start);
         int first = Math.Max(0, bases.FindLastIndex(basis => basis.Header.LastCutMs <= sinceMs));
         foreach (StoredObject basis in bases.Skip(first).DistinctBy(static basis => basis.Header.Run))
         {
@@ -91,7 +99,7 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
     {
         bool wasShown = _shown.TryGetValue(key, out (string Name, WriteId? Write) shown);
         StateEntry? entry = _items.TryGetValue(key, out ScanItem item)
-            ? StateEntry.Read(scope, scope.Below(StateScope.StatesRoot).Length, item)
+            ? StateEntry.ReadAny(scope, scope.Below(StateScope.StatesRoot).Length, item)
             : null;
 
         // Indexing writes a record again, with the id of its last write.
@@ -99,9 +107,12 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
         if (wasShown ? shown.Write == write : write is null) return null;
         string name = entry?.Name ?? shown.Name;
         _shown[key.ToArray()] = (name, write);
-        byte[]? content = entry is null
+        byte[]? content = entry is null || (OnlyRecordOf is not null && entry.Record.IsInParts)
             ? null
             : await new StateCatalog(RangeReaders.Of(_items.Values)).ReadContentAsync(entry, cancellationToken);
-        return new StateVersion(name, entry?.Version ?? revision, timeMs, content, IsEarlier: false);
+        return new StateVersion(name, entry?.Version ?? revision, timeMs, content, IsEarlier: false)
+        {
+            Bytes = write is null ? null : entry!.Bytes,
+        };
     }
 }
