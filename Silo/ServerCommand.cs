@@ -29,6 +29,7 @@ internal static class ServerCommand
     private static readonly Option<int?> ArchiveDays = Number("--archive-days", "The days that the archive can go back [default: 7]", "N");
     private static readonly Option<bool> Insecure = new("--insecure") { Description = "Create a cluster whose ports other machines reach without TLS" };
     private static readonly Option<bool> NoDashboard = new("--no-dashboard") { Description = "Leave out the Orleans dashboard" };
+    private static readonly Option<bool> Browser = new("--browser") { Description = "Show grains, streams, keys and jobs at /browser" };
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "Log information, not only warnings" };
 
     private static Option<int?> Number(string name, string description, string helpName) => Number<int>(name, description, helpName);
@@ -56,7 +57,7 @@ internal static class ServerCommand
         var root = new RootCommand("Quorleans: a replicated key/value store in an embedded Orleans cluster, or one node of a cluster of processes.\n\n" + ExitStatus.Explanation)
         {
             Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, Budget, HighestVersion, Insecure, NoDashboard, Verbose,
-            BackupFolder, BackupEvery, BackupKeep, Archive, ArchiveDays,
+            BackupFolder, BackupEvery, BackupKeep, Archive, ArchiveDays, Browser,
         };
         root.Validators.Add(static result =>
         {
@@ -90,6 +91,7 @@ internal static class ServerCommand
                 : options.ArchiveRetention,
             Insecure = options.Insecure || parsed.GetValue(Insecure),
             Dashboard = options.Dashboard && !parsed.GetValue(NoDashboard),
+            Browser = options.Browser || parsed.GetValue(Browser),
             Verbose = options.Verbose || parsed.GetValue(Verbose),
         }, stop));
         ParseResult result = root.Parse(args);

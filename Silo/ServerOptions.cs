@@ -48,6 +48,9 @@ internal sealed record ServerOptions
     /// <summary>Whether the dashboard is on. Its call filter costs every call a little.</summary>
     public bool Dashboard { get; init; } = true;
 
+    /// <summary>Whether the page <c>/browser</c> shows the stored data.</summary>
+    public bool Browser { get; init; }
+
     /// <summary>Whether information is logged, and not only warnings.</summary>
     public bool Verbose { get; init; }
 

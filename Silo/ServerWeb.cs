@@ -4,16 +4,17 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry.Metrics;
 using Orleans.Dashboard;
 using Quorleans.Hosting;
+using Quorleans.Hosting.Browsing;
 
 namespace Quorleans.Silo;
 
 /// <summary>
-/// The server's pages: status, dashboard, health, metrics and administration. A single node serves them at its HTTP address, and an
-/// embedded cluster on loopback.
+/// The server's pages: status, browser, dashboard, health, metrics and administration. A single node serves them at its HTTP address,
+/// and an embedded cluster on loopback.
 /// </summary>
 internal static class ServerWeb
 {
-    private const string DashboardPath = "/dashboard", Ready = "ready", MayStop = "may-stop";
+    private const string DashboardPath = "/dashboard", BrowserPath = "/browser", Ready = "ready", MayStop = "may-stop";
 
     public static WebApplication Build(WebApplicationBuilder builder, ServerOptions options, INodeControl nodes)
     {
@@ -39,7 +40,8 @@ internal static class ServerWeb
         app.UseHostNames(process is null ? options.HostNames : [process.Node.HttpUri.Host, .. options.HostNames]);
         if (process?.Certificates is not null) app.Use(RequireCertificate);
         if (process?.Users is { } users) app.UseUsers(users);
-        if (options.Dashboard) UseDashboard(app, process);
+        PageLink[] links = [.. ListPages(options)];
+        if (options.Dashboard) UseDashboard(app, process, links);
         app.UseRouting();
         MapChecks(app, "/healthz", tag: null);
         MapChecks(app, "/readyz", Ready);
@@ -47,12 +49,29 @@ internal static class ServerWeb
         app.MapPrometheusScrapingEndpoint("/metrics");
         app.MapNodes(nodes);
         if (process?.Users is not null) app.MapQuorleansUsers(process.UserAdministration);
-        app.MapQuorleansStatus(new ClusterObserver(
-            () => AnySilo(nodes), () => ListExpected(nodes), () => NameOf(nodes), process?.Cluster.Cluster, TimeProvider.System));
+        ClusterObserver observer = new(
+            () => AnySilo(nodes), () => ListExpected(nodes), () => NameOf(nodes), process?.Cluster.Cluster, TimeProvider.System);
+        ArchiveAccess archive = new(() => AnySilo(nodes), app.Lifetime.ApplicationStopped);
+        app.MapStatus(observer, archive, _ => [.. links, new("Metrics", "/metrics"), new("Health", "/readyz")]);
+        if (!options.Browser) return app;
+        BrowserPage browser = new(() => AnySilo(nodes), archive, _ => links)
+        {
+            // The archive has deleted data, too, so it needs the role that backups need.
+            RefuseHistory = http =>
+                process?.Users?.RefuseAsync(ClusterCredentials.ReadHeader(http.Request.Headers.Authorization), UserRole.Operate) ?? default,
+        };
+        app.MapGet(BrowserPath, browser.ServeAsync);
         return app;
     }
 
-    private static void UseDashboard(WebApplication app, NodeProcess? process)
+    private static IEnumerable<PageLink> ListPages(ServerOptions options)
+    {
+        yield return new(PageLink.Status, "/");
+        if (options.Browser) yield return new(PageLink.Browser, BrowserPath);
+        if (options.Dashboard) yield return new(PageLink.Dashboard, DashboardPath);
+    }
+
+    private static void UseDashboard(WebApplication app, NodeProcess? process, PageLink[] links)
     {
         if (process is not null)
         {
@@ -67,8 +86,8 @@ internal static class ServerWeb
             });
         }
 
-        app.UseLazyRoutes(DashboardPath, routes =>
-            (process is null ? routes : new ServicesOf(routes, process.Services)).MapOrleansDashboard(DashboardPath));
+        app.UseLazyRoutes(DashboardPath, routes => PageLink.AddTo(
+            (process is null ? routes : new ServicesOf(routes, process.Services)).MapOrleansDashboard(DashboardPath), _ => _ => links));
     }
 
     // Probes of Kubernetes and load balancers have no certificate. The handshake has already checked each certificate that was sent.

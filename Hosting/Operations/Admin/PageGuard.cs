@@ -1,12 +1,15 @@
 using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Quorleans.Hosting;
 
-/// <summary>Refuses an application's status page outside Development, unless the application's authorization protects it.</summary>
+/// <summary>Refuses an application's page outside Development, unless the application's authorization protects it.</summary>
 /// <param name="environment">The application's environment.</param>
 /// <param name="logger">Receives the first refusal.</param>
 internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<PageGuard> logger)
@@ -30,6 +33,40 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
         http.Response.ContentType = "text/plain; charset=utf-8";
         await http.Response.WriteAsync($"Outside Development, this page needs an authorization policy. {Remedy}\n", http.RequestAborted);
     };
+
+    /// <summary>Fails the application's start outside Development if a page has no policy.</summary>
+    /// <param name="routes">The routes to which the page was added. Its conventions are complete only at the start.</param>
+    /// <param name="mark">An item of the page's metadata.</param>
+    public void RequirePolicyAtStart(IEndpointRouteBuilder routes, object mark)
+    {
+        if (environment.IsDevelopment()) return;
+        IServiceProvider services = routes.ServiceProvider;
+        if (routes is IApplicationBuilder app)
+        {
+            EndpointDataSource page = routes.DataSources.Last();
+            app.Use(next => FindProblem(page) is { } problem ? throw problem : next);
+            return;
+        }
+
+        // A group has no part in building the pipeline, so this is the first moment at which the routes are known. The host logs the error.
+        IHostApplicationLifetime lifetime = services.GetRequiredService<IHostApplicationLifetime>();
+        lifetime.ApplicationStarted.Register(() =>
+        {
+            if (FindProblem(services.GetRequiredService<EndpointDataSource>()) is not { } problem) return;
+            lifetime.StopApplication();
+            throw problem;
+        });
+
+        InvalidOperationException? FindProblem(EndpointDataSource source)
+        {
+            bool hasFallback = services.GetService<IOptions<AuthorizationOptions>>()?.Value.FallbackPolicy is not null;
+            return source.Endpoints.Select(static endpoint => endpoint.Metadata).Any(data => data.Any(item => ReferenceEquals(item, mark))
+                && (data.GetMetadata<IAllowAnonymous>() is not null || (data.GetMetadata<IAuthorizeData>() is null && !hasFallback)))
+                    ? new($"The browser shows stored data, so in the environment {environment.EnvironmentName} it needs an authorization "
+                        + "policy. Call RequireAuthorization on the result of MapQuorleansBrowser, without AllowAnonymous.")
+                    : null;
+        }
+    }
 
     // Returns null if no policy applies.
     private static async Task<bool?> AuthorizeAsync(HttpContext http)

@@ -1,16 +1,19 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Quorleans.Hosting;
+using Quorleans.Hosting.Browsing;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds the store's status page to an application.</summary>
+/// <summary>Adds the store's status page and its browser to an application.</summary>
 public static class QuorleansEndpointExtensions
 {
     /// <summary>
     /// Serves the status page of the whole cluster at <paramref name="prefix"/>, and its data at <c>status.json</c> and
-    /// <c>grains.json</c> below that. The page changes nothing, and shows no keys or values. It works in silos and in clients.
+    /// other files below that. The page changes nothing, and shows no keys or values. It works in silos and in clients.
     /// </summary>
     /// <remarks>
     /// Outside the environment <c>Development</c>, all routes answer 403 unless an authorization policy protects them: that of
@@ -26,9 +29,51 @@ public static class QuorleansEndpointExtensions
         ArgumentNullException.ThrowIfNull(prefix);
         ApplicationObserver.RequireStore(endpoints.ServiceProvider, nameof(MapQuorleans));
         RouteGroupBuilder page = endpoints.MapGroup(prefix);
-        page.MapQuorleansStatus(ApplicationObserver.Of(endpoints.ServiceProvider));
+        IServiceProvider host = endpoints.ServiceProvider;
+        page.MapStatus(ApplicationObserver.Of(host), ArchiveOf(host), PageLink.Find(host));
         PageGuard guard = ActivatorUtilities.CreateInstance<PageGuard>(endpoints.ServiceProvider);
         ((IEndpointConventionBuilder)page).Finally(endpoint => endpoint.RequestDelegate = guard.Protect(endpoint.RequestDelegate!));
         return page;
     }
+
+    /// <summary>
+    /// Serves a page that shows grain states with their histories, streams, keys and MapReduce jobs. It only reads, activates none of the
+    /// application's grains, and omits the store's reserved keys. It works in silos and in clients; a history needs a silo's archive.
+    /// </summary>
+    /// <remarks>
+    /// Outside the environment <c>Development</c> it needs a policy as <see cref="MapQuorleans"/> does, and the application does not
+    /// start without one. Against DNS rebinding, a visitor who has not signed in must use an IP address, a local name, or a name in the
+    /// setting <c>AllowedHosts</c>.
+    /// </remarks>
+    /// <param name="prefix">The page's path below the path base. Default: <c>/quorleans/browser</c>.</param>
+    /// <returns>The builder of the route, for <c>RequireAuthorization</c>.</returns>
+    /// <exception cref="InvalidOperationException">The application has no store.</exception>
+    public static IEndpointConventionBuilder MapQuorleansBrowser(
+        this IEndpointRouteBuilder endpoints, [StringSyntax("Route")] string prefix = "/quorleans/browser")
+    {
+        ArgumentNullException.ThrowIfNull(endpoints);
+        ArgumentNullException.ThrowIfNull(prefix);
+        IServiceProvider host = endpoints.ServiceProvider;
+        ApplicationObserver.RequireStore(host, nameof(MapQuorleansBrowser));
+        BrowserPage browser = new(() => host, ArchiveOf(host), PageLink.Find(host)) { HasJobs = () => ApplicationObserver.HasJobs(host) };
+        (PageLink mark, PageGuard guard) = (new(PageLink.Browser), ActivatorUtilities.CreateInstance<PageGuard>(host));
+        RouteGroupBuilder page = endpoints.MapGroup(prefix);
+        page.MapGet("/", guard.Protect(HostNames.Protect(browser.ServeAsync, host.GetRequiredService<IConfiguration>())))
+            .WithMetadata(mark);
+        guard.RequirePolicyAtStart(endpoints, mark);
+        return page;
+    }
+
+    /// <summary>Adds links to the status page and the browser to Orleans' dashboard. Those two find the dashboard by themselves.</summary>
+    /// <param name="dashboard">The result of <c>MapOrleansDashboard</c>.</param>
+    /// <returns>The same routes.</returns>
+    public static RouteGroupBuilder WithQuorleansLinks(this RouteGroupBuilder dashboard)
+    {
+        ArgumentNullException.ThrowIfNull(dashboard);
+        PageLink.AddTo(dashboard, PageLink.Find);
+        return dashboard;
+    }
+
+    private static ArchiveAccess ArchiveOf(IServiceProvider host) =>
+        new(() => host, host.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped);
 }

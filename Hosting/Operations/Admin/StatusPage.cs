@@ -28,6 +28,13 @@ public static class StatusPage
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(observer);
+        return endpoints.MapStatus(observer, new ArchiveAccess(static () => null, default), static _ => []);
+    }
+
+    /// <summary>Adds the page, with the archive's times and the links to other pages.</summary>
+    internal static IEndpointRouteBuilder MapStatus(
+        this IEndpointRouteBuilder endpoints, ClusterObserver observer, ArchiveAccess archive, Func<HttpContext, PageLink[]> links)
+    {
         endpoints.MapGet("/", static http =>
         {
             http.Response.ContentType = "text/html; charset=utf-8";
@@ -35,7 +42,7 @@ public static class StatusPage
             http.Response.Headers.XContentTypeOptions = "nosniff";
             http.Response.Headers.CacheControl = "no-cache";
             return http.Response.Body.WriteAsync(Page.Value.Bytes, http.RequestAborted).AsTask();
-        });
+        }).WithMetadata(new PageLink(PageLink.Status));
         endpoints.MapGet(OverviewPath, async http =>
         {
             http.Response.Headers.CacheControl = "no-store";
@@ -47,6 +54,17 @@ public static class StatusPage
         {
             http.Response.Headers.CacheControl = "no-store";
             return http.Response.WriteAsJsonAsync(observer.Grains.Look(), Json, http.RequestAborted);
+        });
+        endpoints.MapGet("/archive.json", async http =>
+        {
+            http.Response.Headers.CacheControl = "no-store";
+            await http.Response.WriteAsJsonAsync(await archive.LookAsync().WaitAsync(http.RequestAborted), Json, http.RequestAborted);
+        });
+        endpoints.MapGet("/links.json", http =>
+        {
+            http.Response.Headers.CacheControl = "no-store";
+            PageLink[] others = [.. links(http).Where(static link => link.Title != PageLink.Status)];
+            return http.Response.WriteAsJsonAsync(others, Json, http.RequestAborted);
         });
         return endpoints;
     }

@@ -22,6 +22,9 @@ internal static class ApplicationObserver
             throw new InvalidOperationException($"{caller} needs a store. Call UseQuorleans, UseQuorleansClustering or AddQuorleansClerk.");
     }
 
+    /// <summary>Whether the host runs jobs. A list of jobs would start their coordinator in an application that runs none.</summary>
+    public static bool HasJobs(IServiceProvider host) => host.GetService<SiloPlan>() is { MapReduce: not null, Connection: null };
+
     /// <summary>Assesses the cluster now, without its jobs.</summary>
     public static async Task<ClusterOverview> AssessAsync(IServiceProvider host)
     {
@@ -43,8 +46,7 @@ internal static class ApplicationObserver
 
     private static async Task<ClusterOverview> LookAsync(IServiceProvider host)
     {
-        // A list of jobs would start their coordinator in an application that runs none.
-        bool hasJobs = host.GetService<SiloPlan>() is { MapReduce: not null, Connection: null };
+        bool hasJobs = HasJobs(host);
         bool isUp = host.GetService<ReadinessMonitor>() is { State: NodeState.Running };
         string cluster = host.GetService<IOptions<ClusterOptions>>()?.Value.ServiceId ?? ClusterOptions.DefaultServiceId;
         return await ClusterObserver.CompleteAsync(AssessAsync(host), cluster, hasJobs && isUp ? host : null).ConfigureAwait(false)
