@@ -24,6 +24,13 @@ public sealed class QuorleansHostOptions
     public string? HealthPath { get; set; }
 
     /// <summary>
+    /// The silos' pages to which Aspire's dashboard links: each title with its path. An empty path removes a link. Default: the default
+    /// paths of <c>MapQuorleans</c> and <c>MapQuorleansBrowser</c>, as <c>Status</c> and <c>Browser</c>.
+    /// </summary>
+    public IDictionary<string, string> Pages { get; } =
+        new Dictionary<string, string> { ["Status"] = "/quorleans", ["Browser"] = "/quorleans/browser" };
+
+    /// <summary>
     /// The stable host names of the first three replicas in a deployment, or that of its only one. Setting them confirms that each replica
     /// there keeps a disk of its own at <see cref="PublishedDataDirectory"/>. Default: none, and publishing fails.
     /// </summary>

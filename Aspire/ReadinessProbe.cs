@@ -75,7 +75,7 @@ internal sealed class ReadinessProbe(IResource silo, string? path) : IHealthChec
 
     private static string KeyOf(OrleansService orleans, IResource resource) => $"{resource.Name}_{orleans.Name}_quorleans";
 
-    // Plain HTTP comes first, because it needs no trusted development certificate.
-    private static EndpointAnnotation? FindEndpoint(IResource resource) => resource.Annotations.OfType<EndpointAnnotation>()
+    /// <summary>A resource's web endpoint. Plain HTTP comes first, because it needs no trusted development certificate.</summary>
+    public static EndpointAnnotation? FindEndpoint(IResource resource) => resource.Annotations.OfType<EndpointAnnotation>()
         .Where(static endpoint => endpoint.UriScheme is "http" or "https").MinBy(static endpoint => endpoint.UriScheme.Length);
 }

@@ -109,10 +109,23 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
             Set(silo, Section + "Port", ports[0].ToString(CultureInfo.InvariantCulture));
             Set(silo, "Orleans__Endpoints__AdvertisedIPAddress", "127.0.0.1");
             ReadinessProbe.Attach(orleans, silo);
+            LinkPages(silo);
         }
 
         string seeds = string.Join(',', ports.Select(static port => FormattableString.Invariant($"127.0.0.1:{port}")));
         foreach (IResource client in _resources.Except(silos)) Set(client, Section + "Join", seeds);
+    }
+
+    // The link to the dashboard has no login token, because every visitor of the silo's pages sees it.
+    private void LinkPages(IResource silo)
+    {
+        if (ReadinessProbe.FindEndpoint(silo) is not { } web) return;
+        silo.Annotations.Add(new ResourceUrlsCallbackAnnotation(context => context.Urls.AddRange(
+            from page in options.Pages
+            where !string.IsNullOrEmpty(page.Value)
+            select new ResourceUrlAnnotation { DisplayText = page.Key, Url = page.Value, Endpoint = context.GetEndpoint(web.Name) })));
+        if (orleans.Builder.Configuration["ASPNETCORE_URLS"]?.Split(';')[0] is { Length: > 0 } dashboard)
+            Set(silo, "QUORLEANS_ASPIRE_DASHBOARD", dashboard);
     }
 
     // Aspire names the instances ahead of this event, and again if their list is missing.
