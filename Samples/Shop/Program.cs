@@ -16,12 +16,17 @@ builder.UseOrleans(silo =>
     if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();
 });
 builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
+OperatorLogin.AddTo(builder.Services);
 
 WebApplication app = builder.Build();
 app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
 app.MapHealthChecks("/may-stop", new() { Predicate = check => check.Tags.Contains("may-stop") });
-// The store's status page. Outside Development it needs .RequireAuthorization(…).
-app.MapQuorleans("/quorleans");
+
+// The store's status page, and the browser for its data. Outside Development they need a policy.
+RouteGroupBuilder operators = app.MapGroup("");
+if (!app.Environment.IsDevelopment()) operators.RequireAuthorization();
+operators.MapQuorleans();
+operators.MapQuorleansBrowser();
 app.UseDefaultFiles();
 app.UseStaticFiles();
 
