@@ -16,6 +16,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
 {
     // Aspire's own range overlaps the ports that other test projects have claimed but do not listen on at the moment.
     private const string OwnPorts = "ASPIRE_PROXYLESS_ENDPOINT_PORT_RANGE=31100-32767";
+    private const string Dashboard = "http://localhost:15080/";
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
     private readonly ConcurrentQueue<string> _log = [];
 
@@ -104,6 +105,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
         await using IDistributedApplicationTestingBuilder builder = await DistributedApplicationTestingBuilder
             .CreateAsync<Projects.Quorleans_Samples_Shop_AppHost>(
                 [$"Replicas={replicas}", $"Quorleans:shop:DataDirectory={_folder.Path}", OwnPorts], Stop);
+        builder.Configuration["ASPNETCORE_URLS"] = Dashboard;
         builder.Services.AddLogging(logging => logging.ClearProviders().AddProvider(this));
         await using DistributedApplication app = await builder.BuildAsync(Stop);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(Stop);
@@ -115,6 +117,12 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
             IResource web = builder.Resources.Single(static resource => resource.Name == "web");
             Assert.Contains(web.Annotations, static annotation => annotation is HealthCheckAnnotation);
             using HttpClient shop = app.CreateHttpClient("web", "http");
+            ResourceUrlAnnotation browser =
+                web.Annotations.OfType<ResourceUrlAnnotation>().Single(static url => url.DisplayText == "Browser");
+            Assert.Equal(new Uri(shop.BaseAddress!, "/quorleans/browser"), new Uri(browser.Url));
+            await Eventually.Holds("the browser links to Aspire's dashboard", async () =>
+                (await shop.GetStringAsync(new Uri(browser.Url), Stop)).Contains($"href=\"{Dashboard}\"", StringComparison.Ordinal),
+                Expected.FailedRequest);
             await UseClientAsync(web, builder.ExecutionContext, processes);
             await use(shop);
         }

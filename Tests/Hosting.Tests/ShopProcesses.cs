@@ -18,6 +18,9 @@ internal sealed class ShopProcesses(string program) : IAsyncDisposable
     /// <summary>The warehouse's time for an order, in processes that start from now on.</summary>
     public int PackingSeconds { get; set; }
 
+    /// <summary>Further arguments of processes that start from now on.</summary>
+    public string[] Settings { get; set; } = [];
+
     public int Gateway => PortOf(0) + 2;
 
     /// <summary>Starts processes, and waits until they answer.</summary>
@@ -32,6 +35,7 @@ internal sealed class ShopProcesses(string program) : IAsyncDisposable
                 "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1",
                 $"--Orleans:Endpoints:SiloPort={PortOf(copy) + 1}", $"--Orleans:Endpoints:GatewayPort={PortOf(copy) + 2}",
                 .. Enumerable.Range(0, Copies).Select(node => $"--Orleans:Quorleans:Nodes:{node}=127.0.0.1:{PortOf(node) + 3}"),
+                .. Settings,
             ]);
         }
 
@@ -83,7 +87,7 @@ internal sealed class ShopProcesses(string program) : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private Uri Page(int copy, string path) => new($"http://127.0.0.1:{PortOf(copy)}{path}");
+    public Uri Page(int copy, string path) => new($"http://127.0.0.1:{PortOf(copy)}{path}");
 
     private int PortOf(int copy) => _firstPort + (copy * PortsOfOne);
 }

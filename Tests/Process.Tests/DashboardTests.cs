@@ -25,6 +25,9 @@ public sealed class DashboardTests
 
         string[] pages = await Task.WhenAll(Read("/dashboard"), Read("/Dashboard/DashboardCounters"));
         Assert.Contains("<html", pages[0], StringComparison.Ordinal);
+        Assert.EndsWith("<a href=\"/\">Status</a></nav>", pages[0], StringComparison.Ordinal);
+        Assert.Contains("\"url\":\"/dashboard\"", await Read("/links.json"), StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.NotFound, (await Assert.ThrowsAsync<HttpRequestException>(() => Read("/browser"))).StatusCode);
         Assert.Contains("\"hosts\"", pages[1], StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.NotFound, (await Assert.ThrowsAsync<HttpRequestException>(() => Read("/dashboard/missing"))).StatusCode);
         Assert.Contains("Healthy", await Read("/healthz"), StringComparison.Ordinal);

@@ -6,6 +6,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
 using Quorleans.Clerk;
 using Quorleans.Hosting;
@@ -72,7 +73,7 @@ public sealed class TlsTests : IDisposable
     public async Task GrainStates_AreReadByEveryRole_AndChangedOnlyByOperators()
     {
         await MakeCertificatesAsync("n1");
-        await using HostedCluster cluster = new(_data.Path, nodes: 1) { HasTls = true };
+        await using HostedCluster cluster = new(_data.Path, nodes: 1) { HasTls = true, HasBrowser = true };
         string settings = await File.ReadAllTextAsync(cluster.Config), file = Path.Combine(_data.Path, "states.jsonl");
         await File.WriteAllTextAsync(
             cluster.Config, settings.Replace("\"nodes\"", "\"tls\": {}, \"users\": true, \"nodes\"", StringComparison.Ordinal));
@@ -88,6 +89,19 @@ public sealed class TlsTests : IDisposable
             ["grains", "import", file, "--overwrite"], ["grains", "export"], ["restore", file, "--grain", "cart/a"]);
         await AllowsAsync(cluster, bob, ["grains", "types"], ["grains", "list", "cart"], ["reminders", "list", "--json"]);
         Assert.Equal("2\n", (await RunAsync(cluster, bob, "grains", "get", "cart", "a")).Output);
+
+        // The browser follows the same roles. A history needs that of backups.
+        using TestAuthority own = new(Certificates);
+        using X509Certificate2 client = own.Issue();
+        Task<HttpStatusCode> BrowseAsync(string view, string? user, X509Certificate2? certificate, string? host = null) => GetAsync(
+            cluster.Http("n1").Port, $"/browser?view={view}&service=shop&type=cart&key=a", certificate, user: user, host: host);
+        Assert.Equal(HttpStatusCode.Forbidden, await BrowseAsync("grain", ann, null));
+        Assert.Equal(HttpStatusCode.Unauthorized, await BrowseAsync("grain", null, client));
+        Assert.Equal(HttpStatusCode.BadRequest, await BrowseAsync("grain", ann, client, "rebound.test"));
+        Assert.Equal(HttpStatusCode.OK, await BrowseAsync("download&state=cart", bob, client));
+        Assert.Equal(HttpStatusCode.OK, await BrowseAsync("jobs", bob, client));
+        Assert.Equal(HttpStatusCode.Forbidden, await BrowseAsync("history", shop, client));
+        Assert.Equal(HttpStatusCode.OK, await BrowseAsync("history", ann, client));
     }
 
     private async Task CertificatesAsync(HostedCluster cluster, NodePlace[] places)
@@ -303,13 +317,16 @@ public sealed class TlsTests : IDisposable
         return (tls.RemoteCertificate as X509Certificate2)?.Thumbprint;
     }
 
-    private static async Task<HttpStatusCode> GetAsync(int port, string path, X509Certificate2? certificate, bool isPost = false)
+    private static async Task<HttpStatusCode> GetAsync(
+        int port, string path, X509Certificate2? certificate, bool isPost = false, string? user = null, string? host = null)
     {
         using HttpClient http = new(new SocketsHttpHandler
         {
             UseProxy = false, SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null, ClientCertificates = certificate is null ? [] : [certificate] },
         });
         using HttpRequestMessage request = new(isPost ? HttpMethod.Post : HttpMethod.Get, new Uri(string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{port}{path}")));
+        request.Headers.Host = host;
+        if (user is not null) request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)));
         if (path.StartsWith("/cluster", StringComparison.Ordinal))
         {
             (request.Version, request.VersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);

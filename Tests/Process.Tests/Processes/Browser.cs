@@ -36,9 +36,56 @@ internal sealed class Browser : IAsyncDisposable
         JsonNode target = (await opened.Content.ReadFromJsonAsync<JsonNode>())!;
         browser._socket.Options.Proxy = null;
         await browser._socket.ConnectAsync(new Uri(target["webSocketDebuggerUrl"]!.GetValue<string>()), CancellationToken.None);
-        await browser.SendAsync("Page.navigate", new JsonObject { ["url"] = page.ToString() });
-        await browser.EvaluateAsync("new Promise(done => document.readyState === 'complete' && location.protocol !== 'about:' ? done(1) : addEventListener('load', () => done(1)))");
+        await browser.GoAsync(page);
         return browser;
+    }
+
+    /// <summary>Opens another page.</summary>
+    public Task GoAsync(Uri page) => LeaveAsync(() => SendAsync("Page.navigate", new JsonObject { ["url"] = page.AbsoluteUri }));
+
+    /// <summary>Runs an action that leads to another page, and waits until that has loaded.</summary>
+    public async Task LeaveAsync(Func<Task> action)
+    {
+        await EvaluateAsync("window.isLeft = true");
+        await action();
+        // An evaluation fails while the document is replaced.
+        await Eventually.Holds("the next page has loaded",
+            async () => await EvaluateAsync("!window.isLeft && document.readyState === 'complete'") == "true",
+            Expected.Of<InvalidOperationException>);
+    }
+
+    /// <summary>Sends a header with all further requests.</summary>
+    public async Task SetHeaderAsync(string name, string value)
+    {
+        await SendAsync("Network.enable", []);
+        await SendAsync("Network.setExtraHTTPHeaders", new JsonObject { ["headers"] = new JsonObject { [name] = value } });
+    }
+
+    /// <summary>Presses Tab until an element has the focus, types a text there, and presses Enter.</summary>
+    /// <param name="condition">An expression that holds for the element <c>e</c>.</param>
+    /// <param name="text">The text.</param>
+    public async Task EnterAsync(string condition, string text = "")
+    {
+        await SendAsync("Emulation.setFocusEmulationEnabled", new JsonObject { ["enabled"] = true });
+        string isReached = $"(e => e !== document.body && ({condition}))(document.activeElement)";
+        for (int presses = 0; await EvaluateAsync(isReached) != "true"; presses++)
+        {
+            Assert.True(presses < 200, $"The keyboard does not reach {condition}.");
+            await PressAsync("Tab", 9, "");
+        }
+
+        if (text.Length > 0) await SendAsync("Input.insertText", new JsonObject { ["text"] = text });
+        await PressAsync("Enter", 13, "\r");
+
+        async Task PressAsync(string key, int code, string typed)
+        {
+            foreach (string type in (string[])["keyDown", "keyUp"])
+            {
+                await SendAsync(
+                    "Input.dispatchKeyEvent",
+                    new JsonObject { ["type"] = type, ["key"] = key, ["windowsVirtualKeyCode"] = code, ["text"] = typed });
+            }
+        }
     }
 
     /// <summary>Evaluates an expression in the page, and waits for its promise.</summary>

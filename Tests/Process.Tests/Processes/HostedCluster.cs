@@ -34,6 +34,9 @@ internal sealed class HostedCluster : ClusterPlaces, IAsyncDisposable
     /// <summary>Whether the nodes have Orleans' dashboard.</summary>
     public bool Dashboard { get; init; }
 
+    /// <summary>Whether the nodes have the browser.</summary>
+    public bool HasBrowser { get; init; }
+
     /// <summary>The options of a node's MapReduce jobs.</summary>
     public Func<string, MapReduceOptions>? MapReduce { get; init; }
 
@@ -44,6 +47,7 @@ internal sealed class HostedCluster : ClusterPlaces, IAsyncDisposable
         foreach (string node in nodes)
         {
             ServerOptions options = new() { Config = Config, Node = node, Dashboard = Dashboard, MapReduce = MapReduce?.Invoke(node) ?? new MapReduceOptions() };
+            options = options with { Browser = HasBrowser };
             if (!_running.TryAdd(node, await Node.BeginAsync(options))) throw new InvalidOperationException($"{node} runs already.");
         }
     }
