@@ -35,7 +35,7 @@ internal sealed class ApplicationCommand : Command
 
     public ApplicationCommand()
         : base("application", "Measure a web application with Quorleans, Redis or PostgreSQL as its storage, and its streams: "
-            + "about 7 minutes a round. Status 1 when a mark is missed.")
+            + "about 11 minutes a round. Status 1 when a mark is missed.")
     {
         _only.AcceptOnlyFromAmong(Cluster, Cold, Single, Leases, Streams);
         _stores.AcceptOnlyFromAmong("quorleans", "redis", "postgresql");

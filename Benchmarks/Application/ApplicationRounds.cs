@@ -185,7 +185,8 @@ internal sealed class ApplicationRounds(string program, DirectoryInfo folder, Ti
 
     private async Task MeasureIdleAsync(Store store, CartProcesses carts, IPeerServers? database, CancellationToken cancellationToken)
     {
-        await Task.Delay(2 * time, cancellationToken);
+        // Until then, the JIT compiler optimizes the code of an idle process, and idle groups take their checkpoints.
+        await Task.Delay(warmUp + time, cancellationToken);
         Footprint[] idle = await Task.WhenAll(
             new[] { carts, database }.OfType<IPeerServers>().Select(one => Footprint.MeasureAsync(one, time, cancellationToken)));
         double others = idle.Skip(1).Sum(static one => one.ProcessorPercent);
