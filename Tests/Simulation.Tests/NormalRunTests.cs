@@ -10,7 +10,8 @@ public sealed class NormalRunTests
 {
     private const int LeastReached = 10;
     private const int LeastKindsOfFaults = 20;
-    private static readonly int Seeds = Depth.Of(280), ShardedSeeds = Depth.Of(100), WatchSeeds = Depth.Of(40), TransactionSeeds = Depth.Of(100);
+    private static readonly int Seeds = Depth.Of(280), ShardedSeeds = Depth.Of(240);
+    private static readonly int WatchSeeds = Depth.Of(40), TransactionSeeds = Depth.Of(100);
 
     [Fact]
     public void Seeds_HoldEveryInvariant_AndReachEveryMark()
