@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Quorleans;
 
@@ -8,7 +9,7 @@ namespace Quorleans;
 /// Renders stored bytes so that a terminal does not interpret them: control and formatting characters and bytes that are not UTF-8 come out
 /// as escapes (<c>\n</c>, <c>\x1b</c>, <c>\u202e</c>). A backslash is doubled, so that the rendering is unambiguous.
 /// </summary>
-internal static class TextEscaper
+internal static partial class TextEscaper
 {
     private const int ZeroWidthJoiner = 0x200D;
 
@@ -33,6 +34,15 @@ internal static class TextEscaper
         return text.ToString();
     }
 
+    /// <summary>The bytes of a text as <see cref="Escape"/> renders them. A backslash that begins no escape stands for itself.</summary>
+    public static byte[] Unescape(string text) => [.. Piece().Matches(text).SelectMany(static piece => piece.Value switch
+    {
+        ['\\', 'x', .. var digits] => Convert.FromHexString(digits),
+        ['\\', 'u', .. var digits] => Encoding.UTF8.GetBytes($"{(char)Convert.ToInt32(digits, 16)}"),
+        ['\\', var letter] => [(byte)(letter switch { 'n' => '\n', 't' => '\t', 'r' => '\r', _ => letter })],
+        var plain => Encoding.UTF8.GetBytes(plain),
+    })];
+
     /// <summary>Formats a key or value for a message: escaped, in quotes, shortened if it is long.</summary>
     public static string Quote(ReadOnlySpan<byte> bytes, int bytesMax = 64) =>
         bytes.Length <= bytesMax ? $"\"{Escape(bytes)}\"" : $"\"{Escape(bytes[..bytesMax])}…\" ({bytes.Length} bytes)";
@@ -51,6 +61,9 @@ internal static class TextEscaper
 
         return Encoding.UTF8.GetBytes(text.ToString());
     }
+
+    [GeneratedRegex(@"\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|[ntr\\])?|[^\\]+")]
+    private static partial Regex Piece();
 
     private static bool IsHarmless(Rune rune) => rune.Value == ZeroWidthJoiner || Rune.GetUnicodeCategory(rune)
         is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator

@@ -96,6 +96,11 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
         {
             return Problem(StatusCodes.Status400BadRequest, "Wrong address", e.Message);
         }
+        catch (ClerkException e) when (e.Error == ClerkError.DeadlineExceeded)
+        {
+            return Problem(unavailable, "The store does not answer",
+                $"A majority of its nodes may be down. The status page shows which.\n{e.Message.Split('\n')[0]}");
+        }
         catch (Exception e) when (e is ClerkException or OrleansException or ArchiveException or TimeoutException or JobsException)
         {
             return Problem(unavailable, "Cannot read this", e.Message);

@@ -33,10 +33,7 @@ internal static class GrainViews
         StateKey key = place.Scope.StateOf(await place.FindGrainAsync(visit), visit.Name("state") ?? "");
         if ((await StoreOf(visit).ReadAsync(key, visit.Stop)).Content is not { } content)
             return new View("Not found", Show.Note("The state is missing or cleared.")) { Status = StatusCodes.Status404NotFound };
-        HttpResponse response = visit.Http.Response;
-        (response.ContentType, response.ContentLength) = ("application/octet-stream", content.Length);
-        response.Headers.ContentDisposition = "attachment; filename=state.bin";
-        await response.Body.WriteAsync(content, visit.Http.RequestAborted);
+        await visit.SendFileAsync("state.bin", content);
         return null;
     }
 

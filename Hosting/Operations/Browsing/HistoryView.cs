@@ -112,21 +112,30 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
             Show.Field("To version", "to", FormattableString.Invariant($"{after.Version}")));
         Html tree = after.Content is { } content
             ? new ValueTree(Here.With("from", _first).With("to", after.Version)).OfState(visit, content, isWhole: true)
-            : Show.Note(IsKnown(after) ? "The state was cleared." : "It is too large to show. `quorleans grains history` compares it.");
-        Html? overtaken = isOvertaken
-            ? Show.Warning("A later write belongs to the same restore point, so the command restores that one.")
-            : null;
-        Html restore = RestoreCommand.For(place.Scope, grain, after.TimeMs) is { } command
-            ? Html.Of($"""
-                <pre id="command">{command}</pre>
-                <p><button type="button" id="copy">Copy</button> <span id="copied" role="status"></span></p>
-                {Show.Note("It previews the restore of all states and reminders of this grain. Add --yes to write them.")}
-                """)
-            : Show.Note("The name of the type or the service has characters that shells read differently, so there is no command to copy. "
-                + $"Use `quorleans archive restore --at {TimeRange.FormatExactly(after.TimeMs)}`.");
+            : Show.Note(IsKnown(after) ? "The state was cleared." : "It is too large to show. “quorleans grains history” compares it.");
         return $"{Show.Section("Difference", $"{form}<div id=\"difference\">{Compare(before, after, MostDifferences, ValueBytes)}</div>")}"
             + $"{Show.Section(FormattableString.Invariant($"Version {after.Version}"), tree)}"
-            + $"{Show.Section("Restore this version", $"{overtaken}{restore}")}";
+            + $"{Show.Section("Restore this version", ShowRestore(after, isOvertaken))}";
+    }
+
+    // A command restores a point in time. For an overtaken version it would write another value, or remove the state.
+    private Html ShowRestore(StateVersion version, bool isOvertaken)
+    {
+        if (isOvertaken)
+            return Show.Note("It was replaced before the next restore point, so it cannot be restored. Choose an earlier or later one.");
+        if (RestoreCommand.For(place.Scope, grain, version.TimeMs) is not { } command)
+        {
+            return Show.Note("The name of the type or the service has a slash, or characters that shells read differently, so there is no "
+                + $"command to copy. The time for “quorleans archive restore --at” is {TimeRange.FormatExactly(version.TimeMs)}. "
+                + "With a slash it needs --type, which restores all grains of the type.");
+        }
+
+        string providers = place.Scope.KeyPrefix.Length == 0 ? "all storage providers" : "the provider with this prefix";
+        return $"""
+            <pre id="command">{command}</pre>
+            <p><button type="button" id="copy">Copy</button> <span id="copied" role="status"></span></p>
+            {Show.Note($"It previews the restore of this grain's reminders, and of its states in {providers}. Add --yes to write them.")}
+            """;
     }
 
     /// <summary>A version, and the one to compare it with; null if the state did not exist.</summary>

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
@@ -15,7 +14,7 @@ internal static class KeyViews
     {
         string? prefix = visit.Text("prefix");
         (List<Html?[]> rows, Address? next, long bytes) = ([], null, 0);
-        await foreach (ScanItem item in ScanAsync(visit.Store, Encoding.UTF8.GetBytes(prefix ?? ""), visit.Bytes("from"), visit.Stop))
+        await foreach (ScanItem item in ScanAsync(visit.Store, TextEscaper.Unescape(prefix ?? ""), visit.Bytes("from"), visit.Stop))
         {
             if (rows.Count == Visit.PageRows || bytes > Visit.PageBytes)
             {
@@ -40,9 +39,10 @@ internal static class KeyViews
     {
         byte[] key = visit.Bytes("key");
         GetResult found = key.Length == 0 || SystemKeys.Contains(key) ? default : await visit.Store.GetAsync(key, visit.Stop);
+        if (found.Found && visit.Text("download") is not null) await visit.SendFileAsync("value.bin", found.Value);
         View view = found.Found
-            ? new(Show.Name(key), $"<section><p class=\"soft\">{Show.Size(found.Value.Length)} · version {found.Version}</p>"
-                + $"{new ValueTree(To(key)).OfValue(visit, found.Value)}</section>")
+            ? new(Show.Name(key), $"<section><p class=\"soft\">{Show.Size(found.Value.Length)} · version {found.Version} · "
+                + $"{Show.Link(To(key).With("download", 1), "Download")}</p>{new ValueTree(To(key)).OfValue(visit, found.Value)}</section>")
             : new(Show.Name(key), Show.Note("The key is missing, or reserved.")) { Status = StatusCodes.Status404NotFound };
         return view with { Trail = Show.Link(new Address("keys"), "Keys") };
     }

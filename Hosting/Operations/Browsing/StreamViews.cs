@@ -55,7 +55,7 @@ internal static class StreamViews
         }
 
         Html note =
-            Show.Note(failures.Count == 0 ? "No events are set aside." : "`quorleans streams resend` and `discard` take these ids.");
+            Show.Note(failures.Count == 0 ? "No events are set aside." : "“quorleans streams resend” and “discard” take these ids.");
         return new View(
             FormattableString.Invariant($"Set aside in queue {queue.Number} of {NameOf(provider)}"),
             $"<section>{note}{failures}{Show.Next(next)}</section>") { Trail = Show.Link(new Address("streams"), "Streams") };
@@ -68,7 +68,8 @@ internal static class StreamViews
     private static Html Describe(QueueLog queue, SetAsideRecord failure) => $"""
         <dl><dt>Id</dt><dd><code>{queue.IdOf(failure)}</code></dd><dt>Stream</dt><dd>{Show.Name(failure.Stream)}</dd>
         <dt>Subscriber</dt><dd>{Show.Name(failure.Subscriber)}</dd>
-        <dt>Events</dt><dd>{failure.Events}, sent {Show.Time(failure.SentAt)}, set aside {Show.Time(failure.FailedAt)}</dd>
+        <dt>Sent</dt><dd>{Show.Count(failure.Events, "event")} at {Show.Time(failure.SentAt)}</dd>
+        <dt>Set aside</dt><dd>{Show.Time(failure.FailedAt)}</dd>
         <dt>Error</dt><dd class="bad">{Show.Error(failure.Error)}</dd></dl>
         """;
 }

@@ -22,7 +22,7 @@ internal static class TypeViews
         Html? note = places.Count switch
         {
             0 => Show.Note("No grain state is stored."),
-            MostTypes => Show.Note("There may be more types. The command `quorleans grains types` lists all."),
+            MostTypes => Show.Note("There may be more types. The command “quorleans grains types” lists all."),
             _ => null,
         };
         return new View("Grains", $"{scopes}{note}");
@@ -50,7 +50,7 @@ internal static class TypeViews
     private static async Task<Html> ListAsync(Visit visit, Place place)
     {
         string search = visit.Text("search") ?? "";
-        byte[] start = Encoding.UTF8.GetBytes(search), from = StateCatalog.ReadToken(place.Scope, place.Type, visit.Text("from"))
+        byte[] start = TextEscaper.Unescape(search), from = StateCatalog.ReadToken(place.Scope, place.Type, visit.Text("from"))
             ?? throw new ArgumentException("The address has no position of this list.");
         GrainId typed = new(place.Type, new IdSpan(start));
         List<Html?[]> rows = [];

@@ -17,6 +17,7 @@ internal sealed class ValueTree(Address address)
 
     private const int MostChildren = 100, MostLevels = 12, OpenLevels = 3, ShortText = 300, LongText = 64 << 10;
     private int _nodesLeft = 1_000;
+    private bool _isCut; // the last text may be incomplete, so its size is unknown
 
     /// <summary>Shows a state as plain JSON, if it is JSON.</summary>
     /// <param name="visit">Selects a part of the tree; null for all of it.</param>
@@ -24,6 +25,7 @@ internal sealed class ValueTree(Address address)
     /// <param name="isWhole">False if the bytes are only its beginning.</param>
     public Html OfState(Visit? visit, ReadOnlyMemory<byte> content, bool isWhole)
     {
+        _isCut = !isWhole;
         if (isWhole && StateText.IsJson(content.Span)) return OfJson(visit, PlainState.Of(content));
         if (!isWhole && StateText.Complete(content.Span) is { } completed) return OfJson(visit, PlainState.Of(completed));
         return Show.Bytes(content.Span);
@@ -68,7 +70,9 @@ internal sealed class ValueTree(Address address)
         if (count == 0)
         {
             ReadOnlySpan<byte> text = JsonMarshal.GetRawUtf8Value(element);
-            Html? more = level > 0 && text.Length > ShortText ? Show.Link(address.With("node", node), Show.Size(text.Length)) : null;
+            Html? more = level > 0 && text.Length > ShortText
+                ? Show.Link(address.With("node", node), _isCut ? "more" : Show.Size(text.Length))
+                : null;
             return $"<div>{label}<span class=\"{(element.ValueKind == JsonValueKind.String ? "text" : "literal")}\">"
                 + $"{Show.Json(text, level == 0 ? LongText : ShortText)}</span> {more}</div>";
         }

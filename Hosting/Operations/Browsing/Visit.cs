@@ -57,4 +57,13 @@ internal sealed class Visit(HttpContext http, IServiceProvider services, Cancell
     public long? Number(string name) => Text(name) is not { Length: > 0 } text ? null
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number
         : throw new ArgumentException($"The parameter '{name}' must be a number.");
+
+    /// <summary>Responds with a download, in place of the view.</summary>
+    public async Task SendFileAsync(string name, ReadOnlyMemory<byte> content)
+    {
+        (http.Response.ContentType, http.Response.ContentLength) = ("application/octet-stream", content.Length);
+        http.Response.Headers.ContentDisposition = $"attachment; filename={name}";
+        await http.Response.StartAsync(http.RequestAborted);
+        await http.Response.Body.WriteAsync(content, http.RequestAborted);
+    }
 }

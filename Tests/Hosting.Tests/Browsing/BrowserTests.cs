@@ -100,6 +100,13 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
             if (name.Length < 4_000) pages.Add((await keys.FollowAsync(Show.Name([.. "odd/"u8, .. name]))).Shows($"{Markup} number {i}"));
         }
 
+        foreach (byte[] name in names.Where(static name => name.Length < 100))
+        {
+            string shown = Uri.EscapeDataString(Show.Name(name));
+            Assert.Equal([Show.Name(name)], await (await TypeAsync(Uri.EscapeDataString(Markup), $"&search={shown}")).ListAsync("grain"));
+            Assert.Single(await (await silo.GetAsync($"?view=keys&prefix=odd/{shown}")).ListAsync("key"));
+        }
+
         foreach (string query in (string[])["view=", "view=job&id=", "view=keys&prefix=", "view=type&service=app&type=t&search="])
             pages.Add(await silo.GetAsync($"?{query}{Uri.EscapeDataString(Markup)}"));
         Assert.DoesNotContain(pages, static page => page.Html.Contains("<img", StringComparison.Ordinal) || page.Html.Contains('\u202e'));
@@ -183,7 +190,13 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
             .Select(static halves => halves[1])];
         Assert.Equal(60, versions.Distinct().Count());
 
-        (await silo.GetAsync($"{history}&from={versions[^1]}&to={versions[2]}")).Shows("Compare Count: 0 57", "--grain counter/c");
+        (await silo.GetAsync($"{history}&from={versions[^1]}&to={versions[2]}")).Shows("Compare Count: 0 57");
+        // Many of the writes share a restore point. Only the last one of each may have its command.
+        List<string> commands = [];
+        foreach (string version in versions.Distinct())
+            if ((await silo.GetAsync($"{history}&to={version}")).Text.Split("restore --at ") is [_, var rest]) commands.Add(rest);
+        Assert.Contains("--grain counter/c", commands[0], StringComparison.Ordinal);
+        Assert.Distinct(commands);
         Assert.Equal(HttpStatusCode.NotFound, (await silo.GetAsync($"{history}&to=999999")).Status);
         (await ServeAsync(new WatchedClerk(silo.Store), history)).Shows("A history needs an archive");
 
@@ -219,7 +232,8 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
         await Task.WhenAll(keys.Append("users").Select(key => silo.Store.PutAsync(key, """{"name":"ann"}""")));
         Seen list = await silo.GetAsync("?view=keys&prefix=user/");
         Assert.Equal(keys, await list.ListAsync("key"));
-        (await list.FollowAsync("user/100")).Shows("14 bytes", "name: \"ann\"");
+        Seen key = (await list.FollowAsync("user/100")).Shows("14 bytes", "name: \"ann\"");
+        Assert.Equal("""{"name":"ann"}""", (await key.FollowAsync("Download")).Html);
     }
 
     [Fact]
