@@ -33,8 +33,13 @@ app.MapPost("/events/{name}/{number:int}", static (string name, int number, IClu
     client.GetStreamProvider(EventGrain.Provider).GetStream<int>(StreamId.Create(EventGrain.Namespace, name)).OnNextAsync(number));
 app.MapPost("/events/{name}/subscribe", static (string name, IGrainFactory grains) => grains.GetGrain<IFollowerGrain>(name).Subscribe());
 app.MapPost("/events/pause", static () => EventGrain.IsPaused = true);
-app.MapPost("/blocks/{grains:int}/{milliseconds:int}", static (int grains, int milliseconds, IGrainFactory factory) =>
-    Task.WhenAll(Enumerable.Range(0, grains).Select(i => factory.GetGrain<IGreeterGrain>($"{Environment.ProcessId}-{i}").Block(milliseconds))));
+// Without the hint, Orleans may put the grains of two processes into one, where they exceed the spare threads.
+app.MapPost("/blocks/{count:int}/{milliseconds:int}", static (int count, int milliseconds, IGrainFactory grains, ILocalSiloDetails silo) =>
+    Task.WhenAll(Enumerable.Range(0, count).Select(i =>
+    {
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, silo.SiloAddress);
+        return grains.GetGrain<IGreeterGrain>($"{Environment.ProcessId}-{i}").Block(milliseconds);
+    })));
 app.MapGet("/terms/{group}/{node}", static async (string group, string node, IGrainFactory grains) =>
     (await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").GetState()).Term);
 // A word for each replica of a node: the group, and from its leader "=" and the voters, with "?" for one that does not answer.

@@ -70,12 +70,18 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
             Settings = ["ElectionTicks=150", "Orleans:Quorleans:Autopilot:Enabled=false"],
         };
         await cluster.StartAsync(0, 1, 2);
-        GuestProcess[] copies = [cluster[0], cluster[1], cluster[2]];
-        foreach (GuestProcess copy in copies) Assert.True(await copy.TryMarkAsync("b", "before"));
+        for (int copy = 0; copy < cluster.Count; copy++) Assert.True(await cluster[copy].TryMarkAsync("b", "before"));
         string? term = await cluster[0].TryGetAsync("/terms/g1/n1");
         Assert.NotNull(term);
-        await Task.WhenAll(copies.Select(static copy => copy.BlockAsync(Environment.ProcessorCount + 12, TimeSpan.FromSeconds(5))));
-        Assert.True(await cluster[0].TryMarkAsync("b", "after"));
+        string?[] groups = await Task.WhenAll(Enumerable.Range(1, cluster.Count).Select(i => cluster[0].TryGetAsync($"/groups/n{i}")));
+        int leader = Array.FindIndex(groups, static words => words!.Contains("g1=", StringComparison.Ordinal));
+
+        // Only the leader's threads are blocked, so that the others could replace it. The writes keep the group from falling silent.
+        Task blocked = cluster[leader].BlockAsync(Environment.ProcessorCount + 12, TimeSpan.FromSeconds(5));
+        using PeriodicTimer pause = new(BetweenMarks);
+        do Assert.True(await cluster[(leader + 1) % cluster.Count].TryMarkAsync("b", "meanwhile"));
+        while (await pause.WaitForNextTickAsync(TestContext.Current.CancellationToken) && !blocked.IsCompleted);
+        await blocked;
         Assert.Equal(term, await cluster[0].TryGetAsync("/terms/g1/n1"));
     }
 
