@@ -55,11 +55,11 @@ sdk add Counter package Quorleans
 awk '/^```csharp$/ { on = 1; next } /^```$/ { if (on) exit } on' "$root/README.md" > Counter/Program.cs
 sdk build Counter -c Release -o counter
 
-# The other classes use a simulated disk. Under Wine, they crash the runtime in a garbage collection.
 storage() {
   copy Tests/Raft.Tests tests
-  classes=$(basename -s .cs $(grep -lE 'TemporaryDirectory|WakeSignal|Windows' "$root"/Tests/Raft.Tests/Storage/*Tests.cs) |
-    sed 's/^/-class Quorleans.Raft.Tests./')
+  # Wine 8 crashes the runtime when exceptions pass its native code for reflection, as those of skipped tests do.
+  sed -i 's/"configProperties": {/& "Switch.System.Reflection.ForceEmitInvoke": true,/' tests/Quorleans.Raft.Tests.runtimeconfig.json
+  classes=$(sed -nE 's/^public sealed (partial )?class (\w+Tests).*/-class Quorleans.Raft.Tests.\2/p' "$root"/Tests/Raft.Tests/Storage/*.cs)
   timeout -s KILL 300 "$launch" tests/Quorleans.Raft.Tests.dll $classes -parallelMode none -noColor | tee output
   grep -q 'Total: [1-9]' output
 }
