@@ -150,6 +150,15 @@ public sealed class NormalRunTests
     }
 
     [Fact]
+    public void Campaign_GoesOnAfterAnUndecidedHistory_AndReportsTheFirst()
+    {
+        SimulationOptions decided = new() { Seed = 10, Seconds = 3 }, undecided = decided with { HistoryBudget = 1 };
+        Campaign campaign = new([decided, undecided, undecided, decided], workers: 1, limit: null);
+        campaign.Run(TestContext.Current.CancellationToken);
+        Assert.Equal((4, 2L, true), (campaign.Totals.Runs, campaign.RunsToFailure, campaign.Failed?.Violation?.IsUndecided));
+    }
+
+    [Fact]
     public void Marks_AreManyAndDistinct()
     {
         Assert.True(Marks.Required.Count >= 100);

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Quorleans.Simulation.Cli;
 
-/// <summary>Runs many seeds on several threads, and adds up their results. Stops at the first violation, in the order of the runs.</summary>
+/// <summary>
+/// Runs many seeds on several threads, and adds up their results. Stops at the first violation, in the order of the runs. It goes on after
+/// an undecided history, which must not hide a violation.
+/// </summary>
 internal sealed class Campaign(IEnumerable<SimulationOptions> runs, int workers, TimeSpan? limit)
 {
     private readonly Lock _lock = new();
@@ -10,17 +13,18 @@ internal sealed class Campaign(IEnumerable<SimulationOptions> runs, int workers,
     private readonly Stopwatch _watch = Stopwatch.StartNew();
     private long _next;
     private long _end = long.MaxValue;
+    private long _failed = long.MaxValue;
 
     /// <summary>Called now and then, while it runs.</summary>
     internal Action<CampaignTotals>? Progress { get; set; }
 
     internal CampaignTotals Totals { get; } = new();
 
-    /// <summary>The first run that failed, in the order of the runs, or null.</summary>
+    /// <summary>The first run with a violation, else the first undecided one, else null.</summary>
     internal RunResult? Failed { get; private set; }
 
     /// <summary>How many runs there were up to the failed one.</summary>
-    internal long RunsToFailure => _end + 1;
+    internal long RunsToFailure => _failed + 1;
 
     internal void Run(CancellationToken cancel)
     {
@@ -56,7 +60,8 @@ internal sealed class Campaign(IEnumerable<SimulationOptions> runs, int workers,
             {
                 Totals.Add(result);
                 if (result.Violation is null || number >= _end) continue;
-                (_end, Failed) = (number, result); // earlier runs continue, later ones are not started
+                if (!result.Violation.IsUndecided) _end = number; // earlier runs continue, later ones are not started
+                if (number == _end || (number < _failed && _end == long.MaxValue)) (_failed, Failed) = (number, result);
             }
         }
     }
