@@ -4,7 +4,7 @@
 set -euo pipefail
 command -v minio >/dev/null || { echo "The archive's guide is skipped, because minio is not installed; see .ci/cloud-servers."; exit 0; }
 packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd) folder=$(mktemp -d)
-port=$((20000 + RANDOM % 4000))
+port=$((12000 + RANDOM % 7000))
 pids=()
 stop() { for i in "$@"; do { kill -9 "${pids[$i]}" && wait "${pids[$i]}"; } 2>/dev/null || true; unset "pids[$i]"; done; }
 trap 'stop "${!pids[@]}"; rm -rf "$folder"' EXIT

@@ -6,8 +6,8 @@ set -euo pipefail
 packages=$(cd "$1" && pwd)
 root=$(cd "$(dirname "$0")/../.." && pwd)
 folder=$(mktemp -d)
-# Other ports than the usual ones, which a cluster on this machine may have.
-port=$((20000 + RANDOM % 5000))
+# Other ports than the usual ones, which a cluster on this machine may have, and than those of the test projects, which start at 20000.
+port=$((12000 + RANDOM % 7000))
 pids=()
 end() {
   for pid in "${pids[@]}"; do kill -9 "$pid" 2>/dev/null || true; done

@@ -7,7 +7,7 @@ program=$(cd "$1" && pwd) published=$(cd "$2" && pwd) cli=$3
 page=$(cd "$(dirname "$0")/../.." && pwd)/docs/start.md
 # The backups need another file system than the data.
 folder=$(mktemp -d) backups=$(mktemp -d -p /dev/shm)
-port=$((25000 + RANDOM % 4000))
+port=$((12000 + RANDOM % 7000))
 pids=() count=0
 stop() { for i in "$@"; do { kill -9 "${pids[$i]}" && wait "${pids[$i]}"; } 2>/dev/null || true; unset "pids[$i]"; done; }
 trap 'stop "${!pids[@]}"; rm -rf "$folder" "$backups"' EXIT
