@@ -37,7 +37,8 @@ internal sealed class SourceCompiler(string root)
             response.AddRange([$"/out:{assembly}", "/warnaserror-", "/nowarn:CS1591,CS1573,CS1587,CS0162,CS0169,CS0414,CS0649,CS0219,CS0168,IDE0005"]);
             string list = Path.Combine(output, "csc.rsp");
             File.WriteAllLines(list, response.Where(static argument => argument != "/noconfig").Select(Quoted));
-            (int status, string text2) = Run("dotnet", [csc, "/noconfig", "@" + list], folder);
+            // The compiler's server is several times as fast as a new process.
+            (int status, string text2) = Run("dotnet", [csc, "/noconfig", "/shared", "/skipanalyzers+", "@" + list], folder);
             if (status != 0) throw new MutationException($"{mutant.Id} does not compile:\n{string.Join('\n', text2.Split('\n').Where(static line => line.Contains("error", StringComparison.Ordinal)).Take(5))}");
         }
     }
