@@ -27,7 +27,8 @@ internal sealed partial class GracefulStop(NodeHost host, BackgroundLoops loops,
     private BackgroundLoop? _notices;
     private volatile bool _isStopping;
 
-    private string Silo => SiloEntry.Key(services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+    // Taken at the start: a host that is disposed of without a stop disposes of its services first.
+    private (string Key, SiloNodes Nodes, IClusterMembershipService Membership) _silo;
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle)
@@ -39,6 +40,8 @@ internal sealed partial class GracefulStop(NodeHost host, BackgroundLoops loops,
 
     private Task ArmAsync()
     {
+        _silo = (SiloEntry.Key(services.GetRequiredService<ILocalSiloDetails>().SiloAddress), services.GetRequiredService<SiloNodes>(),
+            services.GetRequiredService<IClusterMembershipService>());
         _notices = new("the notice of the silo's stop", NotifyAsync, _time, logger) { FirstPause = Timeout.InfiniteTimeSpan };
         _ = _notices.RunAsync(loops);
         // A web server finishes its requests before the silo begins to stop, which may take long.
@@ -90,13 +93,12 @@ internal sealed partial class GracefulStop(NodeHost host, BackgroundLoops loops,
     // Whether other silos go on running, and a group of this node has no majority among their nodes.
     private async Task<bool> IsNeededAsync()
     {
-        SiloNodes nodes = services.GetRequiredService<SiloNodes>();
         string?[] staying =
         [
-            .. from silo in services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            .. from silo in _silo.Membership.CurrentSnapshot.Members.Values
                let key = SiloEntry.Key(silo.SiloAddress)
-               where silo.Status == SiloStatus.Active && key != Silo && !host.StopNotices.Contains(key)
-               select nodes.Find(silo.SiloAddress),
+               where silo.Status == SiloStatus.Active && key != _silo.Key && !host.StopNotices.Contains(key)
+               select _silo.Nodes.Find(silo.SiloAddress),
         ];
         if (staying.Length == 0 || host.Service is not { Raft: { } raft, Node: var self }) return false;
         foreach (GroupId group in raft.Groups)
@@ -111,7 +113,7 @@ internal sealed partial class GracefulStop(NodeHost host, BackgroundLoops loops,
 
     private Task SendAsync(bool isDone, CancellationToken cancellationToken)
     {
-        byte[] notice = JsonSerializer.SerializeToUtf8Bytes(new StopNotice(Silo, isDone), PeerProtocol.Json);
+        byte[] notice = JsonSerializer.SerializeToUtf8Bytes(new StopNotice(_silo.Key, isDone), PeerProtocol.Json);
         return Task.WhenAll(host.Peers.Configuration.Nodes.Where(node => node.Name != host.Self?.Name).Select(SendToAsync));
 
         async Task SendToAsync(ConfiguredNode node)

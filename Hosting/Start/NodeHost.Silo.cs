@@ -25,6 +25,9 @@ internal sealed partial class NodeHost
     private readonly List<Task> _loops = [];
     private volatile SiloLocator? _silos;
 
+    // Kept for the stop: a host that is disposed of without a stop no longer resolves services.
+    private (ShardingService? Sharding, VersionService? Versions, TrackerService? Tracker) _started;
+
     /// <summary>Completes when the silo has begun to start, and can use the store.</summary>
     public Task Opened => _opened.Task;
 
@@ -77,7 +80,7 @@ internal sealed partial class NodeHost
         lifecycle.Subscribe("Quorleans store", OpenStage, start => JoinSiloAsync(silo, start), _ => CloseAsync());
         if (!Plan.HostsNode) return;
         const int active = ServiceLifecycleStage.Active;
-        lifecycle.Subscribe("Quorleans services", active, start => StartServicesAsync(silo, start), stop => StopServicesAsync(silo, stop));
+        lifecycle.Subscribe("Quorleans services", active, start => StartServicesAsync(silo, start), StopServicesAsync);
         lifecycle.Subscribe("Quorleans leaderships", active + 1, static _ => Task.CompletedTask,
             stop => stop.IsCancellationRequested ? Task.CompletedTask : RequireService().HandOverAsync(IsUp));
     }
@@ -85,14 +88,14 @@ internal sealed partial class NodeHost
     // Orleans delivers no grain call to a stopping silo. A node whose silo is still starting sends nothing, and so cannot be elected.
     private bool LacksGrainCalls(string node) => Members.IsLeaving || (!IsUp(node) && Self is { } self && IsUp(self.Name));
 
-    private async Task StopServicesAsync(IServiceProvider silo, CancellationToken cancellationToken)
+    private async Task StopServicesAsync(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         // A node that the caller has opened may outlive this silo.
         if (Plan.Profile.OwnsNode) Service?.EndWatches();
-        if (Plan.MapReduce is not null) await silo.GetRequiredService<TrackerService>().StopAsync(cancellationToken).ConfigureAwait(false);
-        await silo.GetRequiredService<VersionService>().StopAsync().ConfigureAwait(false);
-        await silo.GetRequiredService<ShardingService>().StopAsync().ConfigureAwait(false);
+        if (_started.Tracker is { } tracker) await tracker.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (_started.Versions is { } versions) await versions.StopAsync().ConfigureAwait(false);
+        if (_started.Sharding is { } sharding) await sharding.StopAsync().ConfigureAwait(false);
         await Task.WhenAll(_loops).ConfigureAwait(false);
     }
 

@@ -311,8 +311,8 @@ internal sealed partial class NodeHost
         NodeService node = RequireService();
         node.DescribeLoops = Loops.FindProblems;
         if (_endpoint?.NodeList is { } nodeList) _loops.Add(nodeList.CreateLoop(OnRemoved).RunAsync(Loops, _stopping.Token));
-        silo.GetRequiredService<ShardingService>().Start(Loops);
-        silo.GetRequiredService<VersionService>().Start(Loops);
+        (_started.Sharding = silo.GetRequiredService<ShardingService>()).Start(Loops);
+        (_started.Versions = silo.GetRequiredService<VersionService>()).Start(Loops);
         _loops.Add(ReplicaCheck.Create(silo, Time, _logger).RunAsync(Loops, _stopping.Token));
         if (Plan.HasTable)
         {
@@ -321,7 +321,9 @@ internal sealed partial class NodeHost
             _loops.Add(autopilot.RunAsync(Loops, _stopping.Token));
         }
 
-        if (Plan.MapReduce is not null) await silo.GetRequiredService<TrackerService>().StartAsync(cancellationToken).ConfigureAwait(false);
+        if (Plan.MapReduce is null) return;
+        _started.Tracker = silo.GetRequiredService<TrackerService>();
+        await _started.Tracker.StartAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private Task<TimeSpan> CheckGrowthAsync(SecondStoreRisk risk)

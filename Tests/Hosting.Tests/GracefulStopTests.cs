@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Concurrency;
 using Orleans.Placement;
+using Quorleans.Clerk;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -67,6 +68,20 @@ public sealed class GracefulStopTests
             OnlyNode(options);
             (options.StoresData, options.Node) = (false, null);
         }
+    }
+
+    // As in the README's program, if an exception leaves the block of `using IHost`.
+    [Fact]
+    public async Task Host_ThatIsDisposedOfWithoutAStop_EndsEachPart_AndFreesItsData()
+    {
+        await using SecuredSilos silos = new(1);
+        await silos.StartAllAsync(Secure);
+        await silos.ClerkOf(0).PutAsync("kept", "yes");
+        silos.Abandon(0);
+        string[] errors = [.. silos.Log.Where(static line => line.Contains("failed to stop", StringComparison.Ordinal))];
+        Assert.True(errors is [], string.Join('\n', errors));
+        await silos.StartAllAsync(Secure);
+        Assert.Equal("yes", await silos.ClerkOf(0).GetStringAsync("kept"));
     }
 
     [Fact]

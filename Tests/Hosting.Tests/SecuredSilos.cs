@@ -110,6 +110,9 @@ internal sealed class SecuredSilos(int count) : IAsyncDisposable, ILoggerProvide
         for (int silo = 0; silo < count; silo++) options.Nodes.Add(FormattableString.Invariant($"127.0.0.1:{PortsOf(silo)[2]}"));
     }
 
+    /// <summary>Disposes of a silo's host without stopping it.</summary>
+    public void Abandon(int silo) => Atomic.Take(ref _silos[silo])!.Dispose();
+
     public async Task StopAsync(int silo)
     {
         if (Atomic.Take(ref _silos[silo]) is not { } host) return;
