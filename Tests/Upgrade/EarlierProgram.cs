@@ -11,6 +11,9 @@ internal sealed record EarlierProgram(string Silo, string Client)
 
     private static string Repository => Path.GetDirectoryName(Path.GetDirectoryName(Programs.SiloProject))!;
 
+    // Lines with these calls do not compile with version 0.4.
+    private static readonly string[] SinceOutbox = ["MapTransfers()", "UseQuorleansFailureDetection()"];
+
     /// <summary>Builds both, unless they are in the folder.</summary>
     /// <param name="commit">The commit.</param>
     /// <param name="folder">Where they belong.</param>
@@ -36,9 +39,8 @@ internal sealed record EarlierProgram(string Silo, string Client)
         foreach (FileInfo file in new DirectoryInfo(Path.Combine(Repository, "Tests", "ChaosApplication")).EnumerateFiles())
         {
             if (!hasOutbox && file.Name == "Transfers.cs") continue;
-            string text = await File.ReadAllTextAsync(file.FullName);
-            if (!hasOutbox) text = text.Replace("routes.MapTransfers();", "", StringComparison.Ordinal);
-            await File.WriteAllTextAsync(Path.Combine(project, file.Name), text);
+            IEnumerable<string> lines = File.ReadLines(file.FullName).Where(line => hasOutbox || !Array.Exists(SinceOutbox, line.Contains));
+            await File.WriteAllLinesAsync(Path.Combine(project, file.Name), lines);
         }
 
         await PublishAsync(project, program);
