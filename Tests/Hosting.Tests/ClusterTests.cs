@@ -73,7 +73,7 @@ public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
         for (int copy = 0; copy < cluster.Count; copy++) Assert.True(await cluster[copy].TryMarkAsync("b", "before"));
         string? term = await cluster[0].TryGetAsync("/terms/g1/n1");
         Assert.NotNull(term);
-        string?[] groups = await Task.WhenAll(Enumerable.Range(1, cluster.Count).Select(i => cluster[0].TryGetAsync($"/groups/n{i}")));
+        string?[] groups = await Task.WhenAll(Enumerable.Range(0, cluster.Count).Select(i => cluster[i].TryGetAsync($"/groups/n{i + 1}")));
         int leader = Array.FindIndex(groups, static words => words!.Contains("g1=", StringComparison.Ordinal));
 
         // Only the leader's threads are blocked, so that the others could replace it. The writes keep the group from falling silent.
