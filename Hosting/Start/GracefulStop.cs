@@ -27,7 +27,7 @@ internal sealed partial class GracefulStop(NodeHost host, BackgroundLoops loops,
     private BackgroundLoop? _notices;
     private volatile bool _isStopping;
 
-    // Taken at the start: a host that is disposed of without a stop disposes of its services first.
+    // Resolved at the start: if the host is only disposed of, its container is disposed of before the silo stops.
     private (string Key, SiloNodes Nodes, IClusterMembershipService Membership) _silo;
 
     /// <inheritdoc/>

@@ -25,7 +25,7 @@ internal sealed partial class NodeHost
     private readonly List<Task> _loops = [];
     private volatile SiloLocator? _silos;
 
-    // Kept for the stop: a host that is disposed of without a stop no longer resolves services.
+    // The stop cannot resolve these services: if the host is only disposed of, its container is disposed of before the silo stops.
     private (ShardingService? Sharding, VersionService? Versions, TrackerService? Tracker) _started;
 
     /// <summary>Completes when the silo has begun to start, and can use the store.</summary>

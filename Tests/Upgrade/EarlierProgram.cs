@@ -11,7 +11,7 @@ internal sealed record EarlierProgram(string Silo, string Client)
 
     private static string Repository => Path.GetDirectoryName(Path.GetDirectoryName(Programs.SiloProject))!;
 
-    // Lines with these calls do not compile with version 0.4.
+    // Version 0.4 lacks these calls, so its build omits their lines.
     private static readonly string[] SinceOutbox = ["MapTransfers()", "UseQuorleansFailureDetection()"];
 
     /// <summary>Builds both, unless they are in the folder.</summary>
