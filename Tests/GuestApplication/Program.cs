@@ -33,7 +33,7 @@ app.MapPost("/events/{name}/{number:int}", static (string name, int number, IClu
     client.GetStreamProvider(EventGrain.Provider).GetStream<int>(StreamId.Create(EventGrain.Namespace, name)).OnNextAsync(number));
 app.MapPost("/events/{name}/subscribe", static (string name, IGrainFactory grains) => grains.GetGrain<IFollowerGrain>(name).Subscribe());
 app.MapPost("/events/pause", static () => EventGrain.IsPaused = true);
-// Without the hint, Orleans may put the grains of two processes into one, where they exceed the spare threads.
+// The hint puts all grains into this process, so the caller knows how many of its threads are blocked.
 app.MapPost("/blocks/{count:int}/{milliseconds:int}", static (int count, int milliseconds, IGrainFactory grains, ILocalSiloDetails silo) =>
     Task.WhenAll(Enumerable.Range(0, count).Select(i =>
     {

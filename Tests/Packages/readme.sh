@@ -6,7 +6,7 @@ set -euo pipefail
 packages=$(cd "$1" && pwd)
 root=$(cd "$(dirname "$0")/../.." && pwd)
 folder=$(mktemp -d)
-# Other ports than the usual ones, which a cluster on this machine may have, and than those of the test projects, which start at 20000.
+# These ports avoid the defaults, which a cluster on this machine may use, and those of the test projects, which start at 20000.
 port=$((12000 + RANDOM % 7000))
 pids=()
 end() {
