@@ -32,14 +32,13 @@ internal readonly record struct WritePlan(long Version, IndexSections? Sections,
     {
         if (IsPlain && record is not null)
         {
-            CompareAndSetResult set = await clerk.CompareAndSetAsync(key.Record, Version, record, cancellationToken)
-                .ConfigureAwait(GrainScheduler.IsCurrent);
+            CompareAndSetResult set = await clerk.CompareAndSetAsync(key.Record, Version, record, cancellationToken).ConfigureAwait(false);
             return set.Succeeded ? set.Version : null;
         }
 
         Txn change = Txn.If([When.Version(key.Record, CompareOperator.Equal, Version), .. Compares])
             .Then([record is null ? Do.Delete(key.Record) : Do.Put(key.Record, record), .. Steps]);
-        TxnResult result = await clerk.TransactAsync(change, cancellationToken).ConfigureAwait(GrainScheduler.IsCurrent);
+        TxnResult result = await clerk.TransactAsync(change, cancellationToken).ConfigureAwait(false);
         if (!result.Succeeded) return null;
         if (record is null) return 0;
         return result.Steps[0].Version > 0

@@ -26,17 +26,16 @@ internal sealed class QuorleansGrainStorage(
     public StateKey KeyOf(GrainId grain, string stateName) => keys.Of(grain, stateName);
 
     /// <inheritdoc/>
-    /// <remarks>Orleans' persistent states call the overloads with a token. Those without one serve the application's own code.</remarks>
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        GrainScheduler.Avoid(() => ReadStateAsync(stateName, grainId, grainState, CancellationToken.None));
+        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
     /// <inheritdoc/>
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        GrainScheduler.Avoid(() => WriteStateAsync(stateName, grainId, grainState, CancellationToken.None));
+        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
     /// <inheritdoc/>
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        GrainScheduler.Avoid(() => ClearStateAsync(stateName, grainId, grainState, CancellationToken.None));
+        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
     /// <inheritdoc/>
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
@@ -44,7 +43,7 @@ internal sealed class QuorleansGrainStorage(
         ArgumentNullException.ThrowIfNull(grainState);
         StateKey key = keys.Of(grainId, stateName);
         (StateETag etag, ReadOnlyMemory<byte>? content, _) =
-            await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(GrainScheduler.IsCurrent);
+            await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
         grainState.State = content is { } bytes ? Deserialize<T>(bytes) : EmptyState.Create<T>(activators);
         grainState.RecordExists = content is not null;
         grainState.ETag = etag.Text;
@@ -63,7 +62,7 @@ internal sealed class QuorleansGrainStorage(
             try
             {
                 etag = await store.WriteAsync(key, grainState, grainState.ETag, write.Content, write.Values, cancellationToken, write.Mail)
-                    .ConfigureAwait(GrainScheduler.IsCurrent);
+                    .ConfigureAwait(false);
             }
             catch (UniqueIndexException e)
             {

@@ -99,7 +99,7 @@ internal sealed class StateStore
         {
             for (long reads = 1, incomplete = 0; ; reads++)
             {
-                GetResult found = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(GrainScheduler.IsCurrent);
+                GetResult found = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
                 StateRecord record = found.Found ? StateRecord.Decode(key, found.Value) : default;
                 ReadOnlyMemory<byte>? content = record.Exists ? record.Content : default(ReadOnlyMemory<byte>?);
                 if (record.IsInParts)
@@ -256,8 +256,7 @@ internal sealed class StateStore
                 {
                     WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
                     if (change.Mail is not null) plan = await AddMailAsync(key, change, plan, cancellationToken).ConfigureAwait(false);
-                    Task<long?> sent = SendAsync(key, change, flags, plan, cancellationToken);
-                    if (await sent.ConfigureAwait(GrainScheduler.IsCurrent) is { } version)
+                    if (await SendAsync(key, change, flags, plan, cancellationToken).ConfigureAwait(false) is { } version)
                     {
                         StateETag written = Settled(holder, version, plan.Sections is null ? null : write);
                         if (plan.Sections is { } entries) Planner.Remember(holder, written, entries);

@@ -10,10 +10,10 @@ public sealed class ThreadTests(OneNode node)
     private IThreadGrain Grain => node.Grains.GetGrain<IThreadGrain>(Guid.NewGuid());
 
     [Fact]
-    public async Task CallsOfAGrain_EndOnItsScheduler() => Assert.True(await Grain.EndsOnItsScheduler());
+    public async Task AGrainThatBlocksOnCallsWithoutAToken_DoesNotDeadlock() => Assert.True(await Grain.Block());
 
     [Fact]
-    public async Task AGrainThatBlocksOnCallsWithoutAToken_DoesNotDeadlock() => Assert.True(await Grain.Block());
+    public async Task AGrainThatBlocksOnCallsWithAToken_DoesNotDeadlock() => Assert.True(await Grain.BlockWithToken());
 
     // A read takes the loop's way if a tick is due or the node has other work, so not every read ends at once.
     [Fact]
@@ -34,8 +34,6 @@ public sealed class ThreadTests(OneNode node)
 /// <summary>Records where its ETag was last set.</summary>
 internal sealed class WatchedState : IGrainState<Cart>
 {
-    public TaskScheduler? Scheduler { get; private set; }
-
     public bool WasOnPool { get; private set; }
 
     public Cart? State { get; set; } = new();
@@ -45,18 +43,18 @@ internal sealed class WatchedState : IGrainState<Cart>
     public string? ETag
     {
         get;
-        set => (field, Scheduler, WasOnPool) = (value, TaskScheduler.Current, Thread.CurrentThread.IsThreadPoolThread);
+        set => (field, WasOnPool) = (value, Thread.CurrentThread.IsThreadPoolThread);
     }
 }
 
 [Alias("test.thread")]
 public interface IThreadGrain : IGrainWithGuidKey
 {
-    [Alias("EndsOnItsScheduler")]
-    Task<bool> EndsOnItsScheduler();
-
     [Alias("Block")]
     Task<bool> Block();
+
+    [Alias("BlockWithToken")]
+    Task<bool> BlockWithToken();
 
     [Alias("CountReadsAtOnce")]
     Task<int> CountReadsAtOnce(int reads);
@@ -67,19 +65,19 @@ public sealed class ThreadGrain(IServiceProvider services) : Grain, IThreadGrain
     private readonly IGrainStorage _storage = services.Storage(ProviderCluster.Keeping);
     private readonly WatchedState _state = new();
 
-    public async Task<bool> EndsOnItsScheduler()
-    {
-        await _storage.WriteStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None);
-        TaskScheduler? written = _state.Scheduler;
-        await _storage.ReadStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None);
-        return written == TaskScheduler.Current && _state.Scheduler == written;
-    }
-
     public Task<bool> Block()
     {
         _storage.WriteStateAsync("cart", this.GetGrainId(), _state).GetAwaiter().GetResult();
         _storage.ClearStateAsync("cart", this.GetGrainId(), _state).GetAwaiter().GetResult();
         _storage.ReadStateAsync("cart", this.GetGrainId(), _state).GetAwaiter().GetResult();
+        return Task.FromResult(!_state.RecordExists);
+    }
+
+    public Task<bool> BlockWithToken()
+    {
+        _storage.WriteStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None).GetAwaiter().GetResult();
+        _storage.ClearStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None).GetAwaiter().GetResult();
+        _storage.ReadStateAsync("cart", this.GetGrainId(), _state, CancellationToken.None).GetAwaiter().GetResult();
         return Task.FromResult(!_state.RecordExists);
     }
 
