@@ -91,7 +91,7 @@ internal sealed class Model(GrainProgram program)
         }
     }
 
-    /// <summary>Records that a request has failed. The script does not see that if the request was the inbox's.</summary>
+    /// <summary>Records that a request or a delivery has failed. The script does not see the failures of the inbox.</summary>
     public void NoteTrouble()
     {
         lock (_lock) _hadTrouble = true;

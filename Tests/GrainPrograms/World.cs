@@ -88,9 +88,26 @@ internal sealed class World : IAsyncDisposable
             orleans.ConfigurePullingAgent(static agent => agent.Configure(static options =>
                 options.InitialSubscriptionStartPosition = StreamSubscriptionStartPosition.EarliestAvailable));
         });
-        silo.AddOutgoingGrainCallFilter(static call =>
-            call.MethodName == "DeliverBatch" && Run.Find(call.TargetId.Key.ToString()) is { } run
-                ? run.DeliverAsync(call) : call.Invoke());
+        silo.AddOutgoingGrainCallFilter(static call => ReceiverOf(call) is { } run ? run.DeliverAsync(call) : call.Invoke());
+        silo.AddIncomingGrainCallFilter(static call => ReceiverOf(call) is { } run ? ObserveAsync(call, run.Model) : call.Invoke());
+    }
+
+    private static Run? ReceiverOf(IGrainCallContext call) =>
+        call.MethodName == "DeliverBatch" ? Run.Find(call.TargetId.Key.ToString()) : null;
+
+    // The inbox writes after the handler's script has ended, so the script does not see a refusal. The grain can migrate before the
+    // sender has the response.
+    private static async Task ObserveAsync(IIncomingGrainCallContext delivery, Model model)
+    {
+        try
+        {
+            await delivery.Invoke();
+        }
+        catch
+        {
+            model.NoteTrouble();
+            throw;
+        }
     }
 
     private sealed class ShortBackoff : IMessageDeliveryBackoffProvider
