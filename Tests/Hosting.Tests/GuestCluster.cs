@@ -25,10 +25,10 @@ internal sealed class GuestCluster : IAsyncDisposable
     /// <summary>A copy that runs.</summary>
     public GuestProcess this[int copy] => _copies[copy] ?? throw new InvalidOperationException($"Copy {copy} does not run.");
 
-    /// <summary>Starts copies at the same time and waits until all of them answer.</summary>
+    /// <summary>Starts those of the copies that are not started, all at the same time, and waits until all of them answer.</summary>
     public async Task StartAsync(params int[] copies)
     {
-        foreach (int copy in copies) await BeginAsync(copy);
+        foreach (int copy in copies.Where(copy => _copies[copy] is null)) await BeginAsync(copy);
         foreach (int copy in copies) await this[copy].WaitReadyAsync();
     }
 

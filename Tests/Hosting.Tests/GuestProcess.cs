@@ -58,6 +58,10 @@ internal sealed class GuestProcess : IAsyncDisposable
         async Task<bool> AnswersAsync(string path) => await TryGetAsync(path) is not null;
     }
 
+    /// <summary>Waits until it sees a number of active silos.</summary>
+    public Task HasSilosAsync(int count) =>
+        Quorleans.Tests.Shared.Eventually.Holds($"{count} silos are active", async () => await TryGetAsync("/silos") == Text($"{count}"));
+
     /// <summary>Adds a mark to a list.</summary>
     /// <returns>Whether it was acknowledged; otherwise it may be there or not.</returns>
     public async Task<bool> TryMarkAsync(string list, string mark)

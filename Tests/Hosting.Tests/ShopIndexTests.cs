@@ -5,13 +5,12 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The index of Samples/Shop, in three processes.</summary>
-public sealed class ShopIndexTests : IAsyncDisposable
+[Collection(nameof(SharedShop))]
+public sealed class ShopIndexTests(SharedShop shared)
 {
     private static readonly string[] Customers = [.. Enumerable.Range(0, 12).Select(static i => $"customer{i}")];
-    private readonly ShopProcesses _shop = new(Programs.Shop);
+    private readonly ShopProcesses _shop = shared.Processes;
     private readonly ConcurrentBag<string> _acknowledged = [];
-
-    public ValueTask DisposeAsync() => _shop.DisposeAsync();
 
     [SlowFact]
     public async Task OrdersByCustomer_EqualAFullScan_AfterSilosWereKilledUnderLoad()
@@ -67,6 +66,7 @@ public sealed class ShopIndexTests : IAsyncDisposable
     private async Task<string[]> ScanAsync() =>
     [
         .. (await _shop.GetAsync(0, "/orders/all")).EnumerateArray()
+            .Where(static order => Customers.Contains(Shipments.CustomerOf(order)))
             .Select(static order => $"{order.GetProperty("customer")} {order.GetProperty("id")}").Order(StringComparer.Ordinal),
     ];
 

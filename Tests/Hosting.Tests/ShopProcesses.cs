@@ -23,12 +23,12 @@ internal sealed class ShopProcesses(string program) : IAsyncDisposable
 
     public int Gateway => PortOf(0) + 2;
 
-    /// <summary>Starts processes, and waits until they answer.</summary>
+    /// <summary>Starts those of the processes that are not started, and waits until all of them answer.</summary>
     public async Task StartAsync(params int[] copies)
     {
         foreach (int copy in copies)
         {
-            _shops[copy] = await ChildProcess.StartAsync(program,
+            _shops[copy] ??= await ChildProcess.StartAsync(program,
             [
                 "--contentRoot", _folder.Path, "--urls", $"http://127.0.0.1:{PortOf(copy)}", "--Logging:LogLevel:Default=Warning",
                 $"--Shop:PackingSeconds={PackingSeconds}", $"--Orleans:Quorleans:Node=n{copy + 1}",
