@@ -8,8 +8,9 @@ namespace Quorleans.Client.Tests.States.Databases;
 /// <summary>An application follows <c>docs/migrating.md</c> to Quorleans and back. QUORLEANS_MIGRATION_STATES sets its size.</summary>
 public sealed class MigrationTests(ITestOutputHelper output)
 {
-    private static readonly int States =
-        int.Parse(Environment.GetEnvironmentVariable("QUORLEANS_MIGRATION_STATES") ?? "100000", CultureInfo.InvariantCulture);
+    private static readonly int States = Environment.GetEnvironmentVariable("QUORLEANS_MIGRATION_STATES") is { } states
+        ? int.Parse(states, CultureInfo.InvariantCulture)
+        : Depth.Of(100_000);
 
     private static readonly int Reminders = Math.Max(10, States / 100);
     private static readonly long[] Accounts = [0, 42, -1, long.MinValue];

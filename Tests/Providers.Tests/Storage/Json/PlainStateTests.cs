@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Quorleans.Providers.Storage.Json;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Storage.Json;
 
@@ -36,7 +37,7 @@ public sealed partial class PlainStateTests(OpenSerializers serializers) : IClas
         [typeof(Numbers), typeof(Times), typeof(Position), typeof(Nested), typeof(Dictionary<string, string>), typeof(List<decimal?>),
             typeof(Dictionary<Guid, DateTimeOffset>), typeof(Dictionary<long, double>), typeof(Dictionary<int, DateTime?>),
             typeof(Dictionary<string, TimeSpan>), typeof(HashSet<string>), typeof(string[][]), typeof(List<byte[]>), typeof(string)],
-        (Type type) => Assert.InRange(CountPlain(type, seeds: 2000), 200, 2000));
+        (Type type) => Assert.InRange(CountPlain(type, seeds: Depth.Of(2000)), Depth.Of(200), Depth.Of(2000)));
 
     /// <summary>These classes were made to show losses.</summary>
     [Fact]
