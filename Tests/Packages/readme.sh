@@ -46,10 +46,17 @@ cp Program.cs readme.txt
 LINE=$(grep '^builder.UseOrleans' "$root/docs/start.md") awk '/^builder.UseOrleans/ { $0 = ENVIRON["LINE"] } 1' readme.txt > Program.cs
 dotnet publish -c Release -o "$folder/published" -v q
 "$root/Tests/Packages/start.sh" "$(dirname "$program")" "$folder/published" "$folder/tools/quorleans"
-cat readme.txt > Program.cs
 
 # The same program, but it goes on counting, and writes "added N" for each increment that was acknowledged.
-sed 's/^await host.WaitForShutdownAsync();$/while (true) try { Console.WriteLine($"added {await host.Services.GetRequiredService<IGrainFactory>().GetGrain<ICounter>("load").AddAsync()}"); } catch (Exception e) { Console.WriteLine($"unknown: {e.Message}"); await Task.Delay(100); }/' Program.cs > counting && mv counting Program.cs
+# While the file "calm" exists it counts slowly, and leaves the processors to a copy or a console that starts.
+loop='ICounter load = host.Services.GetRequiredService<IGrainFactory>().GetGrain<ICounter>("load");
+while (true)
+{
+    if (File.Exists("calm")) await Task.Delay(100);
+    try { Console.WriteLine($"added {await load.AddAsync()}"); }
+    catch (Exception e) { Console.WriteLine($"unknown: {e.Message}"); await Task.Delay(100); }
+}'
+LINE=$loop awk '/^await host.WaitForShutdownAsync/ { $0 = ENVIRON["LINE"] } 1' readme.txt > Program.cs
 dotnet build -v q -clp:NoSummary
 rm -r quorleans
 secret=$(console secret new)
@@ -60,22 +67,27 @@ start() {
   pids[$1]=$!
 }
 count() { cat output[123] | grep -c '^added' || true; }
-# Waits until copy $1 has counted 100 times more.
+# Waits until copy $1 has counted $2 times more.
 wait_for() {
-  local goal=$(($(grep -c '^added' "output$1" || true) + 100))
+  local goal=$(($(grep -c '^added' "output$1" || true) + $2))
   for _ in $(seq 1200); do [ "$(grep -c '^added' "output$1" || true)" -lt $goal ] || return 0; sleep 0.1; done
   echo "Copy $1 does not count."; tail "output$1"; exit 1
 }
 pids=()
+touch calm
 for i in 1 2 3; do : > "output$i"; start $i; done
-for i in 1 2 3; do wait_for $i; done
+for i in 1 2 3; do wait_for $i 1; done
 for i in 1 2 3; do
+  rm calm
+  for copy in 1 2 3; do wait_for $copy 100; done
   kill -9 "${pids[$i]}"
   wait "${pids[$i]}" 2>/dev/null || true
-  wait_for $((i % 3 + 1))
+  wait_for $((i % 3 + 1)) 100
+  touch calm
   start $i
-  wait_for $i
+  wait_for $i 1
 done
+wait_for 3 100
 if console backup refused.qbackup 2> refusal || ! grep 'uses TLS' refusal; then
   echo "A backup without the secret should fail, and say why."; cat refusal; exit 1
 fi
