@@ -11,6 +11,7 @@ public sealed class ShopIndexTests(SharedShop shared)
     private static readonly string[] Customers = [.. Enumerable.Range(0, 12).Select(static i => $"customer{i}")];
     private readonly ShopProcesses _shop = shared.Processes;
     private readonly ConcurrentBag<string> _acknowledged = [];
+    private volatile bool _isStarting;
 
     [SlowFact]
     public async Task OrdersByCustomer_EqualAFullScan_AfterSilosWereKilledUnderLoad()
@@ -21,11 +22,9 @@ public sealed class ShopIndexTests(SharedShop shared)
         try
         {
             await WaitForOrdersAsync();
-            await _shop.KillAsync(0);
-            await _shop.StartAsync(0);
+            await RestartAsync(0);
             await WaitForOrdersAsync();
-            await _shop.KillAsync(0, 1, 2);
-            await _shop.StartAsync(0, 1, 2);
+            await RestartAsync(0, 1, 2);
             await WaitForOrdersAsync();
         }
         finally
@@ -49,11 +48,23 @@ public sealed class ShopIndexTests(SharedShop shared)
         Assert.Equal(scanned, found);
     }
 
+    // The kill comes under the full load. A tenth of it remains during the start, which needs the processors.
+    private async Task RestartAsync(params int[] copies)
+    {
+        await _shop.KillAsync(copies);
+        _isStarting = true;
+        await _shop.StartAsync(copies);
+        _isStarting = false;
+    }
+
     private async Task OrderAsync(string customer, CancellationToken stop)
     {
         using PeriodicTimer pace = new(TimeSpan.FromMilliseconds(50));
         for (int turn = 0; await pace.WaitForNextTickAsync(CancellationToken.None) && !stop.IsCancellationRequested; turn++)
+        {
+            if (_isStarting && turn % 10 != 0) continue;
             if (await _shop.TryOrderAsync(turn % ShopProcesses.Copies, customer)) _acknowledged.Add(customer);
+        }
     }
 
     private async Task WaitForOrdersAsync()
