@@ -4,7 +4,7 @@ namespace Quorleans.Hosting.Tests;
 [CollectionDefinition(nameof(SharedShop))]
 public sealed class SharedShop : ICollectionFixture<SharedShop>, IAsyncDisposable
 {
-    /// <summary>Each test begins with their <c>StartAsync</c>, which fails if one has ended by itself.</summary>
+    /// <summary>Each test first calls <c>StartAsync</c>, which fails if a process has ended by itself.</summary>
     internal ShopProcesses Processes { get; } = new(Programs.Shop);
 
     public ValueTask DisposeAsync() => Processes.DisposeAsync();

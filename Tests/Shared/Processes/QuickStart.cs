@@ -13,7 +13,7 @@ internal static class QuickStart
 #if DEBUG
         // So does the protection of compiled code against writes. Benchmarks are Release builds, and measure the silo as users run it.
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
-        // Compiling hot methods again costs a sixth of a short life. It begins once no new method was called for 2,000 ms (hexadecimal).
+        // Recompiling hot methods takes a sixth of such a process's CPU time. Delay it by 2,000 ms; the value is hexadecimal.
         Environment.SetEnvironmentVariable("DOTNET_TC_CallCountingDelayMs", "7D0");
 #endif
     }
