@@ -61,7 +61,7 @@ spec:
       containers:
         - name: node
           # Built from Samples/container/Containerfile. A new tag starts a rolling upgrade; without one, any restart might change the program.
-          image: quorleans:0.6.0
+          image: quorleans:0.7.0
           args: [--config, /config/cluster.json, --node, $(POD)]
           env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
           readinessProbe: { httpGet: { path: /readyz, port: 8081, scheme: HTTPS }, periodSeconds: 5, timeoutSeconds: 5 }
