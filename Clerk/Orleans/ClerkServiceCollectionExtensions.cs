@@ -21,6 +21,7 @@ public static class ClerkServiceCollectionExtensions
         if (configure is not null) services.Configure(configure);
         if (!services.Any(static service => !service.IsKeyedService && service.ImplementationType == typeof(UntracedCalls)))
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService, UntracedCalls>());
+        OrleansPrivates.Tracing.AddTo(services);
         services.TryAddSingleton<ConnectionWatch>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IClusterConnectionStatusObserver, ConnectionWatch>(
             static provider => provider.GetRequiredService<ConnectionWatch>()));

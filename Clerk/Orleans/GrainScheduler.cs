@@ -6,5 +6,5 @@ internal static class GrainScheduler
     /// <summary>Whether this code runs in a turn of a grain. Orleans' scheduler is an internal type.</summary>
     public static bool IsCurrent =>
         TaskScheduler.Current is var current && current != TaskScheduler.Default
-        && current.GetType().Namespace == "Orleans.Runtime.Scheduler";
+        && current.GetType() == OrleansPrivates.Scheduler.Found;
 }

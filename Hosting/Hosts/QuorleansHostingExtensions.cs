@@ -71,6 +71,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
         AddNode(silo);
         SiloFence.AddTo(services);
+        OrleansPrivates.Fence.AddTo(services);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);

@@ -94,6 +94,7 @@ public static class QuorleansSiloExtensions
             static services => services.GetRequiredService<ReadinessMonitor>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackupService>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ArchiveService>();
+        OrleansPrivates.Reads.AddTo(silo.Services);
         RefusedClients.AddTo(silo.Services);
         silo.Services.AddJobs();
         silo.AddNodePlacement();

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Quorleans.Clerk;
 
 namespace Quorleans.Hosting;
 
@@ -25,7 +26,7 @@ internal static class RefusedClients
         {
             await next(connection).ConfigureAwait(false);
         }
-        catch (InvalidOperationException e) when (e.Message.Contains("cluster id", StringComparison.OrdinalIgnoreCase))
+        catch (InvalidOperationException e) when (e.Message.Contains(OrleansPrivates.OtherClusterText, StringComparison.Ordinal))
         {
             await Task.Delay(LongestWait, time, connection.ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;

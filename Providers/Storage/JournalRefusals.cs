@@ -17,7 +17,7 @@ internal sealed partial class JournalRefusals(TimeProvider time, ILogger logger)
 
     /// <summary>Whether Orleans would repeat a write at once, with the same result.</summary>
     public static bool WouldSpin(Type state, Exception failure) =>
-        state.Namespace?.StartsWith("Orleans.EventSourcing", StringComparison.Ordinal) == true
+        state.Namespace?.StartsWith(OrleansPrivates.JournalNamespace, StringComparison.Ordinal) == true
         && failure is not (InconsistentStateException or OperationCanceledException or OutOfMemoryException
             or QuorleansStorageException { Error: ClerkError.DeadlineExceeded });
 

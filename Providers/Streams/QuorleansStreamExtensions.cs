@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Quorleans.Clerk;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Outbox;
@@ -29,6 +30,9 @@ public static class QuorleansStreamExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         IServiceCollection services = builder.Services;
+        OrleansPrivates.Streams.AddTo(services);
+        OrleansPrivates.Outbox.AddTo(services);
+        OrleansPrivates.Sweep.AddTo(services);
         if (AddOptions(services, name, configure))
         {
             builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });

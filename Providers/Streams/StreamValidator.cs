@@ -3,7 +3,7 @@ using Microsoft.Extensions.Options;
 
 namespace Quorleans.Providers.Streams;
 
-/// <summary>Checks the options of a stream provider, and the version of Orleans, before its silo or client starts.</summary>
+/// <summary>Checks the options of a stream provider before its silo or client starts.</summary>
 internal sealed class StreamValidator(IServiceProvider services, string name) : IConfigurationValidator
 {
     private const int MostQueues = 256;
@@ -17,7 +17,6 @@ internal sealed class StreamValidator(IServiceProvider services, string name) : 
         Require(options.RetentionTime >= TimeSpan.Zero, nameof(options.RetentionTime), options.RetentionTime, "0 or more");
         Require(options.RetentionBytesPerQueue >= 0, nameof(options.RetentionBytesPerQueue), options.RetentionBytesPerQueue, "0 or more");
         Require(options.MaxDeliveryTime > TimeSpan.Zero, nameof(options.MaxDeliveryTime), options.MaxDeliveryTime, "more than 0");
-        if (services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(ILocalSiloDetails))) _ = OrleansInternals.Instance;
     }
 
     private void Require(bool isValid, string option, object value, string allowed)

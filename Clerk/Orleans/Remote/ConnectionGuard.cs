@@ -50,12 +50,12 @@ internal sealed class ConnectionGuard : IClusterConnectionStatusObserver
             {
                 await next(connection).ConfigureAwait(false);
             }
-            catch (InvalidOperationException e) when (e.Message.Contains("cluster id", StringComparison.OrdinalIgnoreCase))
+            catch (InvalidOperationException e) when (e.Message.Contains(OrleansPrivates.OtherClusterText, StringComparison.Ordinal))
             {
                 _refused.TrySetResult(e.Message);
                 throw;
             }
-            catch (InvalidOperationException e) when (e.Message.Contains("terminated prematurely", StringComparison.OrdinalIgnoreCase))
+            catch (InvalidOperationException e) when (e.Message.Contains(OrleansPrivates.ClosedEarlyText, StringComparison.Ordinal))
             {
                 _isClosedEarly = true;
                 _closedEarly.TrySetResult();

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -17,25 +15,17 @@ namespace Quorleans.Clerk;
 /// <param name="services">The host's services.</param>
 internal sealed partial class UntracedCalls(IServiceProvider services) : IHostedLifecycleService
 {
-    private static readonly ConcurrentDictionary<Type, bool> Interfaces = new();
-
     /// <summary>Whether a filter is one of the two of <c>AddActivityPropagation</c>.</summary>
-    public static bool IsTracing(object filter) =>
-        filter.GetType().BaseType?.FullName == "Orleans.Runtime.ActivityPropagationGrainCallFilter";
+    public static bool IsTracing(object filter) => OrleansPrivates.TracingFilter.Found is Type tracing && tracing.IsInstanceOfType(filter);
 
     /// <inheritdoc/>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         if (!services.GetServices<IOutgoingGrainCallFilter>().Any(IsTracing)) return Task.CompletedTask;
-        bool isDone = Wrap<IOutgoingGrainCallFilter>(services.GetService<IGrainReferenceRuntime>(), static filter => new Outgoing(filter));
+        bool isDone = FilterLists.ReplaceOutgoing(services, static filter => IsTracing(filter) ? new Outgoing(filter) : filter);
         // Clients receive none of the store's calls.
         if (services.GetService<ILocalSiloDetails>() is not null)
-        {
-            Type? runtime = typeof(IClusterClient).Assembly.GetType("Orleans.Runtime.IRuntimeClient");
-            isDone &= Wrap<IIncomingGrainCallFilter>(
-                runtime is null ? null : services.GetService(runtime), static filter => new Incoming(filter));
-        }
-
+            isDone &= FilterLists.ReplaceIncoming(services, static filter => IsTracing(filter) ? new Incoming(filter) : filter);
         if (!isDone && services.GetService<ILogger<UntracedCalls>>() is { } logger) LogTraced(logger);
         return Task.CompletedTask;
     }
@@ -55,37 +45,17 @@ internal sealed partial class UntracedCalls(IServiceProvider services) : IHosted
     /// <inheritdoc/>
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private static bool Wrap<T>(object? owner, Func<T, T> wrap)
-        where T : class
-    {
-        bool isFound = false;
-        foreach (FieldInfo field in owner?.GetType().GetFields(BindingFlags.Instance | BindingFlags.NonPublic) ?? [])
-        {
-            if (field.GetValue(owner) is not IList<T> filters || filters is not (T[] or List<T>)) continue;
-            for (int i = 0; i < filters.Count; i++)
-                if (IsTracing(filters[i])) (filters[i], isFound) = (wrap(filters[i]), true);
-        }
-
-        return isFound;
-    }
-
-    // An application's namespaces may begin with Quorleans, too.
-    private static bool IsOwn(IGrainCallContext call) => Interfaces.GetOrAdd(
-        call.Request.GetInterfaceType(),
-        static type => type.Assembly.GetName().Name
-            is "Quorleans.GrainInterfaces" or "Quorleans.Clerk" or "Quorleans.Grains" or "Quorleans.Hosting" or "Quorleans.Providers");
-
     [LoggerMessage(267, LogLevel.Warning, "With this version of Orleans, the store's own grain calls appear in traces. "
         + "Drop the spans whose rpc.service begins with Quorleans in the exporter.")]
     private static partial void LogTraced(ILogger logger);
 
     private sealed class Outgoing(IOutgoingGrainCallFilter tracing) : IOutgoingGrainCallFilter
     {
-        public Task Invoke(IOutgoingGrainCallContext context) => IsOwn(context) ? context.Invoke() : tracing.Invoke(context);
+        public Task Invoke(IOutgoingGrainCallContext context) => context.IsQuorleansCall() ? context.Invoke() : tracing.Invoke(context);
     }
 
     private sealed class Incoming(IIncomingGrainCallFilter tracing) : IIncomingGrainCallFilter
     {
-        public Task Invoke(IIncomingGrainCallContext context) => IsOwn(context) ? context.Invoke() : tracing.Invoke(context);
+        public Task Invoke(IIncomingGrainCallContext context) => context.IsQuorleansCall() ? context.Invoke() : tracing.Invoke(context);
     }
 }

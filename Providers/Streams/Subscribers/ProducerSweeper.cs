@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Storage;
 using Orleans.Streams;
+using Quorleans.Clerk;
 using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Streams.Subscribers;
@@ -16,7 +17,7 @@ internal sealed class ProducerSweeper(IServiceProvider services, string provider
     /// <summary>The pause between two looks at the membership.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    private const string StateName = "PubSubRendezvousGrain";
+    private static readonly GrainType Subscriptions = GrainType.Create(OrleansPrivates.PubSubGrainType);
     private static readonly MethodInfo Sweep =
         typeof(ProducerSweeper).GetMethod(nameof(SweepAsync), BindingFlags.Instance | BindingFlags.NonPublic)!;
 
@@ -37,7 +38,7 @@ internal sealed class ProducerSweeper(IServiceProvider services, string provider
 
         MembershipVersion version = _members.CurrentSnapshot.Version;
         if (_swept == version) return Interval;
-        await ((Task)Sweep.MakeGenericMethod(OrleansInternals.Instance.PubSubState)
+        await ((Task)Sweep.MakeGenericMethod(OrleansInternals.PubSubState)
             .Invoke(this, [services.GetRequiredKeyedService<GrainStates>(storage), cancellationToken])!).ConfigureAwait(false);
         _swept = version;
         return Interval;
@@ -45,14 +46,14 @@ internal sealed class ProducerSweeper(IServiceProvider services, string provider
 
     private async Task SweepAsync<TState>(GrainStates states, CancellationToken cancellationToken)
     {
-        OrleansInternals orleans = OrleansInternals.Instance;
-        IStreamPubSub pubSub = orleans.GetPubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
+        IStreamPubSub pubSub = OrleansInternals.GetPubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
         string? next = null;
         do
         {
             GrainPage<StoredState<TState>> page = await states
-                .ListAsync<TState>(GrainType.Create("pubsubrendezvous"), StateName, 256, next, cancellationToken).ConfigureAwait(false);
-            (QualifiedStreamId Stream, GrainId Agent)[] gone = [.. page.Items.SelectMany(state => orleans.UnneededProducersOf(state.State!))
+                .ListAsync<TState>(Subscriptions, OrleansPrivates.PubSubStateName, 256, next, cancellationToken).ConfigureAwait(false);
+            (QualifiedStreamId Stream, GrainId Agent)[] gone = [.. page.Items
+                .SelectMany(state => OrleansInternals.UnneededProducersOf(state.State!))
                 .Where(producer => producer.Stream.ProviderName == provider && IsGone(producer.Agent))];
 
             // A silo may have joined after this one has last heard of the membership.

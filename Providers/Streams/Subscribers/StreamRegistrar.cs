@@ -22,7 +22,6 @@ internal sealed partial class StreamRegistrar
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
     private readonly Dictionary<StepId, Step> _steps = [];
     private readonly Dictionary<(string Condition, GrainType Class), long> _loggedAt = [];
-    private readonly OrleansInternals _orleans = OrleansInternals.Instance;
     private readonly string _provider;
     private readonly IGrainContext _agent;
     private readonly IDictionary _streams;
@@ -44,15 +43,18 @@ internal sealed partial class StreamRegistrar
     public StreamRegistrar(
         IServiceProvider services, string provider, IGrainContext agent, QueueCache cache, TimeProvider time, ILogger logger)
     {
-        (_provider, _agent, _streams, _cache, _time, _logger) = (provider, agent, _orleans.StreamsOf(agent), cache, time, logger);
+        (_provider, _agent, _cache, _time, _logger) = (provider, agent, cache, time, logger);
+        _streams = OrleansInternals.StreamsOf(agent);
         _directory = services.GetRequiredKeyedService<ClassDirectory>(provider);
         StreamPubSubType type = services.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>().Get(provider).PubSubType;
-        _configured = _orleans.GetPubSub(services, type);
-        if (type != StreamPubSubType.ImplicitOnly) _explicit = _orleans.GetPubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
-        if (type != StreamPubSubType.ExplicitGrainBasedOnly) _implicit = _orleans.GetPubSub(services, StreamPubSubType.ImplicitOnly);
+        _configured = OrleansInternals.GetPubSub(services, type);
+        if (type != StreamPubSubType.ImplicitOnly)
+            _explicit = OrleansInternals.GetPubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
+        if (type != StreamPubSubType.ExplicitGrainBasedOnly)
+            _implicit = OrleansInternals.GetPubSub(services, StreamPubSubType.ImplicitOnly);
         _registrations = new StreamRegistrations(_explicit, agent.GrainId, _streams, TryDrop, time);
         if (services.GetRequiredKeyedService<DefaultStartPosition>(provider).IsEarliest) _announced = [];
-        _orleans.SetPubSub(agent, this);
+        OrleansInternals.SetPubSub(agent, this);
     }
 
     /// <summary>Whether the classes are known. No record may be read before that.</summary>
@@ -185,7 +187,7 @@ internal sealed partial class StreamRegistrar
     private bool TryDrop(QualifiedStreamId stream)
     {
         if (_cache.IsStopping || !_cache.IsDelivered(stream)) return false;
-        _orleans.DropStream(_agent, stream, _logger);
+        OrleansInternals.DropStream(_agent, stream, _logger);
         return true;
     }
 
@@ -203,7 +205,7 @@ internal sealed partial class StreamRegistrar
                 return;
             }
 
-            await _orleans.AddSubscriberAsync(_agent, subscription, new Announcement(stream, step.Hold.Sequence).SequenceToken);
+            await OrleansInternals.AddSubscriberAsync(_agent, subscription, new Announcement(stream, step.Hold.Sequence).SequenceToken);
         }
 
         End(step);

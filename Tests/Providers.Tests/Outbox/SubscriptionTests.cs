@@ -86,7 +86,7 @@ public sealed class SubscriptionTests(MailCluster cluster)
         SiloAddress live = cluster.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         SiloAddress dead = SiloAddress.New(live.Endpoint, live.Generation - 1);
         MethodInfo store = GetType().GetMethod(nameof(StoreAsync), BindingFlags.Instance | BindingFlags.NonPublic)!
-            .MakeGenericMethod(OrleansInternals.Instance.PubSubState);
+            .MakeGenericMethod(OrleansInternals.PubSubState);
         foreach (object[] state in (object[][])[[_name, dead, false], [_name + "-live", live, false], [_name + "-subscribed", dead, true]])
             await (Task)store.Invoke(this, state)!;
 

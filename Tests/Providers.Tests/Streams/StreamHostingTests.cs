@@ -45,21 +45,6 @@ public sealed class StreamHostingTests
         Assert.Contains(expected, message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("IStreamConsumerExtension", "IStreamConsumerExtension.DeliverBatch")]
-    [InlineData("IPubSubRendezvousGrain", "IPubSubRendezvousGrain.RegisterConsumer")]
-    [InlineData("IStreamProviderRuntime", "IStreamProviderRuntime.PubSub")]
-    [InlineData("PersistentStreamPullingAgent", "PersistentStreamPullingAgent.AddSubscriber_Impl")]
-    public void Orleans_WithAMissingOrChangedMember_IsRefusedByItsName(string type, string expected)
-    {
-        foreach (Type? replacement in (Type?[])[null, typeof(IChangedOrleans)])
-        {
-            OrleansConfigurationException refusal = Assert.Throws<OrleansConfigurationException>(() => new OrleansInternals(
-                name => name == $"Orleans.Streams.{type}" ? replacement : typeof(IBatchContainer).Assembly.GetType(name)));
-            Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
-        }
-    }
-
     [Fact]
     public async Task Backlog_LargerThanTheMemory_WaitsOnDisk_AndIsDelivered()
     {
@@ -177,15 +162,5 @@ public sealed class StreamHostingTests
         return builder.Build();
 
         static void Keep(QuorleansStreamOptions options) => options.RetentionBytesPerQueue = 5;
-    }
-
-    // The arguments have other positions or types.
-    private interface IChangedOrleans
-    {
-        Task DeliverBatch(GuidId subscription, IBatchContainer batch, QualifiedStreamId stream);
-
-        Task RegisterConsumer(QualifiedStreamId stream, GuidId subscription);
-
-        IStreamPubSub PubSub(string provider);
     }
 }
