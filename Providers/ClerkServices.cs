@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Streams;
 
 namespace Quorleans.Providers;
 
@@ -11,8 +12,9 @@ internal static class ClerkServices
     /// <summary>The Clerk that an option names. States and reminders have system keys, which applications cannot write.</summary>
     /// <param name="services">The host's services.</param>
     /// <param name="key">Its key, or null.</param>
-    public static IClerk GetClerk(this IServiceProvider services, object? key) =>
-        (key is null ? services.GetRequiredService<IClerk>() : services.GetRequiredKeyedService<IClerk>(key)).ForSystemKeys();
+    public static IClerk GetClerk(this IServiceProvider services, object? key) => (key is null
+        ? services.GetService<IClerk>() ?? services.GetService<TestClientClerk>()?.Clerk ?? services.GetRequiredService<IClerk>()
+        : services.GetRequiredKeyedService<IClerk>(key)).ForSystemKeys();
 
     /// <summary>The limits of a Clerk's cluster for keys, values and transactions.</summary>
     /// <param name="services">The host's services.</param>
@@ -34,9 +36,10 @@ internal static class ClerkServices
         bool exists = key is null
             ? services.GetService<IServiceProviderIsService>()?.IsService(typeof(IClerk)) != false
             : services.GetService<IServiceProviderIsKeyedService>()?.IsKeyedService(typeof(IClerk), key) != false;
-        if (exists) return;
+        if (exists || (key is null && services.GetService<TestClientClerk>() is not null)) return;
         throw new OrleansConfigurationException(key is null
-            ? $"{provider} needs a connection to Quorleans: no {nameof(IClerk)} is registered in this host. Call UseQuorleans, or AddQuorleansClerk(\"host:port\") for a separate store."
+            ? $"{provider} needs a connection to Quorleans: no {nameof(IClerk)} is registered in this host. Call UseQuorleans on a silo, "
+                + "UseQuorleansClustering on a client, or AddQuorleansClerk(\"host:port\") for a separate store."
             : $"{provider} needs the {nameof(IClerk)} with the key '{key}', which is not registered in this host. Register it with AddQuorleansClerk(key, \"host:port\"), or correct the key.");
     }
 }

@@ -7,11 +7,12 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Quorleans.Providers.Configuration;
 
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Gives each of Orleans' <c>InProcessTestCluster</c>s and each application in a <c>WebApplicationFactory</c> a temporary data directory,
+/// Gives each of Orleans' test clusters and each application in a <c>WebApplicationFactory</c> a temporary data directory,
 /// unless one is set. In the default directory, tests would join each other and change the developer's store. A web test also gets free
 /// ports; Orleans' test cluster chooses its own.
 /// </summary>
@@ -50,10 +51,11 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
     public void PostConfigure(string? name, QuorleansOptions options)
     {
         if (options is not { Sets.Directory: false, NamesCluster: false }) return;
-        if (registered.Any(IsTestMembership))
+        string? classic = TestClusters.FindClassic(services);
+        if (classic is not null || TestClusters.IsInProcess(registered))
         {
             // The service id is random for each test cluster.
-            string id = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+            string id = classic ?? services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
             options.DataDirectory = Path.Combine(Root.Value, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, 8));
         }
         else if (IsWebTest)
@@ -84,10 +86,6 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
 
     private static bool IsTestServer(ServiceDescriptor service) => service.ServiceType == typeof(IServer) && !service.IsKeyedService
         && service.ImplementationType?.Assembly.GetName().Name == "Microsoft.AspNetCore.TestHost";
-
-    private static bool IsTestMembership(ServiceDescriptor service) =>
-        service.ServiceType == typeof(IMembershipTable) && !service.IsKeyedService
-        && service.ImplementationInstance?.GetType().Assembly.GetName().Name == "Orleans.TestingHost";
 
     // The data of a test cluster outlives its silos, because a test may restart all of them.
     private static string CreateRoot()

@@ -59,6 +59,7 @@ public static class QuorleansStreamExtensions
         Action<IClusterClientPersistentStreamConfigurator>? configureOrleans = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        TestClientClerk.AddTo(builder.Services);
         if (AddOptions(builder.Services, name, configure)) builder.AddPersistentStreams(name, StreamAdapter.Create, static _ => { });
         configureOrleans?.Invoke(new Configurator(name, builder.Services));
         return builder;

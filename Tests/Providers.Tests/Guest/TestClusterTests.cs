@@ -1,0 +1,69 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Streams;
+using Orleans.TestingHost;
+using Quorleans.Hosting;
+using Quorleans.Providers.Streams;
+using Quorleans.Providers.Tests.Indexes;
+using Quorleans.Tests.Shared;
+
+namespace Quorleans.Providers.Tests.Guest;
+
+public sealed class TestClusterTests
+{
+    [Fact]
+    public async Task InProcessClient_SendsAndReceivesEvents_WhateverTheNodesName()
+    {
+        await using InProcessTestCluster cluster = await TestSilos.StartAsync(
+            1, static silo => silo.AddQuorleansStreams("shop").UseQuorleans(static store => store.Node = "kv"),
+            static client => client.AddQuorleansStreams("shop"));
+        await SendAndReceiveAsync(cluster.Client);
+    }
+
+    [Fact]
+    public async Task ClassicClusters_HaveTemporaryStoresOfTheirOwn_AndClientsWithStreams()
+    {
+        await using TestCluster one = Build(2), other = Build(1);
+        await Task.WhenAll(one.DeployAsync(), other.DeployAsync());
+        Assert.Equal(1, await one.Client.GetGrain<IVisitGrain>("k").Count());
+        Assert.Equal(1, await other.Client.GetGrain<IVisitGrain>("k").Count());
+        string folder = Assert.Single(one.Silos.Cast<InProcessSiloHandle>()
+            .Select(static silo => silo.ServiceProvider.GetRequiredService<IOptions<QuorleansOptions>>().Value.DataDirectory).Distinct());
+        Assert.Contains("quorleans-tests-", folder, StringComparison.Ordinal);
+        await SendAndReceiveAsync(one.Client);
+
+        static TestCluster Build(short silos) => new TestClusterBuilder(silos) { Options = { ConfigureFileLogging = false } }
+            .AddSiloBuilderConfigurator<Application>().AddClientBuilderConfigurator<Application>().Build();
+    }
+
+    [Fact]
+    public void OtherClient_WithoutAStore_IsToldTheMethodForClients()
+    {
+        using IHost host = Host.CreateEmptyApplicationBuilder(null)
+            .UseOrleansClient(static client => client.AddQuorleansStreams("shop")).Build();
+        StreamValidator validator = host.Services.GetRequiredKeyedService<StreamValidator>("shop");
+        string refusal = Assert.Throws<OrleansConfigurationException>(validator.ValidateConfiguration).Message;
+        Assert.Contains("UseQuorleansClustering on a client", refusal, StringComparison.Ordinal);
+    }
+
+    private static async Task SendAndReceiveAsync(IClusterClient client)
+    {
+        TaskCompletionSource<int> received = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        IAsyncStream<int> stream = client.GetStreamProvider("shop").GetStream<int>("amounts", "k");
+        await stream.SubscribeAsync((int item, StreamSequenceToken? _) => Task.FromResult(received.TrySetResult(item)));
+        await stream.OnNextAsync(7);
+        Assert.Equal(7, await received.Task.WaitAsync(Eventually.Timeout));
+    }
+
+    // Applications share this code with their real hosts, so all their tests have one ServiceId.
+    private sealed class Application : ISiloConfigurator, IClientBuilderConfigurator
+    {
+        public void Configure(ISiloBuilder siloBuilder) => siloBuilder.WithLongTimeouts().UseQuorleans().AddQuorleansStreams("shop")
+            .Configure<Orleans.Configuration.ClusterOptions>(static ids => ids.ServiceId = "shop");
+
+        public void Configure(IConfiguration configuration, IClientBuilder clientBuilder) => clientBuilder.WithLongTimeouts()
+            .AddQuorleansStreams("shop").Configure<Orleans.Configuration.ClusterOptions>(static ids => ids.ServiceId = "shop");
+    }
+}
