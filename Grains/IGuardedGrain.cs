@@ -21,7 +21,7 @@ internal interface IGuardedGrain : IIncomingGrainCallFilter
             ? guard.Invoke(context)
             : context.Invoke();
 
-    // Code outside of grains calls through the silo's hosted client.
-    private static bool IsFromSilo(GrainId? source) =>
+    /// <summary>Whether a call comes from a silo. Code outside of grains calls through the silo's hosted client.</summary>
+    public static bool IsFromSilo(GrainId? source) =>
         source is { IsDefault: false } id && (!id.IsClient() || id.Key.AsSpan().StartsWith("hosted-"u8));
 }

@@ -70,6 +70,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<NodeHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ApplicationSilo>();
         AddNode(silo);
+        FilterGuard.AddTo(services);
         SiloFence.AddTo(services);
         OrleansPrivates.Fence.AddTo(services);
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();

@@ -14,6 +14,7 @@ internal sealed class ReadinessMonitor(
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
+    private readonly FilterGuard? _filters = services.GetService<FilterGuard>();
     private BackgroundLoop? _loop;
     private volatile bool _hasJoined, _isStopping;
 
@@ -21,12 +22,16 @@ internal sealed class ReadinessMonitor(
     public NodeState State => _isStopping ? NodeState.Stopping : _hasJoined ? NodeState.Running : NodeState.Starting;
 
     /// <summary>Checks the silo now, in any state.</summary>
-    public Task<Readiness> CheckAsync(CancellationToken cancellationToken) => State switch
+    public async Task<Readiness> CheckAsync(CancellationToken cancellationToken)
     {
-        NodeState.Running => ReadinessSurvey.CheckAsync(services, judgesNode: true, cancellationToken),
-        NodeState.Starting => ReadinessSurvey.CheckStartingAsync(services.GetRequiredService<NodeHost>()),
-        _ => Task.FromResult(new Readiness([], ["the silo is stopping"])),
-    };
+        Readiness verdict = State switch
+        {
+            NodeState.Running => await ReadinessSurvey.CheckAsync(services, judgesNode: true, cancellationToken).ConfigureAwait(false),
+            NodeState.Starting => await ReadinessSurvey.CheckStartingAsync(services.GetRequiredService<NodeHost>()).ConfigureAwait(false),
+            _ => new Readiness([], ["the silo is stopping"]),
+        };
+        return _filters?.Problem is { } refusal ? verdict with { Bad = [.. verdict.Bad, refusal] } : verdict;
+    }
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle)
