@@ -20,6 +20,7 @@ internal sealed class IndexService(IServiceProvider services) : ILifecyclePartic
     private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(3);
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _loops = [];
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle) =>
@@ -28,16 +29,31 @@ internal sealed class IndexService(IServiceProvider services) : ILifecyclePartic
     /// <inheritdoc/>
     public void Dispose() => _stop.Cancel();
 
+    /// <summary>Runs the background work of a provider that is not registered, from the silo's start on.</summary>
+    /// <param name="end">Ends the work. The silo's stop cancels it, too.</param>
+    public async Task KeepAsync(StateIndexes indexes, CancellationTokenSource end)
+    {
+        using CancellationTokenRegistration link = _stop.Token.Register(end.Cancel);
+        await _started.Task.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (end.IsCancellationRequested) return;
+        Begin(indexes, end.Token);
+        await Task.Delay(Timeout.Infinite, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <returns>The ends of the first steps.</returns>
+    private Task[] Begin(StateIndexes indexes, CancellationToken end)
+    {
+        Task[] first = [.. indexes.CreateKeepers().Select(one => Repeat(one.StepAsync, KeepEvery, one.Definition, indexes.Logger, end))];
+        _ = Repeat(new IndexCleaner(indexes).StepAsync, CleanEvery, "removed indexes", indexes.Logger, end);
+        return first;
+    }
+
     private async Task StartAsync(CancellationToken cancellationToken)
     {
         List<Task> firstSteps = [];
         foreach (IndexedProvider provider in services.GetServices<IndexedProvider>().Distinct())
-        {
-            StateIndexes indexes = services.GetRequiredKeyedService<StateIndexes>(provider.Name);
-            foreach (IndexKeeper keeper in indexes.CreateKeepers())
-                firstSteps.Add(Repeat(keeper.StepAsync, KeepEvery, keeper.Definition, indexes.Logger));
-            _ = Repeat(new IndexCleaner(indexes).StepAsync, CleanEvery, "removed indexes", indexes.Logger);
-        }
+            firstSteps.AddRange(Begin(services.GetRequiredKeyedService<StateIndexes>(provider.Name), _stop.Token));
+        _started.TrySetResult();
 
         // The indexes of a new application are then ready before its first request.
         await Task.WhenAll(firstSteps).WaitAsync(MaxStartDelay, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -46,11 +62,13 @@ internal sealed class IndexService(IServiceProvider services) : ILifecyclePartic
     private async Task StopAsync(CancellationToken cancellationToken)
     {
         await _stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_loops).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task all;
+        lock (_loops) all = Task.WhenAll(_loops);
+        await all.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <returns>The end of the first step.</returns>
-    private Task Repeat(Func<CancellationToken, Task> step, TimeSpan pause, object subject, ILogger logger)
+    private Task Repeat(Func<CancellationToken, Task> step, TimeSpan pause, object subject, ILogger logger, CancellationToken end)
     {
         TaskCompletionSource first = new(TaskCreationOptions.RunContinuationsAsynchronously);
         BackgroundLoop loop = new($"the upkeep of {subject}", StepAsync, TimeProvider.System, logger)
@@ -58,7 +76,13 @@ internal sealed class IndexService(IServiceProvider services) : ILifecyclePartic
             RetryPause = pause, HasLongSteps = true,
             LogError = e => logger.LogFailed(subject, e.Message, e is ClerkException or QuorleansStorageException ? null : e),
         };
-        _loops.Add(loop.RunAsync(services.GetService<BackgroundLoops>(), _stop.Token));
+        Task running = loop.RunAsync(services.GetService<BackgroundLoops>(), end);
+        lock (_loops)
+        {
+            _loops.RemoveAll(static one => one.IsCompleted);
+            _loops.Add(running);
+        }
+
         return first.Task;
 
         async Task<TimeSpan> StepAsync(CancellationToken stop)

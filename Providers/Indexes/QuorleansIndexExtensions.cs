@@ -31,7 +31,8 @@ public static class QuorleansIndexExtensions
         if (!services.Any(static service => service.ServiceType == typeof(IndexedProvider)))
         {
             services.Insert(0, ServiceDescriptor.Singleton<IGrainPropertiesProvider, EarlierWriters.Announcement>());
-            services.Insert(0, ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, IndexService>());
+            services.AddSingleton<IndexService>().Insert(0, ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>>(
+                static silo => silo.GetRequiredService<IndexService>()));
         }
 
         services.AddSingleton(new IndexedProvider(provider));

@@ -28,10 +28,9 @@ internal sealed partial class OldProvider(string name, IServiceProvider services
     /// <param name="services">The silo's services.</param>
     /// <param name="provider">The name of the new provider.</param>
     /// <returns>Null, or the end of a sentence that names the wrong option.</returns>
-    public static string? Problem(IServiceProvider services, string provider)
+    public static string? Problem(IServiceProvider services, string provider, QuorleansGrainStorageOptions options)
     {
         var all = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>();
-        QuorleansGrainStorageOptions options = all.Get(provider);
         if (options.MigrateFrom is not { } old)
             return options.MirrorWrites ? "MirrorWrites without MigrateFrom. Name the old provider, or remove the option." : null;
         string setting = $"MigrateFrom = '{old}'";
@@ -45,12 +44,13 @@ internal sealed partial class OldProvider(string name, IServiceProvider services
         IGrainStorage? storage = services.GetKeyedService<IGrainStorage>(old);
         if (storage is null)
             return $"{setting}, but the silo has no grain storage of this name. Add the old provider under it; names are case-sensitive.";
-        return storage is QuorleansGrainStorage or MigratingGrainStorage && PlaceOf(old) == PlaceOf(provider)
+        bool isQuorleans = services.GetKeyedService<RegisteredStorage>(old) is { IsValueCreated: true };
+        return isQuorleans && PlaceOf(old, all.Get(old)) == PlaceOf(provider, options)
             ? $"{setting}, but both keep their states in the same records. Give one of them another KeyPrefix."
             : null;
 
-        (string, string, string?) PlaceOf(string one) =>
-            (services.GetProviderClusterOptions(one).Value.ServiceId, all.Get(one).KeyPrefix, all.Get(one).ClerkKey?.ToString());
+        (string, string, string?) PlaceOf(string one, QuorleansGrainStorageOptions its) =>
+            (services.GetProviderClusterOptions(one).Value.ServiceId, its.KeyPrefix, its.ClerkKey?.ToString());
     }
 
     /// <summary>Reads a state. A missing one is an <see cref="EmptyState"/>.</summary>

@@ -9,6 +9,7 @@ using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Migration;
 using Quorleans.Providers.Reminders;
 using Quorleans.Providers.States;
+using Quorleans.Providers.Storage;
 
 namespace Orleans.Hosting;
 
@@ -51,7 +52,7 @@ public static partial class QuorleansMigration
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(grainType);
         ArgumentNullException.ThrowIfNull(stateName);
-        if (services.GetKeyedService<IGrainStorage>(provider) is not MigratingGrainStorage storage)
+        if (services.GetKeyedService<RegisteredStorage>(provider)?.Value is not MigratingGrainStorage storage)
             throw new InvalidOperationException(
                 $"'{provider}' is no Quorleans provider with MigrateFrom. Set that option to the old provider.");
         StateIndexes store = services.GetRequiredKeyedService<StateIndexes>(provider);

@@ -10,16 +10,18 @@ namespace Quorleans.Providers.Storage;
 internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsMonitor<QuorleansGrainStorageOptions> options, string name) : IConfigurationValidator
 {
     /// <inheritdoc/>
-    public void ValidateConfiguration()
+    public void ValidateConfiguration() => Validate(options.Get(name));
+
+    /// <summary>Checks given options.</summary>
+    public void Validate(QuorleansGrainStorageOptions found)
     {
         string provider = $"The grain storage provider '{name}'";
-        QuorleansGrainStorageOptions found = options.Get(name);
         services.RequireClerk(found.ClerkKey, provider);
         if (found.MaxStateBytes < 1)
             throw new OrleansConfigurationException($"{provider} has {nameof(found.MaxStateBytes)} = {found.MaxStateBytes}. It must be at least 1.");
         if (found.KeyPrefix is null)
             throw new OrleansConfigurationException($"{provider} has {nameof(found.KeyPrefix)} = null. Use an empty text for no prefix.");
-        if ((ExpiryRules.Problem(found) ?? OldProvider.Problem(services, name)) is { } problem)
+        if ((ExpiryRules.Problem(found) ?? OldProvider.Problem(services, name, found)) is { } problem)
             throw new OrleansConfigurationException($"{provider} has {problem}");
         if (FindNeighbour(found) is { } other)
         {
@@ -33,5 +35,5 @@ internal sealed class GrainStorageValidator(IServiceProvider services, IOptionsM
     private string? FindNeighbour(QuorleansGrainStorageOptions own) =>
         services.GetServices<IndexedProvider>().Select(static provider => provider.Name).FirstOrDefault(other =>
             other != ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME && options.Get(other) is var theirs
-            && theirs.KeyPrefix == own.KeyPrefix && Equals(theirs.ClerkKey, own.ClerkKey) && ExpiryRules.Contradict(own, theirs));
+            && own.SharesStatesWith(theirs) && ExpiryRules.Contradict(own, theirs));
 }

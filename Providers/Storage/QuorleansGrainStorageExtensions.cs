@@ -6,7 +6,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
 using Orleans.Providers;
-using Orleans.Runtime.Hosting;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Quorleans;
@@ -79,15 +78,25 @@ public static class QuorleansGrainStorageExtensions
         services.TryAddKeyedSingleton(name, (provider, _) => new GrainStates(provider, name));
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
-        services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name));
+        services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name, OptionsOf(provider), [name]));
         services.AddIndexServices(name);
-        return services.AddGrainStorage(name, Create);
+        services.TryAddSingleton(provider => new CreatedProviders(provider, new SerializerChoice(provider, services)));
+        services.TryAddKeyedSingleton(name, (provider, _) =>
+            new RegisteredStorage(() => Create(provider, OptionsOf(provider), provider.GetRequiredKeyedService<StateIndexes>(name))));
+
+        // A decorator may move this registration to any key. Orleans' AddGrainStorage would cast that key to a string.
+        services.AddKeyedSingleton(name, (provider, _) => provider.GetRequiredKeyedService<RegisteredStorage>(name).Value);
+        if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
+            services.TryAddSingleton(provider => provider.GetKeyedService<IGrainStorage>(name)!);
+        return services;
+
+        QuorleansGrainStorageOptions OptionsOf(IServiceProvider provider) =>
+            provider.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
     }
 
-    private static IGrainStorage Create(IServiceProvider services, string name)
+    /// <summary>Creates a provider.</summary>
+    internal static IGrainStorage Create(IServiceProvider services, QuorleansGrainStorageOptions options, StateIndexes indexes)
     {
-        QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
-        StateIndexes indexes = services.GetRequiredKeyedService<StateIndexes>(name);
         QuorleansGrainStorage own = new(
             indexes.Store,
             indexes.Keys,
@@ -105,16 +114,18 @@ public static class QuorleansGrainStorageExtensions
             own, indexes, new(old, services, options.GrainStorageSerializer, logger), options.MirrorWrites, logger);
     }
 
-    private static StateIndexes CreateIndexes(IServiceProvider services, string name)
+    /// <summary>Creates the shared parts of a provider.</summary>
+    /// <param name="owners">The registered providers whose indexes it has.</param>
+    internal static StateIndexes CreateIndexes(
+        IServiceProvider services, string name, QuorleansGrainStorageOptions options, string[] owners)
     {
-        QuorleansGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
         (IClerk clerk, KeyValueLimits limits) = (services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey));
         StateStore store = new(clerk, limits, options.MaxStateBytes, services.GetCalendar())
         {
-            Writer = new StateWriter(name, services),
+            Writer = new StateWriter(name, services, options),
         };
         StateScope scope = new(services.GetProviderClusterOptions(name).Value.ServiceId, options.KeyPrefix);
-        IEnumerable<IndexRegistration> declared = services.GetServices<IndexRegistration>().Where(index => index.Provider == name);
+        IEnumerable<IndexRegistration> declared = services.GetServices<IndexRegistration>().Where(index => owners.Contains(index.Provider));
 
         Lazy<EarlierWriters> earlier = new(() => new EarlierWriters(services, usesOwnStore: options.ClerkKey is null));
         return new StateIndexes(clerk, limits, store, scope, options, declared.Select(static one => one.Index))

@@ -5,6 +5,8 @@ namespace Quorleans.Providers;
 /// <summary>Options of a grain storage provider that keeps its states in Quorleans.</summary>
 public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOptions
 {
+    private Dictionary<string, TimeSpan> _expireAfterByGrainType = new(StringComparer.Ordinal);
+
     /// <summary>
     /// Whether clearing a state deletes its record. Default: false, as with Orleans' other providers. A small record then stays. Its ETag protects the state
     /// against activations that do not know that it was cleared.
@@ -30,7 +32,7 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
     /// Replaces <see cref="ExpireAfter"/> for grain types, such as <c>cart</c> for the class <c>CartGrain</c>.
     /// <see cref="Timeout.InfiniteTimeSpan"/> and zero mean never. Default: empty.
     /// </summary>
-    public IDictionary<string, TimeSpan> ExpireAfterByGrainType { get; } = new Dictionary<string, TimeSpan>(StringComparer.Ordinal);
+    public IDictionary<string, TimeSpan> ExpireAfterByGrainType => _expireAfterByGrainType;
 
     /// <summary>
     /// The name of an old provider in the same silo. A state that Quorleans does not have is read from there and copied. Cleared and
@@ -57,4 +59,15 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
     /// which returns exactly what was written or refuses the state.
     /// </summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+
+    /// <summary>Whether two providers of a silo keep their states under the same keys.</summary>
+    internal bool SharesStatesWith(QuorleansGrainStorageOptions other) => KeyPrefix == other.KeyPrefix && Equals(ClerkKey, other.ClerkKey);
+
+    /// <summary>Returns a copy that later changes do not reach.</summary>
+    internal QuorleansGrainStorageOptions Copy()
+    {
+        var copy = (QuorleansGrainStorageOptions)MemberwiseClone();
+        copy._expireAfterByGrainType = new Dictionary<string, TimeSpan>(ExpireAfterByGrainType, StringComparer.Ordinal);
+        return copy;
+    }
 }

@@ -14,14 +14,16 @@ namespace Quorleans.Providers.Storage;
 /// </remarks>
 /// <param name="name">The provider's name.</param>
 /// <param name="services">The silo's services, which have an instance for each provider.</param>
-internal sealed class StateWriter(string name, IServiceProvider services)
+/// <param name="options">The provider's options; null for those that are registered under its name.</param>
+internal sealed class StateWriter(string name, IServiceProvider services, QuorleansGrainStorageOptions? options = null)
 {
     /// <summary>A hash of the provider's name.</summary>
     public uint Tag { get; } = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
 
     private string Name => name;
 
-    private QuorleansGrainStorageOptions Options => services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
+    private QuorleansGrainStorageOptions Options =>
+        options ?? services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
 
     /// <summary>Explains a conflict that another provider of this silo has caused.</summary>
     /// <param name="stored">The id of the record's write; the default if the record was deleted.</param>

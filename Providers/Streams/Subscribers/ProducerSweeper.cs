@@ -31,7 +31,8 @@ internal sealed class ProducerSweeper(IServiceProvider services, string provider
         string storage =
             services.GetKeyedService<IGrainStorage>(provider) is null ? ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME : provider;
         if (services.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>().Get(provider).PubSubType == StreamPubSubType.ImplicitOnly
-            || services.GetKeyedService<IGrainStorage>(storage) is not QuorleansGrainStorage)
+            || services.GetKeyedService<IGrainStorage>(storage) is null
+            || services.GetKeyedService<RegisteredStorage>(storage) is not { IsValueCreated: true, Value: QuorleansGrainStorage })
         {
             return Timeout.InfiniteTimeSpan;
         }
