@@ -38,8 +38,8 @@ internal static class ClerkServices
             : services.GetService<IServiceProviderIsKeyedService>()?.IsKeyedService(typeof(IClerk), key) != false;
         if (exists || (key is null && services.GetService<TestClientClerk>() is not null)) return;
         throw new OrleansConfigurationException(key is null
-            ? $"{provider} needs a connection to Quorleans: no {nameof(IClerk)} is registered in this host. Call UseQuorleans on a silo, "
-                + "UseQuorleansClustering on a client, or AddQuorleansClerk(\"host:port\") for a separate store."
+            ? $"{provider} needs a connection to Quorleans: no {nameof(IClerk)} is registered in this host. Call UseQuorleans, "
+                + "or UseQuorleansClustering on a client, or AddQuorleansClerk(\"host:port\") for a separate store."
             : $"{provider} needs the {nameof(IClerk)} with the key '{key}', which is not registered in this host. Register it with AddQuorleansClerk(key, \"host:port\"), or correct the key.");
     }
 }
