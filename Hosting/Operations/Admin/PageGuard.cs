@@ -53,6 +53,7 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
         lifetime.ApplicationStarted.Register(() =>
         {
             if (FindProblem(services.GetRequiredService<EndpointDataSource>()) is not { } problem) return;
+            Environment.ExitCode = 1;
             lifetime.StopApplication();
             throw problem;
         });

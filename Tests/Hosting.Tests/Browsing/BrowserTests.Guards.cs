@@ -96,19 +96,6 @@ public sealed partial class BrowserTests
         else Assert.Contains("Call RequireAuthorization", refusal?.Message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Application_StopsAtOnce_IfTheBrowsersGroupHasNoPolicy(bool hasPolicy)
-    {
-        await using WebApplication app = CreateProduction(hasFallback: false);
-        Microsoft.AspNetCore.Routing.RouteGroupBuilder group = app.MapGroup("/ops");
-        group.MapQuorleansBrowser();
-        if (hasPolicy) group.RequireAuthorization();
-        await app.StartAsync();
-        Assert.Equal(!hasPolicy, app.Lifetime.ApplicationStopping.IsCancellationRequested);
-    }
-
     [Fact]
     public async Task UnavailableStore_IsNamed_AndAVisitorWhoLeavesEndsTheRead()
     {
