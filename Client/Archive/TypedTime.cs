@@ -1,14 +1,15 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Quorleans.Client;
 
 /// <summary>Reads a past time as people type it.</summary>
-internal static class TypedTime
+internal static partial class TypedTime
 {
     /// <summary>The forms, for help and errors.</summary>
-    public const string Forms = "14:05, \"10m ago\", \"2026-12-24 14:05:30\" or 2026-12-24T13:05:30Z";
+    public const string Forms = "14:05, \"yesterday 2:05 PM\", \"10m ago\", \"2026-12-24 14:05:30\" or 2026-12-24T13:05:30Z";
 
-    private static readonly string[] Clocks = ["H:mm", "H:mm:ss", "H:mm:ss.FFFFFFF"];
+    private static readonly string[] Clocks = ["H:mm", "H:mm:ss", "H:mm:ss.FFFFFFF", "htt", "h:mmtt", "h:mm:sstt", "h:mm:ss.FFFFFFFtt"];
     private static readonly string[] Dates =
         ["yyyy-MM-dd", .. Clocks.SelectMany(static clock => (string[])[$"yyyy-MM-dd'T'{clock}", $"yyyy-MM-dd {clock}"])];
     private static readonly (string Word, string Unit)[] Words =
@@ -22,18 +23,31 @@ internal static class TypedTime
         if (text.EndsWith("ago", StringComparison.OrdinalIgnoreCase)) return now - Duration.Parse(Shorten(text[..^"ago".Length]));
 
         (string rest, TimeSpan? offset) = SplitZone(text);
+        rest = SpaceBeforeHalfOfDay().Replace(Fraction().Replace(rest, ".$1"), "");
         if (DateTime.TryParseExact(rest, Dates, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTime date) && date.Year > 1970)
             return Place(date);
-        if (!TimeOnly.TryParseExact(rest, Clocks, CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly clock))
+        Match day = Day().Match(rest);
+        if (!TimeOnly.TryParseExact(rest[day.Length..], Clocks, CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly clock))
             throw ClientException.Usage($"'{text}' is not a time; write {Forms}");
         DateTime here = now.ToOffset(offset ?? time.LocalTimeZone.GetUtcOffset(now)).DateTime, today = here.Date + clock.ToTimeSpan();
-        return Place(today <= here ? today : today.AddDays(-1));
+        bool isYesterday = day.Success ? day.Groups[1].Success : today > here;
+        return Place(isYesterday ? today.AddDays(-1) : today);
 
         DateTimeOffset Place(DateTime local) =>
             offset is null && (time.LocalTimeZone.IsAmbiguousTime(local) || time.LocalTimeZone.IsInvalidTime(local))
                 ? throw ClientException.Usage($"the clocks of this time zone were changed at '{text}'; add an offset, such as +01:00 or Z")
                 : new DateTimeOffset(local, offset ?? time.LocalTimeZone.GetUtcOffset(local));
     }
+
+    // .NET reads seven decimals. Go, Docker and `date -Ins` print nine, the last after a comma.
+    [GeneratedRegex("[.,]([0-9]{1,7})[0-9]*")]
+    private static partial Regex Fraction();
+
+    [GeneratedRegex(@"\s+(?=[AaPp][Mm]$)")]
+    private static partial Regex SpaceBeforeHalfOfDay();
+
+    [GeneratedRegex(@"^(?:today|(yesterday)),?\s+(?:at\s+)?", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Day();
 
     private static string Shorten(string duration)
     {

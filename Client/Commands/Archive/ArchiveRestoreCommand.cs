@@ -58,7 +58,7 @@ internal sealed class ArchiveRestoreCommand : ClientCommand
     {
         RestorePoint point = await archive.FindAsync(timeMs, cancellationToken);
         point.Warn = problem => output.Error.WriteLine($"warning: {problem}");
-        string asked = timeMs is { } wanted ? TimeRange.Format(wanted) : Latest, found = TimeRange.Format(point.Cut.TimeMs);
+        string asked = timeMs is { } wanted ? TimeRange.FormatExactly(wanted) : Latest, found = TimeRange.FormatExactly(point.Cut.TimeMs);
         output.Error.WriteLine(asked == found ? $"Restore point: {found}" : $"Restore point for {asked}: {found}");
         if (timeMs is null && !await archive.EndsBeforeAsync(point.Cut.TimeMs + 1, cancellationToken))
             point.Warn("the archive has later changes, but no base for them; see: archive status");
