@@ -102,8 +102,9 @@ internal sealed partial class MigratingGrainStorage(
     {
         ArgumentNullException.ThrowIfNull(state);
         bool needsMark = string.IsNullOrEmpty(state.ETag) && (mirrors || state.RecordExists);
+        ImportMark mark = state.RecordExists ? ImportMark.Foreign : ImportMark.Created;
         await change(name, grain, state, cancellationToken);
-        if (needsMark) await MarkAsync(name, grain, cancellationToken);
+        if (needsMark) await MarkAsync(name, grain, mark, cancellationToken);
         if (!mirrors) return;
         try
         {
@@ -127,20 +128,23 @@ internal sealed partial class MigratingGrainStorage(
         if (!copy.RecordExists) return copy;
         try
         {
+            // Until it has its mark, a restore would take the copy for a new state, and remove it.
+            await indexes.Clerk.PutAsync(IntentOf(name, grain), ReadOnlyMemory<byte>.Empty, cancellationToken);
             await own.WriteStateAsync(name, grain, copy, cancellationToken);
         }
         catch (InconsistentStateException)
         {
             return null;
         }
-        catch (Exception e) when (e is UniqueIndexException or QuorleansStorageException { Outcome: OperationOutcome.DidNotHappen })
+        catch (Exception e)
+            when (e is ClerkException or UniqueIndexException or QuorleansStorageException { Outcome: OperationOutcome.DidNotHappen })
         {
             // A grain that cannot be activated could never correct its state. Without an ETag, its first write creates the record.
             LogNotCopied(logger, name, grain, old.Name, e.Message);
             return copy;
         }
 
-        await MarkAsync(name, grain, cancellationToken);
+        await MarkAsync(name, grain, ImportMark.Copied, cancellationToken);
         return copy;
     }
 
@@ -164,11 +168,12 @@ internal sealed partial class MigratingGrainStorage(
         }
     }
 
-    private async Task MarkAsync(string name, GrainId grain, CancellationToken cancellationToken)
+    private async Task MarkAsync(string name, GrainId grain, ImportMark mark, CancellationToken cancellationToken)
     {
         try
         {
-            await indexes.Clerk.PutAsync(MarkOf(name, grain), ImportMark.Foreign.Encode(), cancellationToken);
+            Txn write = Txn.If().Then(Do.Put(MarkOf(name, grain), mark.Encode()), Do.Delete(IntentOf(name, grain)));
+            await indexes.Clerk.TransactAsync(write, cancellationToken);
         }
         catch (ClerkException e)
         {
@@ -177,6 +182,8 @@ internal sealed partial class MigratingGrainStorage(
     }
 
     private byte[] MarkOf(string name, GrainId grain) => ImportMark.KeyOf(indexes.Keys.Of(grain, name).Record);
+
+    private byte[] IntentOf(string name, GrainId grain) => ImportMark.IntentOf(indexes.Keys.Of(grain, name).Record);
 
     [LoggerMessage(330, LogLevel.Warning, "State '{Name}' of {Grain} was read from the old provider '{Provider}', but could not be copied. "
         + "The next read tries again. {Problem}")]

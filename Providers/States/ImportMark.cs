@@ -33,6 +33,18 @@ internal readonly record struct ImportMark(long SourceVersion, long Version, UIn
     /// <summary>The mark of an item that the application wrote: no import replaces it.</summary>
     public static ImportMark Foreign { get; } = new(long.MaxValue, -1, 0, false);
 
+    /// <summary>As <see cref="Foreign"/>, for a state whose first record is the copy of <c>MigrateFrom</c>.</summary>
+    public static ImportMark Copied { get; } = Foreign with { Version = -2 };
+
+    /// <summary>As <see cref="Foreign"/>, for a state that the old provider did not have.</summary>
+    public static ImportMark Created { get; } = Foreign with { Version = -3 };
+
+    /// <summary>The key that <c>MigrateFrom</c> writes before a copy, and deletes with the mark. Only a restore reads it.</summary>
+    public static byte[] IntentOf(byte[] item) => [.. KeyOf(item), .. "/intent"u8];
+
+    /// <summary>The key of a mark's item.</summary>
+    public static byte[] ItemOf(ReadOnlySpan<byte> mark) => [(byte)'$', .. mark[Root.Length..]];
+
     /// <summary>The key of an item's mark.</summary>
     public static byte[] KeyOf(byte[] item) => [.. Root, .. item.AsSpan(1)];
 
@@ -57,6 +69,9 @@ internal readonly record struct ImportMark(long SourceVersion, long Version, UIn
     /// </remarks>
     public bool IsOutdated(long sourceVersion, bool isOfFile, long version, byte[]? content) =>
         (isOfFile || !IsOfFile) && sourceVersion > SourceVersion && this == Of(SourceVersion, IsOfFile, version, content);
+
+    /// <summary>Whether a content fits the marked copy. The first one in a state's history that fits is the copy.</summary>
+    public bool MayBeCopy(byte[]? content) => this == Copied ? content is not null : this == Of(SourceVersion, IsOfFile, Version, content);
 
     /// <summary>The value in the store.</summary>
     public byte[] Encode()
