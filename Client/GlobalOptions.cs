@@ -123,6 +123,15 @@ internal sealed class GlobalOptions
     /// <summary>Whether a command line, or the start of its console, names gateways in place of <see cref="Config"/>.</summary>
     public bool NamesGateways(ParseResult parsed) => ConfigOf(parsed) is null && (IsGiven(parsed, Gateway) || _started.Gateway);
 
+    /// <summary>The options with which a new process reaches the same cluster. Each begins with a space.</summary>
+    public string Repeat(ParseResult parsed) =>
+        ShellWord.Option(Gateway.Name, NamesGateways(parsed) ? parsed.GetValue(Gateway) : null)
+        + ShellWord.Option(Config.Name, ConfigOf(parsed))
+        + string.Concat(
+            from option in (Option<string?>[])[ClusterId, SecretFile, TlsAuthority, TlsCertificate, TlsKey]
+            select ShellWord.Option(option.Name, parsed.GetValue(option)))
+        + (OptionsOf(parsed).IsTimeoutGiven ? FormattableString.Invariant($" {Timeout.Name} {parsed.GetValue(Timeout)}") : "");
+
     /// <summary>The options of the connection, from a command line.</summary>
     /// <exception cref="ClientException">The line has only an HTTP address.</exception>
     public ConnectOptions ConnectOptions(ParseResult parsed) => OptionsOf(parsed) with { Gateways = AddressOf(parsed, Gateway, Http) };

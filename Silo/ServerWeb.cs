@@ -56,6 +56,7 @@ internal static class ServerWeb
         if (!options.Browser) return app;
         BrowserPage browser = new(() => AnySilo(nodes), archive, _ => links)
         {
+            Assess = observer.LookAsync,
             // The archive has deleted data, too, so it needs the role that backups need.
             RefuseHistory = http =>
                 process?.Users?.RefuseAsync(ClusterCredentials.ReadHeader(http.Request.Headers.Authorization), UserRole.Operate) ?? default,

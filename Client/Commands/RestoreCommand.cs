@@ -12,7 +12,11 @@ namespace Quorleans.Client.Commands;
 internal sealed class RestoreCommand : ClusterCommand
 {
     private readonly Argument<string> _file = new("FILE") { Description = "The backup; - is standard input." };
-    private readonly Option<string?> _prefix = new("--prefix") { Description = "A prefix for each key, to restore a backup beside the current data.", HelpName = "P" };
+    private readonly Option<string?> _prefix = new("--add-prefix", "--prefix")
+    {
+        Description = "Put this before each key, to restore a backup beside the current data.", HelpName = "P",
+    };
+
     private readonly Option<bool> _overwrite = new("--overwrite")
     {
         Description = "Write into a store that already has keys, grain states or reminders. Keys that are not in the backup remain.",
@@ -23,7 +27,7 @@ internal sealed class RestoreCommand : ClusterCommand
     public RestoreCommand(ClientContext context)
         : base(context, "restore", "Write a backup into a new cluster, of any number of nodes, or bring one grain back.",
             "The command checks the whole file before it writes the first key; it cannot do that with standard input. After an interruption, repeat the command with --overwrite to continue. Keys get new versions. Expiring keys keep their remaining time.",
-            "restore monday.qbackup", "restore monday.qbackup --prefix monday/", "restore - < monday.qbackup",
+            "restore monday.qbackup", "restore monday.qbackup --add-prefix monday/", "restore - < monday.qbackup",
             "restore monday.qbackup --grain cart/ann --overwrite")
     {
         Add(_file);
@@ -145,6 +149,6 @@ internal sealed class RestoreCommand : ClusterCommand
     {
         string where = prefix.Length == 0 ? "the store is not empty" : $"there are keys with the prefix {TextEscaper.Quote(prefix)}";
         return ClientException.Usage(
-            $"{where}; the first is {TextEscaper.Quote(first)}. --prefix P restores the backup beside them, --overwrite over them");
+            $"{where}; the first is {TextEscaper.Quote(first)}. --add-prefix P restores the backup beside them, --overwrite over them");
     }
 }

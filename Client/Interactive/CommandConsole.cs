@@ -78,6 +78,8 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
             return ExitCode.Usage;
         }
 
+        // A pasted command begins with the program's name.
+        if (words is ["quorleans", _, ..]) words = [.. words.Skip(1)];
         if (words.Count == 0) return ExitCode.Ok;
         if (words is ["exit"] or ["quit"]) return null;
         if (words is ["help"]) return ListCommands();

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.States;
@@ -12,6 +13,12 @@ internal static class GrainKeys
 {
     /// <summary>The values of <c>--key-type</c>.</summary>
     public const string Text = "text", Integer = "integer", Base64 = "base64";
+
+    /// <summary>Splits <c>TYPE/KEY</c> at its first slash, as Orleans does.</summary>
+    /// <exception cref="ClientException">It has none.</exception>
+    public static (GrainType Type, string Key) Parse(string grain) => grain.Split('/', 2) is [{ Length: > 0 } type, var key]
+        ? (new GrainType(Encoding.UTF8.GetBytes(type)), key)
+        : throw ClientException.Usage($"--grain is {GrainText.Quote(grain)}; write TYPE/KEY, such as cart/ann");
 
     /// <summary>The grains that a key may stand for. The first has the key as it was typed, unless a kind is given.</summary>
     /// <param name="type">The grain type.</param>

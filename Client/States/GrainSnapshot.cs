@@ -1,9 +1,12 @@
 using System.Runtime.CompilerServices;
+using Quorleans.Archive;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.States;
 
-/// <summary>Reads whole states and reminders from keys that do not change: those of a snapshot or a backup.</summary>
+/// <summary>Reads whole states and reminders from keys that do not change: those of a snapshot, a backup or a restore point.</summary>
 internal static class GrainSnapshot
 {
     private static readonly TimeSpan CaptureTimeout = TimeSpan.FromSeconds(30);
@@ -47,5 +50,31 @@ internal static class GrainSnapshot
         await foreach ((StateScope scope, ReminderEntry entry) in
             new ReminderCatalog(read).ListAsync(scopes, grain: null, cancellationToken))
             if (type is null || entry.GrainId.Type == type) yield return (new ReminderItem(scope, entry), entry.ETag);
+    }
+
+    /// <summary>Reads the states and reminders of a grain type in keys of a restore point, with one grain in memory.</summary>
+    public static IAsyncEnumerable<(GrainItem Item, string? ETag)> ReadAsync(
+        IAsyncEnumerable<Change> keys, StateScope scope, GrainType type, CancellationToken cancellationToken) => GroupByGrainAsync(keys)
+        .SelectMany(some => ReadAsync(RangeReaders.Of(some), new ScopeFilter(scope.ServiceId, scope.KeyPrefix), null, cancellationToken))
+        .Where(one => one.Item.Grain.Type == type);
+
+    // The keys of a grain have one tag, so they follow each other in one shard.
+    private static async IAsyncEnumerable<List<ScanItem>> GroupByGrainAsync(IAsyncEnumerable<Change> items)
+    {
+        (List<ScanItem> keys, long bytes) = ([], 0);
+        await foreach (Change item in items)
+        {
+            if (keys is [var first, ..] && !ShardFunction.TagOf(first.Key.Span).SequenceEqual(ShardFunction.TagOf(item.Key.Span)))
+            {
+                yield return keys;
+                (keys, bytes) = ([], 0);
+            }
+
+            if ((bytes += item.Value.Length) > GrainRewind.MaxGrainBytes)
+                throw new ClientException("a grain has more than 1 GiB in the archive; restore all of it into a new directory instead");
+            keys.Add(new ScanItem(item.Key, item.Value, item.Revision));
+        }
+
+        if (keys.Count > 0) yield return keys;
     }
 }

@@ -18,7 +18,11 @@ internal static class GrainText
     public static string Quote(string name) => TextEscaper.Quote(Encoding.UTF8.GetBytes(name), MostBytes);
 
     /// <summary>An option that the user can copy into a shell.</summary>
-    public static string Option(string name, string value) => $"{name} '{Escape(value).Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    public static string Option(string name, string value)
+    {
+        string word = Hosting.ShellWord.Quote(string.Join('\\', value.Split('\\').Select(Escape)));
+        return word == value ? $"{name} '{word}'" : $"{name} {word}";
+    }
 
     /// <summary>A text in one line.</summary>
     public static string Escape(string text) => TextEscaper.Escape(Encoding.UTF8.GetBytes(text));

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Serialization;
+using Quorleans.Providers.Keys;
 using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Indexes;
@@ -41,6 +42,9 @@ internal sealed record IndexDefinition(
         IEnumerable<string> omitted = except.Select(name => IndexKeys.TypeOf(keys.Of(GrainId.Create(name, "k"), "")));
         return new(prefix, "", "expiry", WriteTime, 1, false, string.Join(' ', omitted.Order(StringComparer.Ordinal)));
     }
+
+    /// <summary>The name of the states of an application's index.</summary>
+    public string ReadStateName() => Encoding.UTF8.GetString(KeyText.Unescape(IndexKeys.Bytes(Suffix[2..])));
 
     /// <summary>Whether a state belongs to the index.</summary>
     public bool Covers(StateKey key)

@@ -1,9 +1,7 @@
 using System.ComponentModel;
-using System.Text;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
-using Quorleans.Providers.Keys;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
@@ -16,7 +14,7 @@ internal sealed class StoredIndex : GrainIndex
     private readonly StateScope _scope;
 
     private StoredIndex(IndexDefinition definition, StateScope scope, GrainType type)
-        : base(definition.Name, type.ToString()!, Encoding.UTF8.GetString(KeyText.Unescape(IndexKeys.Bytes(definition.Suffix[2..]))))
+        : base(definition.Name, type.ToString()!, definition.ReadStateName())
     {
         (_definition, _scope, Version, IsUnique) = (definition, scope, definition.Version, definition.IsUnique);
     }

@@ -20,13 +20,16 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
     {
         if ((before is not null && !StateText.IsJson(before)) || (after is not null && !StateText.IsJson(after)))
         {
-            if (before is null || after is null || !before.SequenceEqual(after)) yield return new("", Describe(before), Describe(after));
+            if (before is null || after is null || !before.SequenceEqual(after)) yield return OfSizes(before, after);
             yield break;
         }
 
         using JsonDocument? first = Parse(before), second = Parse(after);
         foreach (StateDifference found in Compare("", first?.RootElement, second?.RootElement, 0)) yield return found;
     }
+
+    /// <summary>The difference of two states whose content cannot be shown.</summary>
+    public static StateDifference OfSizes(byte[]? before, byte[]? after) => new("", Describe(before), Describe(after));
 
     private static string? Describe(byte[]? state) => state is null ? null : FormattableString.Invariant($"({state.Length} bytes)");
 

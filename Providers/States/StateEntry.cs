@@ -26,6 +26,13 @@ internal sealed record StateEntry(StateScope Scope, GrainId Grain, string Name, 
     /// <summary>Whether a key below the root of states is that of a record. The keys of parts continue after the state's name.</summary>
     public static bool IsRecord(ReadOnlySpan<byte> key) => key.IndexOf("}/"u8) is >= 0 and int end && !key[(end + 2)..].Contains((byte)'/');
 
+    /// <summary>The length of the record's key, with which each key of a state begins.</summary>
+    public static int RecordLength(ReadOnlySpan<byte> key)
+    {
+        int name = key.IndexOf("}/"u8) + 2, slash = key[name..].IndexOf((byte)'/');
+        return slash < 0 ? key.Length : name + slash;
+    }
+
     /// <summary>Reads a record and its key.</summary>
     /// <param name="scope">The key's scope.</param>
     /// <param name="scopeBytes">The bytes of the key that name root and scope.</param>

@@ -53,13 +53,12 @@ public sealed class ApplicationTests : IDisposable
 
         (await shop.RunAsync($"archive restore --at {history[0][1]} --grain note/ann --yes")).Expect(0, "ok, 1 replaced");
         Assert.Equal(("apples", "bad"), (await shop.Note("ann").ReadAsync(), await shop.Note("bob").ReadAsync()));
-        string undo = (await shop.RunAsync($"archive restore --at {good} --type note --yes")).Expect(0, "ok, 1 replaced").Error
-            .Split("To undo it: ")[1].Split('\n')[0].TrimEnd();
+        Printed restore = (await shop.RunAsync($"archive restore --at {good} --type note --yes")).Expect(0, "ok, 1 replaced");
         Assert.Equal((large, null), (await shop.Note("bob").ReadAsync(), await shop.Note("new").ReadAsync()));
         Assert.Equal(["early"], await shop.Note("ann").ListRemindersAsync());
         await Eventually.Holds(
             "the index follows", async () => await FindAsync(shop, "b") is [] && await FindAsync(shop, "a") is ["ann"], IsNotReady);
-        (await shop.RunAsync(undo)).Expect(0, "ok, 1 replaced, 1 created");
+        (await ArchivedApplication.UndoAsync(restore)).Expect(0, "ok, 1 replaced, 1 created");
         Assert.Equal(("bad", "bad"), (await shop.Note("bob").ReadAsync(), await shop.Note("new").ReadAsync()));
 
         (await shop.RunAsync($"archive restore --at {good} --prefix stock/ --yes")).Expect(0, "ok, 0 replaced, 1 created, 1 removed");
@@ -140,10 +139,13 @@ public sealed class ApplicationTests : IDisposable
 
         string[] before = Directory.GetFiles(shop.Archive, "*", SearchOption.AllDirectories);
         await copy.PrintsAsync("doctor", "Another cluster has written the archive");
+        const string history = "view=history&service=default&type=note&key=ann";
+        Assert.Contains("the history of another store", await copy.BrowseAsync(history));
         Assert.Equal(before, Directory.GetFiles(shop.Archive, "*", SearchOption.AllDirectories));
         await copy.PrintsAsync("archive adopt", "ok, this cluster writes");
         await copy.AwaitPointAsync();
         await copy.PrintsAsync("doctor --may-stop n1", "Status = 0");
+        Assert.DoesNotContain("another store", await copy.BrowseAsync(history));
         (await copy.RunAsync("archive verify")).Expect(0, "ok, ");
 
         await shop.StartAsync();
@@ -176,6 +178,7 @@ public sealed class ApplicationTests : IDisposable
         }
 
         await shop.PrintsAsync("doctor --json", "archive-failed");
+        Assert.Contains("may lack the newest changes", await shop.BrowseAsync("view=history&service=default&type=note&key=ann"));
         File.Delete(shop.Archive);
         Directory.Move(shop.Archive + "-away", shop.Archive);
         await shop.Silos.LogsAsync("The archive has a gap");

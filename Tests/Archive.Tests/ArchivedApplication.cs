@@ -1,8 +1,10 @@
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Client;
 using Quorleans.Client.Demo;
 using Quorleans.Hosting;
+using Quorleans.Hosting.Browsing;
 using Quorleans.Hosting.Tests;
 using Quorleans.Tests.Shared;
 
@@ -38,6 +40,9 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
     /// <summary>The lifetime of its states; null if they do not expire.</summary>
     public TimeSpan? Lifetime { get; init; }
 
+    /// <summary>Adds features to each silo.</summary>
+    public Func<ISiloBuilder, ISiloBuilder> Extend { get; init; } = static silo => silo;
+
     /// <summary>The silo that the tests call.</summary>
     public int Entry { get; set; }
 
@@ -56,7 +61,7 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
             (options.Secret, options.Archive, options.ArchiveKey, options.DataDirectory) = (Secret, Archive, Key, Data);
             Configure?.Invoke(options);
         },
-        builder => (Lifetime is null ? builder : builder.AddQuorleansGrainStorageAsDefault(storage => storage.ExpireAfter = Lifetime))
+        silo => Extend(Lifetime is null ? silo : silo.AddQuorleansGrainStorageAsDefault(storage => storage.ExpireAfter = Lifetime))
             .AddQuorleansIndex(NoteGrain.ByInitial));
 
     public Task StopAsync() => Task.WhenAll(Enumerable.Range(0, count).Select(Silos.StopAsync));
@@ -82,7 +87,20 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
         string[] words = [.. line.Split(' ').Select(static word => word.Trim('\'')), "--secret-file", secret, "--timeout", "60"];
         if (words is ["archive", not "adopt", ..] or ["grains", "history", ..] && !words.Contains("--archive-key-file"))
             words = [.. words, "--archive-key-file", key];
+        return await RunAsync([.. words, "--gateway", FormattableString.Invariant($"127.0.0.1:{Silos.PortsOf(Entry)[1]}")]);
+    }
 
+    /// <summary>Runs the command that a restore has printed to undo it, and adds no option.</summary>
+    public static Task<Printed> UndoAsync(Printed restore)
+    {
+        string line = restore.Error.Split("To undo it: quorleans ")[1].Split('\n')[0];
+        Assert.True(Client.Interactive.CommandLineSplitter.TrySplit(line, out IReadOnlyList<string> words, out string? problem), problem);
+        Assert.Contains("--gateway", words);
+        return RunAsync(words);
+    }
+
+    private static async Task<Printed> RunAsync(IReadOnlyList<string> words)
+    {
         using MemoryStream printed = new();
         using StringWriter error = new();
         using ClientOutput output = new(printed, error, isTerminal: false);
@@ -93,9 +111,19 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
             Output = output, Connector = connector, NodeAdmin = static endpoint => new HttpNodeAdmin(endpoint),
             DemoCluster = static () => new EmbeddedDemoCluster(),
         };
-        int status = await new ClientApplication(context)
-            .RunCommandAsync([.. words, "--gateway", FormattableString.Invariant($"127.0.0.1:{Silos.PortsOf(Entry)[1]}")], interrupts);
+        int status = await new ClientApplication(context).RunCommandAsync(words, interrupts);
         return new Printed(status, System.Text.Encoding.UTF8.GetString(printed.ToArray()), error.ToString());
+    }
+
+    /// <summary>The HTML of a view of the browser.</summary>
+    public async Task<string> BrowseAsync(string query)
+    {
+        IServiceProvider silo = Silos.ServicesOf(Entry);
+        using MemoryStream body = new();
+        BrowserPage page =
+            new(() => silo, new(() => silo, Cancel), static _ => []) { Assess = () => ApplicationObserver.AssessAsync(silo) };
+        await page.ServeAsync(new DefaultHttpContext { Request = { QueryString = new($"?{query}") }, Response = { Body = body } });
+        return System.Text.Encoding.UTF8.GetString(body.ToArray());
     }
 
     /// <summary>Repeats a command until it prints a text.</summary>

@@ -65,7 +65,7 @@ until_ok 120 'the first restore point' follow 'archive status'
 for cart in ann bob; do ask 1 POST /carts/$cart/items/tea; ask 2 POST /carts/$cart/items/tea; done >/dev/null
 for i in $(seq 10); do order "$i"; done
 sleep 2
-good=$(date +%T)
+good=$(date -u +%T)
 deploy bad
 for cart in ann bob; do ask 3 GET /carts/$cart | grep -qv tea || fail "The bad version should empty the cart of $cart."; done
 deploy good

@@ -35,7 +35,7 @@ internal sealed class ArchiveSource
     public string Repeat(ParseResult parsed) => string.Concat(
         from option in (Option<string?>[])[_location, _keyFile]
         where parsed.GetValue(option) is not null
-        select $" {States.GrainText.Option(option.Name, ArchiveLocation.Describe(parsed.GetValue(option)!))}");
+        select ShellWord.Option(option.Name, ArchiveLocation.Describe(parsed.GetValue(option)!)));
 
     /// <summary>Opens the archive.</summary>
     /// <param name="context">The console.</param>

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using System.Globalization;
 using Quorleans.Archive;
 using Quorleans.Clerk;
 using Quorleans.Client.States;
+using Quorleans.Hosting;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -10,8 +10,7 @@ namespace Quorleans.Client.Commands;
 /// <summary>The part of <c>archive restore</c> that writes into the running cluster.</summary>
 internal sealed class PartialRestore
 {
-    private const int ShownDifferences = 20, DeactivatedAtOnce = 200;
-    private static readonly TimeSpan DeactivationTimeout = TimeSpan.FromSeconds(40);
+    private const int ShownDifferences = 20, ShownValues = 3, Columns = 80;
     private readonly ClientContext _context;
     private readonly GrainOptions _grains = new();
     private readonly Option<string?> _grain = new("--grain")
@@ -20,10 +19,13 @@ internal sealed class PartialRestore
     private readonly Option<string?> _prefix = new("--prefix") { Description = "Restore the keys with this prefix.", HelpName = "P" };
     private readonly Option<bool> _yes = new("--yes")
         { Description = "Write. Without this option the command only shows the differences." };
+    private readonly Option<bool> _removeImported = new("--remove-imported")
+        { Description = "Also remove what MigrateFrom or an import has copied since. Mirrored writes then delete the originals." };
 
     public PartialRestore(Command command, ClientContext context)
     {
-        (_context, Choices, Options) = (context, [_grain, _type, _prefix], [_yes, _grains.Service, _grains.Prefix, _grains.KeyType]);
+        (_context, Choices) = (context, [_grain, _type, _prefix]);
+        Options = [_yes, _removeImported, _grains.Service, _grains.Prefix, _grains.KeyType];
         foreach (Option option in Choices.Concat(Options)) command.Add(option);
         // An unset variable in a script must not select all keys.
         OptionRules.RefuseEmpty(_prefix);
@@ -55,78 +57,109 @@ internal sealed class PartialRestore
         }
 
         RestorePoint point = await ArchiveRestoreCommand.FindAsync(Output, reader, timeMs, cancellationToken);
-        Rewind rewind = await SelectAsync(parsed, point, store, cluster.Clerk, cancellationToken);
+        Rewind rewind = await SelectAsync(parsed, reader, point, store, cluster.Clerk, cancellationToken);
         bool isJson = parsed.GetValue(_context.Options.Json), writes = parsed.GetValue(_yes);
 
         // The first pass also shows that the archive has everything, before the first write.
-        Dictionary<string, long> counts = await CountAsync(rewind, writes: false, shows: !isJson, cancellationToken);
-        if (counts.Count == 0 && rewind.Saved == 0)
+        (Dictionary<string, long> counts, long compared) = await CountAsync(rewind, writes: false, shows: !isJson, cancellationToken);
+        if (compared == 0)
             throw GrainOptions.NotFound("neither the restore point nor the store has anything that matches; see: grains types");
 
-        // An earlier command may have ended between its writes and the deactivation.
-        if (counts.Count == 0 && writes && rewind is GrainRewind { Grain: { } only }) await DeactivateAsync(cluster, [only]);
-        if (counts.Count == 0 || !writes) return Report(counts, isJson, null, isDone: false);
+        bool differs = counts.Keys.Any(static effect => effect != Rewind.Keep);
+        if (rewind is ArchiveRewind selected) await WarnAsync(selected, store, point, differs, cancellationToken);
+        if (!writes) return Report(parsed, counts, null, differs, isDone: false);
 
-        string? undo = await archive.AwaitPointAsync(store.Clerk, cancellationToken) is { } undoMs
-            ? $"archive restore --at {TimeRange.FormatExactly(undoMs)}{Repeat(parsed)}{source.Repeat(parsed)} --yes"
-            : null;
-        Output.Error.WriteLine(undo is null
-            ? "warning: this archive gets no new restore point from the cluster, so it cannot undo the restore"
-            : $"To undo it: {undo}");
+        string? undo = null;
         try
         {
-            counts = await CountAsync(rewind, writes: true, shows: false, cancellationToken);
+            if (differs)
+            {
+                if (await archive.AwaitPointAsync(store.Clerk, cancellationToken) is { } undoMs)
+                    undo = $"archive restore --at {TimeRange.FormatExactly(undoMs)}{Repeat(parsed, rewind)}{source.Repeat(parsed)} --yes";
+                Output.Error.WriteLine(undo is null
+                    ? "warning: this archive gets no new restore point from the cluster, so it cannot undo the restore"
+                    : $"To undo it: {ForShell(parsed, undo)}");
+                (counts, _) = await CountAsync(rewind, writes: true, shows: false, cancellationToken);
+            }
         }
         finally
         {
-            // After an interruption, a repetition finds these states equal, and would leave their grains alone.
-            if (rewind is GrainRewind grains) await DeactivateAsync(cluster, [.. grains.Written]);
+            if (rewind is GrainRewind grains) await grains.FinishAsync(cluster, Output);
         }
 
-        if (rewind is GrainRewind { HasWrittenReminders: true })
-            Output.Error.WriteLine("note: running silos start restored reminders, and stop removed ones, within five minutes");
-        return Report(counts, isJson, undo, isDone: true);
+        return Report(parsed, counts, undo, differs, isDone: differs);
     }
 
-    private string Repeat(ParseResult parsed) => string.Concat(
-        from option in (Option<string?>[])[_grain, _type, _prefix, _grains.Service, _grains.Prefix, _grains.KeyType]
-        where parsed.GetValue(option) is not null
-        select $" {GrainText.Option(option.Name, parsed.GetValue(option)!)}");
+    private static IEnumerable<string> LinesOf(Difference difference)
+    {
+        StateDifference[] values = [.. difference.Values().Take(ShownValues + 1)];
+        yield return $"{difference.Effect,-8} {difference.Subject}";
+        foreach (string line in values.Take(ShownValues).SelectMany(static one => DifferenceLines.Of(one, Columns - 2)))
+            yield return $"  {line}";
+        if (values.Length > ShownValues) yield return "  and more values";
+    }
+
+    private string ForShell(ParseResult parsed, string command) => $"quorleans {command}{_context.Options.Repeat(parsed)}";
+
+    private string Repeat(ParseResult parsed, Rewind rewind)
+    {
+        string rest = string.Concat(
+            from option in (Option<string?>[])[_type, _grains.Service, _grains.Prefix]
+            select ShellWord.Option(option.Name, parsed.GetValue(option)));
+        if (rewind is not ArchiveRewind { Grains: var grains })
+        {
+            (string prefix, string form) = ShellWord.OfKey(PrefixOf(parsed));
+            return ShellWord.Option(_prefix.Name, prefix) + ShellWord.Option(_grains.KeyType.Name, form == GrainKeys.Base64 ? form : null);
+        }
+
+        if (grains.Grain is not { } grain) return rest;
+        (string key, string keyType) = ShellWord.OfKey(grain.Key.AsSpan());
+        return ShellWord.Option(_grain.Name, $"{grain.Type}/{key}") + ShellWord.Option(_grains.KeyType.Name, keyType) + rest;
+    }
+
+    private byte[] PrefixOf(ParseResult parsed)
+    {
+        string text = parsed.GetValue(_prefix)!;
+        if (parsed.GetValue(_grains.KeyType) != GrainKeys.Base64) return ShellArguments.ToBytes(text);
+        return System.Buffers.Text.Base64.IsValid(text, out int bytes) && bytes > 0
+            ? Convert.FromBase64String(text)
+            : throw ClientException.Usage($"{GrainText.Quote(text)} is no prefix in Base64");
+    }
 
     private async Task<Rewind> SelectAsync(
-        ParseResult parsed, RestorePoint point, GrainStore store, IClerk clerk, CancellationToken cancellationToken)
+        ParseResult parsed, ArchiveReader archive, RestorePoint point, GrainStore store, IClerk clerk, CancellationToken cancellationToken)
     {
-        if (parsed.GetValue(_prefix) is { } text)
+        if (parsed.GetValue(_prefix) is not null)
         {
-            byte[] prefix = ShellArguments.ToBytes(text);
+            byte[] prefix = PrefixOf(parsed);
             return SystemKeys.Contains(prefix)
                 ? throw ClientException.Usage($"keys with the prefix {TextEscaper.Quote(prefix)} are reserved; use --grain or --type")
                 : new PrefixRewind(point, clerk, prefix);
         }
 
         StateScope[] scopes = await _grains.FindArchivedScopesAsync(parsed, store, point, cancellationToken);
-        GrainRestore restore = new(_context, store);
+        LaterCopies? copies = parsed.GetValue(_removeImported) ? null : new(store.Clerk, archive, point);
         if (parsed.GetValue(_grain) is not { } named)
-            return new GrainRewind(point, store, restore, scopes, GrainOptions.TypeOf(parsed.GetValue(_type)!), null);
+            return new ArchiveRewind(store, point, new(scopes, GrainOptions.TypeOf(parsed.GetValue(_type)!), null), copies);
 
-        (GrainType type, string key) = GrainRestore.Parse(named);
+        (GrainType type, string key) = GrainKeys.Parse(named);
         GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
         List<GrainId> known = [];
         foreach (GrainId candidate in candidates.Where(_ => candidates.Length > 1))
         {
-            if (await Of(candidate).ReadSavedAsync(cancellationToken).AnyAsync(cancellationToken) || await scopes.ToAsyncEnumerable()
-                .SelectMany(scope => store.Catalog.ListAsync(scope, candidate, cancellationToken)).AnyAsync(cancellationToken))
+            GrainSelection one = new(scopes, type, candidate);
+            if (await one.ListAsync(store, cancellationToken).AnyAsync(cancellationToken)
+                || await one.ReadAsync(point, cancellationToken).AnyAsync(cancellationToken))
                 known.Add(candidate);
         }
 
-        return Of(GrainKeys.Pick(key, candidates, known, writes: true));
-
-        GrainRewind Of(GrainId grain) => new(point, store, restore, scopes, type, grain);
+        return new ArchiveRewind(store, point, new(scopes, type, GrainKeys.Pick(key, candidates, known, writes: true)), copies);
     }
 
-    private async Task<Dictionary<string, long>> CountAsync(Rewind rewind, bool writes, bool shows, CancellationToken cancellationToken)
+    private async Task<(Dictionary<string, long> Counts, long Items)> CountAsync(
+        Rewind rewind, bool writes, bool shows, CancellationToken cancellationToken)
     {
-        (Dictionary<string, long> counts, List<string> lines, long items) = ([], [], 0);
+        (Dictionary<string, long> counts, List<string> lines, long items, long differences) = ([], [], 0, 0);
         using (ProgressLine progress = new(Output, _context.Time, writes ? "restored" : "compared", "items"))
         {
             await rewind.RunAsync(
@@ -136,62 +169,58 @@ internal sealed class PartialRestore
                     progress.Report(++items);
                     if (difference is null) return;
                     counts[difference.Effect] = counts.GetValueOrDefault(difference.Effect) + 1;
-                    if (shows && lines.Count < ShownDifferences) lines.Add($"{difference.Effect,-8} {difference.Subject}");
+                    if (shows && ++differences <= ShownDifferences) lines.AddRange(LinesOf(difference));
                 },
                 cancellationToken);
         }
 
         foreach (string line in lines) Output.Out.WriteLine(line);
-        if (shows && counts.Values.Sum() - lines.Count is > 0 and long more) Output.Out.WriteLine($"and {GrainText.Count(more, "other")}");
-        return counts;
+        if (differences > ShownDifferences) Output.Out.WriteLine($"and {GrainText.Count(differences - ShownDifferences, "other")}");
+        return (counts, items);
     }
 
-    private async Task DeactivateAsync(ICluster cluster, GrainId[] grains)
+    private async Task WarnAsync(
+        ArchiveRewind rewind, GrainStore store, RestorePoint point, bool differs, CancellationToken cancellationToken)
     {
-        const string stale = "An active grain keeps its old state until its next write fails; restart the application's silos.";
-        try
+        if (rewind.Imported > 0)
         {
-            foreach (GrainId[] some in grains.Chunk(DeactivatedAtOnce))
-            {
-                string node = (await cluster.SurveyAsync(CancellationToken.None))
-                    .Nodes.FirstOrDefault(static node => node.Details is not null)?.Name
-                    ?? throw new ClientException("no node answers");
-                OperatorReply reply = await cluster.OperateAsync(
-                    node, grain => grain.Deactivate(some), DeactivationTimeout, CancellationToken.None);
-                if (reply.Error is { } error) throw new ClientException(error);
-                if (long.Parse(reply.Json, CultureInfo.InvariantCulture) >= 0) continue;
-                Output.Error.WriteLine($"warning: this cluster does not run the grains. {stale}");
-                return;
-            }
+            Output.Error.WriteLine($"note: {GrainText.Count(rewind.Imported, "item")} came from MigrateFrom or an import after that time."
+                + "\n  A state goes back to its copy, or is kept as it is if the copy is unknown."
+                + $"\n  To undo an import, add {_removeImported.Name}.");
         }
-        catch (ClientException e)
-        {
-            throw new ClientException(
-                $"states were restored, but their grains could not be deactivated: {e.Message.TrimEnd('.')}. {stale}", e);
-        }
+
+        if (await EndedSubscriptions.FindAsync(store, point, rewind.Grains, cancellationToken) is { } ended)
+            Output.Error.WriteLine($"warning: {ended}");
+        if (!differs) return;
+        await foreach (string one in DoubledValues.FindAsync(store, rewind.Imported == 0 ? point : null, rewind.Grains, cancellationToken))
+            Output.Error.WriteLine($"warning: {one}");
     }
 
-    private int Report(Dictionary<string, long> counts, bool isJson, string? undo, bool isDone)
+    private int Report(ParseResult parsed, Dictionary<string, long> counts, string? undo, bool differs, bool isDone)
     {
         string[] effects = [Rewind.Replace, Rewind.Create, Rewind.Remove];
         string Summary(string before, string after) => string.Join(
             ", ", effects.Select(effect => FormattableString.Invariant($"{counts.GetValueOrDefault(effect)} {before}{effect}{after}")));
-        if (isJson)
+        long kept = counts.GetValueOrDefault(Rewind.Keep);
+        string rest = kept == 0 ? "" : FormattableString.Invariant($", {kept} kept");
+        if (parsed.GetValue(_context.Options.Json))
         {
             Output.WriteJson(line =>
             {
                 foreach (string effect in effects) line.WriteNumber(effect, counts.GetValueOrDefault(effect));
                 line.WriteBoolean("written", isDone);
                 line.WriteString("undo", undo);
+                line.WriteString("undoCommand", undo is null ? null : ForShell(parsed, undo));
+                line.WriteNumber(Rewind.Keep, kept);
             });
         }
         else
         {
-            Output.Out.WriteLine(isDone ? $"ok, {Summary("", "d")}"
-                : counts.Count == 0 ? "ok, nothing differs"
-                : $"{Summary("to ", "")}. Nothing was written; add --yes.");
+            Output.Out.WriteLine(isDone ? $"ok, {Summary("", "d")}{rest}"
+                : !differs ? $"ok, nothing {(kept == 0 ? "differs" : "to write")}{rest}"
+                : $"{Summary("to ", "")}{rest}. Nothing was written; add --yes.");
         }
 
-        return isDone || counts.Count == 0 ? ExitCode.Ok : ExitCode.Error;
+        return isDone || !differs ? ExitCode.Ok : ExitCode.Error;
     }
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text;
 using Quorleans.Archive;
 using Quorleans.Client.States;
 using Quorleans.Hosting;
@@ -11,7 +10,7 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>grains history TYPE/KEY</c>: the writes of a grain's states, from the archive.</summary>
 internal sealed class GrainsHistoryCommand : ClientCommand
 {
-    private const int MostDifferences = 200, MostValueBytes = 200;
+    private const int MostDifferences = 200, MostColumns = 240;
     private readonly GrainOptions _grains = new();
     private readonly ArchiveSource _source;
 
@@ -42,7 +41,7 @@ internal sealed class GrainsHistoryCommand : ClientCommand
     protected override Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken) =>
         GrainStoreCommand.ExplainAsync(async () =>
     {
-        (GrainType type, string key) = GrainRestore.Parse(string.Join('/', parsed.GetRequiredValue(_grain)));
+        (GrainType type, string key) = GrainKeys.Parse(string.Join('/', parsed.GetRequiredValue(_grain)));
         GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
         long sinceMs = TypedTime.Parse(parsed.GetValue(_since) ?? "1d ago", Context.Time).ToUnixTimeMilliseconds();
         if (parsed.GetValue(_limit) < 1) throw ClientException.Usage("--limit must be 1 or more");
@@ -65,13 +64,6 @@ internal sealed class GrainsHistoryCommand : ClientCommand
 
         throw GrainOptions.NotFound($"the archive has no state of {GrainText.Of(candidates[0])} since {TimeRange.Format(sinceMs)}");
     });
-
-    private static string Shorten(string json)
-    {
-        byte[] bytes = Encoding.UTF8.GetBytes(json);
-        return Encoding.UTF8.GetString(TextEscaper.EscapeJson(bytes.AsSpan(0, Math.Min(bytes.Length, MostValueBytes)).ToArray()))
-            + (bytes.Length > MostValueBytes ? "…" : "");
-    }
 
     private async Task<bool> ListAsync(ParseResult parsed, IAsyncEnumerable<StateVersion> versions, long sinceMs)
     {
@@ -136,9 +128,7 @@ internal sealed class GrainsHistoryCommand : ClientCommand
             }
             else if (++count <= MostDifferences)
             {
-                string path = difference.Path.Length == 0 ? "" : $"{GrainText.Escape(difference.Path)}: ";
-                if (difference.Before is { } old) Output.Out.WriteLine($"- {path}{Shorten(old)}");
-                if (difference.After is { } added) Output.Out.WriteLine($"+ {path}{Shorten(added)}");
+                foreach (string line in DifferenceLines.Of(difference, MostColumns)) Output.Out.WriteLine(line);
             }
         }
 

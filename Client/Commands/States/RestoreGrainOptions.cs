@@ -39,14 +39,14 @@ internal sealed class RestoreGrainOptions
         ClientContext context, ParseResult parsed, ICluster cluster, string path, bool overwrites, CancellationToken cancellationToken) =>
         GrainStoreCommand.ExplainAsync(async () =>
         {
-            (GrainType type, string key) = GrainRestore.Parse(parsed.GetValue(_grain)!);
+            (GrainType type, string key) = GrainKeys.Parse(parsed.GetValue(_grain)!);
             GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
             await cluster.RequireOperatorAsync(cancellationToken);
             await using Stream file = CommandFiles.OpenRead(context, path);
             string name = path == "-" ? "standard input" : path;
-            GrainRestore restore = new(context, new GrainStore(cluster));
-            List<GrainItem> items = await restore.FindAsync(
-                new BackupReader(file, name), file.CanSeek ? file.Length : 0, candidates, _grains.FilterOf(parsed), cancellationToken);
+            List<GrainItem> items = await BackupRewind.FindAsync(
+                context, new BackupReader(file, name), file.CanSeek ? file.Length : 0, candidates, _grains.FilterOf(parsed),
+                cancellationToken);
             if (items.Count == 0) throw GrainOptions.NotFound($"{name} has no state and no reminder of {GrainText.Of(candidates[0])}");
             GrainId grain =
                 GrainKeys.Pick(key, candidates, [.. candidates.Where(one => items.Exists(item => item.Grain == one))], writes: true);
@@ -60,11 +60,40 @@ internal sealed class RestoreGrainOptions
                     + string.Join(" or ", scopes.Select(static scope => $"--service {GrainText.Quote(scope.ServiceId)}")));
             }
 
-            int changed = await restore.WriteAsync(items, overwrites, cancellationToken);
+            int changed = await WriteAsync(context.Output, cluster, items, overwrites, cancellationToken);
             int states = items.Count(static item => item is StateItem);
             Report(context.Output, parsed.GetValue(context.Options.Json), grain, states, items.Count - states, changed);
             return ExitCode.Ok;
         });
+
+    // Returns the number of items that differed.
+    private static async Task<int> WriteAsync(
+        ClientOutput output, ICluster cluster, List<GrainItem> items, bool overwrites, CancellationToken cancellationToken)
+    {
+        (GrainStore store, GrainId grain, int changed) = (new(cluster), items[0].Grain, 0);
+        BackupRewind rewind = new(store, items, overwrites);
+        await rewind.CheckAsync(cancellationToken);
+        GrainSelection selection = new([.. items.Select(static item => item.Scope).Distinct()], grain.Type, grain);
+        await foreach (string warning in DoubledValues.FindAsync(store, null, selection, cancellationToken))
+            output.Error.WriteLine($"warning: {warning}");
+        try
+        {
+            await rewind.RunAsync(writes: true, difference => changed += difference is null ? 0 : 1, cancellationToken);
+            return changed;
+        }
+        finally
+        {
+            try
+            {
+                await rewind.FinishAsync(cluster, output);
+            }
+            catch (ClientException e)
+            {
+                // This command also serves nodes of releases that cannot deactivate grains.
+                output.Error.WriteLine($"warning: {e.Message}");
+            }
+        }
+    }
 
     private static void Report(ClientOutput output, bool json, GrainId grain, int states, int reminders, int changed)
     {

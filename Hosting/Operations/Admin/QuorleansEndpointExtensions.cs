@@ -55,7 +55,10 @@ public static class QuorleansEndpointExtensions
         ArgumentNullException.ThrowIfNull(prefix);
         IServiceProvider host = endpoints.ServiceProvider;
         ApplicationObserver.RequireStore(host, nameof(MapQuorleansBrowser));
-        BrowserPage browser = new(() => host, ArchiveOf(host), PageLink.Find(host)) { HasJobs = () => ApplicationObserver.HasJobs(host) };
+        BrowserPage browser = new(() => host, ArchiveOf(host), PageLink.Find(host))
+        {
+            HasJobs = () => ApplicationObserver.HasJobs(host), Assess = () => ApplicationObserver.AssessAsync(host),
+        };
         (PageLink mark, PageGuard guard) = (new(PageLink.Browser), ActivatorUtilities.CreateInstance<PageGuard>(host));
         RouteGroupBuilder page = endpoints.MapGroup(prefix);
         page.MapGet("/", guard.Protect(HostNames.Protect(browser.ServeAsync, host.GetRequiredService<IConfiguration>())))

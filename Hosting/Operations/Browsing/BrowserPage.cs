@@ -43,6 +43,9 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
     /// <summary>Returns the reason why a visitor may not read the archive; null if there is none.</summary>
     public Func<HttpContext, ValueTask<string?>> RefuseHistory { get; init; } = static _ => default;
 
+    /// <summary>Assesses the cluster, so that a history can warn of its archive.</summary>
+    public Func<Task<ClusterOverview>>? Assess { get; init; }
+
     /// <summary>Responds with the view that the query names.</summary>
     public async Task ServeAsync(HttpContext http)
     {
@@ -112,7 +115,7 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
         "grains" => TypeViews.ListTypesAsync(visit),
         "type" => TypeViews.ShowTypeAsync(visit),
         "grain" => GrainViews.ShowAsync(visit),
-        "history" => HistoryView.ShowAsync(visit, archive),
+        "history" => HistoryView.ShowAsync(visit, archive, Assess),
         "streams" => StreamViews.ListAsync(visit),
         "aside" => StreamViews.ListAsideAsync(visit),
         "keys" => KeyViews.ListAsync(visit),

@@ -17,15 +17,34 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
     private Address Here =>
         place.To("history", grain).WithName("state", _state).With("since", _showsAll ? "start" : null).With("before", _before);
 
-    public static async Task<View> ShowAsync(Visit visit, ArchiveAccess archive)
+    public static async Task<View> ShowAsync(Visit visit, ArchiveAccess archive, Func<Task<ClusterOverview>>? assess)
     {
         Place place = Place.Of(visit);
         GrainId grain = await place.FindGrainAsync(visit);
+        Task<Html?> warning = WarnAsync(assess, visit.Stop);
         View view = await archive.ReadAsync(reader => new HistoryView(visit, reader, place, grain).CreateAsync(), visit.Stop)
             ?? new View("", Show.Note("A history needs an archive, and this process has no setting for one. "
                 + "Set Orleans:Quorleans:Archive in an application's silos, or --archive in the server."));
-        return view with { Title = $"History of {place.NameOf(grain)}", Trail = $"{place.Trail} › {place.LinkTo(grain)}" };
+        Html? above = await warning;
+        return view with
+        {
+            Title = $"History of {place.NameOf(grain)}", Trail = $"{place.Trail} › {place.LinkTo(grain)}", Body = $"{above}{view.Body}",
+        };
     }
+
+    private static async Task<Html?> WarnAsync(Func<Task<ClusterOverview>>? assess, CancellationToken cancellationToken)
+    {
+        if (assess is null) return null;
+        ClusterOverview cluster = await assess().WaitAsync(cancellationToken);
+        if (ArchiveAlarms.Find(cluster) is not { } alarm) return null;
+        string effect = ArchiveAlarms.StatusOf(cluster.Nodes) is { IsForeign: true }
+            ? "This is the history of another store. A restore would bring that store's data into this one."
+            : "This history may lack the newest changes.";
+        return Show.Warning($"{effect}\n{alarm.Text}");
+    }
+
+    // A rounded time would name the restore point before the write.
+    private static string TimeOf(StateVersion version) => (version.IsEarlier ? "before " : "") + TimeRange.FormatExactly(version.TimeMs);
 
     private static bool IsKnown(StateVersion? version) => version is not { Content: null, Bytes: not null };
 
@@ -88,7 +107,7 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
     {
         IEnumerable<Html> items = rows.Select(row => Html.Of($"""
             <li{(row.After.Version == chosen?.Version ? Html.Of($" aria-current=\"true\"") : null)}>
-            {Show.Link(Here.With("to", row.After.Version), (row.After.IsEarlier ? "before " : "") + TimeRange.Format(row.After.TimeMs))}
+            {Show.Link(Here.With("to", row.After.Version), TimeOf(row.After))}
             <span class="soft">{Show.Name(row.After.Name)} · version {row.After.Version} · {SizeOf(row.After)}</span>
             <div>{Compare(row.Before, row.After, RowDifferences, RowValueBytes)}</div></li>
             """));

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Orleans.Storage;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client;
 
@@ -7,18 +8,22 @@ namespace Quorleans.Client;
 /// <param name="Subject">Names the state, the reminder or the key.</param>
 /// <param name="Effect">What a restore does to it: one of the constants of <see cref="Rewind"/>.</param>
 /// <param name="Write">Does that.</param>
-internal sealed record Difference(string Subject, string Effect, Func<Task> Write);
+internal sealed record Difference(string Subject, string Effect, Func<Task> Write)
+{
+    /// <summary>Finds the values that the restore changes, for a preview.</summary>
+    public Func<IEnumerable<StateDifference>> Values { get; init; } = static () => [];
+}
 
 /// <summary>Brings a part of a running store back to a restore point. It keeps only a hash of each restored key in memory.</summary>
 internal abstract class Rewind
 {
-    public const string Replace = "replace", Create = "create", Remove = "remove";
+    public const string Replace = "replace", Create = "create", Remove = "remove", Keep = "keep";
     private const int AtOnce = 32, MostAttempts = 10;
     private const long MostBytesAtOnce = 64 << 20;
     private readonly HashSet<UInt128> _saved = [];
 
-    /// <summary>The number of items that the restore point has.</summary>
-    public int Saved => _saved.Count;
+    /// <summary>The exit status if the application's writes prevent the restore.</summary>
+    protected virtual int ConflictStatus => ExitCode.Error;
 
     /// <summary>Compares everything, and optionally writes.</summary>
     /// <param name="writes">Whether to remove the differences.</param>
@@ -64,7 +69,7 @@ internal abstract class Rewind
 
     private static UInt128 HashOf(ReadOnlySpan<byte> key) => BitConverter.ToUInt128(SHA256.HashData(key));
 
-    private static async Task<Difference?> SettleAsync(Step step, bool writes)
+    private async Task<Difference?> SettleAsync(Step step, bool writes)
     {
         for (int attempts = 1; ; attempts++)
         {
@@ -76,7 +81,10 @@ internal abstract class Rewind
             }
             catch (InconsistentStateException e) when (attempts == MostAttempts)
             {
-                throw new ClientException($"the application keeps writing {difference!.Subject}; stop that, and repeat the command", e);
+                throw new ClientException($"the application keeps writing {difference!.Subject}; stop that, and repeat the command", e)
+                {
+                    ExitCode = ConflictStatus,
+                };
             }
             catch (InconsistentStateException)
             {

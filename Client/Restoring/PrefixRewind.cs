@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Quorleans.Archive;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.States;
 
 namespace Quorleans.Client;
 
@@ -24,12 +25,17 @@ internal sealed class PrefixRewind(RestorePoint point, IClerk clerk, byte[] pref
         await foreach (ScanItem item in clerk.ScanAllAsync(new ScanRequest { Prefix = prefix }, cancellationToken))
         {
             if (SystemKeys.Contains(item.Key.Span) || Has(item.Key.Span)) continue;
-            Difference removal = new(Describe(item.Key), Remove, () => clerk.DeleteAsync(item.Key, cancellationToken));
+            Difference removal = new(Describe(item.Key), Remove, () => clerk.DeleteAsync(item.Key, cancellationToken))
+            {
+                Values = () => [new StateDifference("", Show(item.Value), null)],
+            };
             yield return new Step(() => Task.FromResult<Difference?>(removal));
         }
     }
 
     private static string Describe(ReadOnlyMemory<byte> key) => $"key {TextEscaper.Quote(key.Span, 100)}";
+
+    private static string Show(ReadOnlyMemory<byte> value) => TextEscaper.Quote(value.Span, 64 << 10);
 
     private async Task<Difference?> CompareAsync(Change item, CancellationToken cancellationToken)
     {
@@ -40,6 +46,9 @@ internal sealed class PrefixRewind(RestorePoint point, IClerk clerk, byte[] pref
         string subject = Describe(item.Key) + (isEqual ? " (equal, except perhaps for its time to live)" : "");
         return new Difference(subject, stored.Found ? Replace : Create, () => point.LifetimeOf(item) is { } leftMs
             ? clerk.PutAsync(item.Key, item.Value, TimeSpan.FromMilliseconds(leftMs), cancellationToken)
-            : clerk.PutAsync(item.Key, item.Value, cancellationToken));
+            : clerk.PutAsync(item.Key, item.Value, cancellationToken))
+        {
+            Values = () => isEqual ? [] : [new StateDifference("", stored.Found ? Show(stored.Value) : null, Show(item.Value))],
+        };
     }
 }

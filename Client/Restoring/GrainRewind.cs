@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Quorleans.Clerk;
+using Quorleans.Client.States;
+using Quorleans.Providers.Reminders;
+using Quorleans.Providers.States;
+using Quorleans.Providers.Storage;
+
+namespace Quorleans.Client;
+
+/// <summary>
+/// Restores states and reminders from a backup or an archive, and deactivates their grains. Inboxes and outboxes stay as they are.
+/// </summary>
+/// <param name="store">The store.</param>
+internal abstract class GrainRewind(GrainStore store) : Rewind
+{
+    /// <summary>The limit of one grain's keys and values in memory.</summary>
+    public const long MaxGrainBytes = 1L << 30;
+
+    private const int DeactivatedAtOnce = 200, MostComparedBytes = 4 << 20;
+    private static readonly TimeSpan DeactivationTimeout = TimeSpan.FromSeconds(40);
+    private readonly ConcurrentDictionary<GrainId, bool> _stale = new();
+    private bool _hasWrittenReminders;
+
+    protected GrainStore Store => store;
+
+    /// <summary>Deactivates the grains whose states were written since they were saved, also by an interrupted restore.</summary>
+    /// <exception cref="ClientException">Some may still be active.</exception>
+    public async Task FinishAsync(ICluster cluster, ClientOutput output)
+    {
+        const string stale = "An active grain keeps its old state until its next write fails";
+        if (_hasWrittenReminders)
+            output.Error.WriteLine("note: running silos start restored reminders, and stop removed ones, within five minutes");
+        try
+        {
+            string? node = null;
+            foreach (GrainId[] some in _stale.Keys.Chunk(DeactivatedAtOnce))
+            {
+                node ??= (await cluster.SurveyAsync(CancellationToken.None))
+                    .Nodes.FirstOrDefault(static node => node.Details is not null)?.Name
+                    ?? throw new ClientException("no node answers");
+                OperatorReply reply = await cluster.OperateAsync(
+                    node, grain => grain.Deactivate(some), DeactivationTimeout, CancellationToken.None);
+                if (reply.Error is { } error) throw new ClientException(error);
+                if (long.Parse(reply.Json, CultureInfo.InvariantCulture) >= 0) continue;
+                output.Error.WriteLine($"warning: this cluster does not run the grains. {stale}; restart the application's silos.");
+                return;
+            }
+        }
+        catch (ClientException e)
+        {
+            throw new ClientException(
+                $"states were restored, but their grains could not be deactivated: {e.Message.TrimEnd('.')}. {stale}; "
+                + "repeat the command, or restart the application's silos.", e);
+        }
+    }
+
+    /// <summary>The step that gives the store an item.</summary>
+    /// <param name="item">The item.</param>
+    /// <param name="savedETag">The ETag with which a state was saved; null to deactivate its grain in any case.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    protected Step Restore(GrainItem item, string? savedETag, CancellationToken cancellationToken) => item is StateItem state
+        ? new(() => CompareAsync(state, savedETag, cancellationToken), state.Content?.Length ?? 0)
+        : new(() => CompareAsync((ReminderItem)item, cancellationToken));
+
+    /// <summary>The step that deletes a reminder.</summary>
+    protected Step Delete(ReminderItem item, CancellationToken cancellationToken) => Always(item, Remove, () =>
+    {
+        _hasWrittenReminders = true;
+        return store.Clerk.DeleteAsync(ItemWriter.KeyOf(item), cancellationToken);
+    });
+
+    /// <summary>The step that only reports an item.</summary>
+    protected static Step Leave(GrainItem item) => Always(item, Keep, static () => Task.CompletedTask);
+
+    private static Step Always(GrainItem item, string effect, Func<Task> write) =>
+        new(() => Task.FromResult<Difference?>(new(item.ToString(), effect, write)));
+
+    private async Task<Difference?> CompareAsync(StateItem item, string? savedETag, CancellationToken cancellationToken)
+    {
+        StateKey key = item.Scope.StateOf(item.Grain, item.Name);
+        (StateETag etag, byte[]? content, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
+        if (!lacksParts && GrainStore.AreEqual(content, item.Content))
+        {
+            // An earlier command may have ended between this write and the deactivation.
+            if (etag.Text != savedETag) _stale[item.Grain] = true;
+            return null;
+        }
+
+        string effect = item.Content is null ? Remove : lacksParts || content is not null ? Replace : Create;
+        return new Difference(item.ToString(), effect, () =>
+        {
+            _stale[item.Grain] = true;
+            return store.WriteAsync(key, etag, item.Content, cancellationToken);
+        })
+        {
+            Values = () => content?.Length > MostComparedBytes || item.Content?.Length > MostComparedBytes
+                ? [StateDifference.OfSizes(content, item.Content)]
+                : StateDifference.Find(content, item.Content),
+        };
+    }
+
+    private async Task<Difference?> CompareAsync(ReminderItem item, CancellationToken cancellationToken)
+    {
+        byte[] key = ItemWriter.KeyOf(item), row = ReminderRow.Encode(item.Entry);
+        GetResult stored = await store.Clerk.GetAsync(key, cancellationToken);
+        if (stored.Found && stored.Value.Span.SequenceEqual(row)) return null;
+        return new Difference(item.ToString(), stored.Found ? Replace : Create, () =>
+        {
+            _hasWrittenReminders = true;
+            return store.Clerk.PutAsync(key, row, cancellationToken);
+        })
+        {
+            Values = () => [new("", null, FormattableString.Invariant($"every {item.Entry.Period:c} from {item.Entry.StartAt:u}"))],
+        };
+    }
+}
