@@ -1,6 +1,7 @@
 using Quorleans.Clerk;
 using Quorleans.Client.Backup;
 using Quorleans.Client.States;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client;
@@ -16,12 +17,10 @@ internal sealed class BackupRewind(GrainStore store, List<GrainItem> items, bool
     /// <inheritdoc/>
     protected override int ConflictStatus => ExitCode.NotMet;
 
-    /// <summary>Reads a whole backup, and keeps the keys of the grains that the user may mean.</summary>
-    /// <returns>Their states and reminders.</returns>
+    /// <summary>Reads a whole backup, and keeps the keys of the grains that the user may mean, and of the catalogs.</summary>
     /// <exception cref="ClientException">The backup is damaged.</exception>
-    public static async Task<List<GrainItem>> FindAsync(
-        ClientContext context, BackupReader backup, long backupBytes, GrainId[] grains, ScopeFilter scopes,
-        CancellationToken cancellationToken)
+    public static async Task<RangeReader> FindAsync(
+        ClientContext context, BackupReader backup, long backupBytes, GrainId[] grains, CancellationToken cancellationToken)
     {
         // The part of a key after its scope is the same in all scopes.
         StateScope any = new("", "");
@@ -34,15 +33,16 @@ internal sealed class BackupRewind(GrainStore store, List<GrainItem> items, bool
             await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in backup.ReadAsync(cancellationToken))
             {
                 progress.Report(++keys, backup.Position, backupBytes);
-                if (!Belongs(key.Span, StateScope.StatesRoot, states) && !Belongs(key.Span, StateScope.RemindersRoot, reminders)) continue;
+                if (!Belongs(key.Span, StateScope.StatesRoot, states) && !Belongs(key.Span, StateScope.RemindersRoot, reminders)
+                    && !key.Span.StartsWith(ShapeCatalog.Root))
+                    continue;
                 if ((keptBytes += key.Length + value.Length) > MaxGrainBytes)
                     throw new ClientException("the grain has more than 1 GiB in the backup; restore all of it into a new cluster instead");
                 kept.Add(new ScanItem(key.ToArray(), value.ToArray(), 1));
             }
         }
 
-        return await GrainSnapshot.ReadAsync(RangeReaders.Of(kept), scopes, type: null, cancellationToken)
-            .Select(static one => one.Item).ToListAsync(cancellationToken);
+        return RangeReaders.Of(kept);
     }
 
     /// <summary>Compares all items before the first write.</summary>

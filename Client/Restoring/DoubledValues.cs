@@ -39,7 +39,7 @@ internal static class DoubledValues
             {
                 List<GrainId> holders = await store.States.Planner.HoldersAsync(index.Id, value, 2, cancellationToken);
                 foreach (GrainId other in holders.Where(holder => !grains.Includes(holder)))
-                    yield return $"{name} gets a value twice, because\n  {GrainText.Of(other)} has it now. Change or restore that grain.";
+                    yield return $"{name} gets a value twice, because\n  {store.Names.Of(other)} has it now. Change one of the two.";
             }
         }
     }

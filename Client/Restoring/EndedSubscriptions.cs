@@ -58,7 +58,7 @@ internal static class EndedSubscriptions
         (_, byte[]? content, _) = await store.ReadToReplaceAsync(stream.Scope.StateOf(stream.Grain, stream.Name), cancellationToken);
         if (GrainStore.AreEqual(content, stream.Content)) return [];
         return saved is not null && Parse(content) is { } current
-            ? saved.Except(current).Select(static one => GrainText.Of(one.Grain))
+            ? saved.Except(current).Select(one => store.Names.Of(one.Grain))
             : ["perhaps one (the CLI cannot read this serializer)"];
     }
 

@@ -71,10 +71,10 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     });
 
     /// <summary>The step that only reports an item.</summary>
-    protected static Step Leave(GrainItem item) => Always(item, Keep, static () => Task.CompletedTask);
+    protected Step Leave(GrainItem item) => Always(item, Keep, static () => Task.CompletedTask);
 
-    private static Step Always(GrainItem item, string effect, Func<Task> write) =>
-        new(() => Task.FromResult<Difference?>(new(item.ToString(), effect, write)));
+    private Step Always(GrainItem item, string effect, Func<Task> write) =>
+        new(() => Task.FromResult<Difference?>(new(item.Describe(store.Names), effect, write)));
 
     private async Task<Difference?> CompareAsync(StateItem item, string? savedETag, CancellationToken cancellationToken)
     {
@@ -88,7 +88,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
         }
 
         string effect = item.Content is null ? Remove : lacksParts || content is not null ? Replace : Create;
-        return new Difference(item.ToString(), effect, () =>
+        return new Difference(item.Describe(store.Names), effect, () =>
         {
             _stale[item.Grain] = true;
             return store.WriteAsync(key, etag, item.Content, cancellationToken);
@@ -96,7 +96,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
         {
             Values = () => content?.Length > MostComparedBytes || item.Content?.Length > MostComparedBytes
                 ? [StateDifference.OfSizes(content, item.Content)]
-                : StateDifference.Find(content, item.Content),
+                : StateDifference.Find(content, item.Content, store.Names.ShapeOf(item.Scope, item.Grain.Type, item.Name)),
         };
     }
 
@@ -105,7 +105,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
         byte[] key = ItemWriter.KeyOf(item), row = ReminderRow.Encode(item.Entry);
         GetResult stored = await store.Clerk.GetAsync(key, cancellationToken);
         if (stored.Found && stored.Value.Span.SequenceEqual(row)) return null;
-        return new Difference(item.ToString(), stored.Found ? Replace : Create, () =>
+        return new Difference(item.Describe(store.Names), stored.Found ? Replace : Create, () =>
         {
             _hasWrittenReminders = true;
             return store.Clerk.PutAsync(key, row, cancellationToken);

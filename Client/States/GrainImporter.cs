@@ -48,7 +48,8 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
         using ProgressLine progress = new(context.Output, context.Time, "read", "states and reminders");
         await foreach (GrainItem item in source.ReadAsync(cancellationToken))
         {
-            if (writer.ProblemOf(item) is { } problem) throw ClientException.Usage($"{source.Name} has {item}, but {problem}");
+            if (writer.ProblemOf(item) is { } problem)
+                throw ClientException.Usage($"{source.Name} has {item.Describe(store.Names)}, but {problem}");
             OnDisk(() => spool.Add(item));
             if (item is StateItem) summary.States++;
             else summary.Reminders++;
@@ -87,12 +88,13 @@ internal sealed class GrainImporter(ClientContext context, GrainStore store, boo
             (GrainItem item, string key, int bytes, Task<ImportOutcome> write) = open.Dequeue();
             try
             {
-                summary.Add(item, await write);
+                summary.Add(item, store.Names, await write);
                 progress.Report(summary.Done, doneBytes += bytes, spool.Bytes);
             }
             catch (Exception e) when (e is ClerkException or QuorleansStorageException or OrleansException or ClientException)
             {
-                failure ??= e as ClientException ?? new ClientException($"{item}: {GrainText.Escape(e.Message).TrimEnd('.')}", e);
+                failure ??= e as ClientException
+                    ?? new ClientException($"{item.Describe(store.Names)}: {GrainText.Escape(e.Message).TrimEnd('.')}", e);
             }
 
             openKeys.Remove(key);
@@ -147,10 +149,10 @@ internal sealed class ImportSummary
     public List<string> FirstKept { get; } = [];
 
     /// <summary>Counts an outcome.</summary>
-    public void Add(GrainItem item, ImportOutcome outcome)
+    public void Add(GrainItem item, Hosting.GrainNames names, ImportOutcome outcome)
     {
         if (outcome == ImportOutcome.Written) Written++;
         else if (outcome == ImportOutcome.Equal) Equal++;
-        else if (Kept++ < MostNamed) FirstKept.Add(item.ToString());
+        else if (Kept++ < MostNamed) FirstKept.Add(item.Describe(names));
     }
 }

@@ -1,3 +1,4 @@
+using Quorleans.Hosting;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.States;
@@ -15,8 +16,8 @@ internal abstract record GrainItem(StateScope Scope, GrainId Grain, string Name)
     public long SourceVersion { get; init; }
 
     /// <summary>Names the item in a message.</summary>
-    public sealed override string ToString() =>
-        $"{(this is StateItem ? "state" : "reminder")} {GrainText.Quote(Name)} of {GrainText.Of(Grain)}";
+    public string Describe(GrainNames names) =>
+        $"{(this is StateItem ? "state" : "reminder")} {GrainText.Quote(Name)} of {names.In(Scope).Of(Grain)}";
 }
 
 /// <summary>A state.</summary>

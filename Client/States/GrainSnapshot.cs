@@ -58,6 +58,10 @@ internal static class GrainSnapshot
         .SelectMany(some => ReadAsync(RangeReaders.Of(some), new ScopeFilter(scope.ServiceId, scope.KeyPrefix), null, cancellationToken))
         .Where(one => one.Item.Grain.Type == type);
 
+    /// <summary>Reads a restore point. Only the keys of one shard are in order.</summary>
+    public static RangeReader ReaderOf(RestorePoint point) => (range, _, cancellationToken) =>
+        point.ReadAsync(range, cancellationToken).Select(static item => new ScanItem(item.Key, item.Value, item.Revision));
+
     // The keys of a grain have one tag, so they follow each other in one shard.
     private static async IAsyncEnumerable<List<ScanItem>> GroupByGrainAsync(IAsyncEnumerable<Change> items)
     {

@@ -1,4 +1,5 @@
 using Quorleans.Clerk;
+using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
@@ -32,6 +33,17 @@ internal sealed class GrainStore
 
     /// <summary>Finds states.</summary>
     public StateCatalog Catalog { get; }
+
+    /// <summary>The names of its grains. A restore adds those that its source knows.</summary>
+    public GrainNames Names { get; set; } = GrainNames.None;
+
+    /// <summary>Opens a cluster's states with the names of a service, or for null with those of all.</summary>
+    public static async Task<GrainStore> OpenAsync(ICluster cluster, string? service, CancellationToken cancellationToken)
+    {
+        GrainStore store = new(cluster);
+        store.Names = await GrainNames.None.WithAsync(RangeReaders.Of(store.Clerk), service, cancellationToken);
+        return store;
+    }
 
     /// <summary>Whether two states are equal. Null stands for a cleared one.</summary>
     public static bool AreEqual(byte[]? one, byte[]? other) =>

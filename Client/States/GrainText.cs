@@ -8,9 +8,6 @@ internal static class GrainText
 {
     private const int MostBytes = 100;
 
-    /// <summary>A grain for a message: <c>TYPE/KEY</c>, shortened if it is long.</summary>
-    public static string Of(GrainId grain) => $"{Short(grain.Type.AsSpan())}/{Short(grain.Key.AsSpan())}";
-
     /// <summary>A scope as the options that select it.</summary>
     public static string Of(StateScope scope) => $"--service {Quote(scope.ServiceId)} --key-prefix {Quote(scope.KeyPrefix)}";
 
@@ -29,7 +26,4 @@ internal static class GrainText
 
     /// <summary>A number with its noun, such as <c>1 state</c>.</summary>
     public static string Count(long number, string noun) => FormattableString.Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
-
-    private static string Short(ReadOnlySpan<byte> name) =>
-        name.Length <= MostBytes ? TextEscaper.Escape(name) : TextEscaper.Escape(name[..MostBytes]) + "…";
 }

@@ -62,7 +62,7 @@ internal sealed class ItemWriter(GrainStore store, bool overwrites, bool isOfFil
     {
         for (int attempts = 0; attempts < MaxAttempts; attempts++)
             if (await (item is StateItem state ? TryWriteAsync(state) : TryWriteAsync((ReminderItem)item)) is { } outcome) return outcome;
-        throw new ClientException($"the application changed {item} {MaxAttempts} times while it was being imported");
+        throw new ClientException($"the application changed {item.Describe(store.Names)} {MaxAttempts} times while it was being imported");
     }
 
     // Null if another writer came in between.

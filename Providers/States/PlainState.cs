@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quorleans.Providers.Storage.Json;
 
@@ -30,11 +31,13 @@ internal sealed class PlainState
     }
 
     /// <summary>Converts a state for which <see cref="StateText.IsJson"/> holds. The result has no white space.</summary>
-    public static byte[] Of(ReadOnlyMemory<byte> json)
+    /// <param name="json">The state.</param>
+    /// <param name="shape">Its class, if enums should appear by their names.</param>
+    public static byte[] Of(ReadOnlyMemory<byte> json, ValueShape shape = default)
     {
         using JsonDocument document = Parse(json);
         PlainState plain = new(json, document.RootElement);
-        plain.Write(document.RootElement, 0);
+        plain.Write(document.RootElement, shape, 0);
         return plain._result.WrittenSpan.ToArray();
     }
 
@@ -84,10 +87,12 @@ internal sealed class PlainState
         while (members.MoveNext()) FindIds(members.Current.Value);
     }
 
-    private void Write(JsonElement value, int depth)
+    private void Write(JsonElement value, ValueShape shape, int depth)
     {
-        if (value.ValueKind == JsonValueKind.Array) WriteArray(value, depth);
-        else if (value.ValueKind == JsonValueKind.Object) WriteObject(Resolve(value, depth), depth);
+        if (value.ValueKind == JsonValueKind.Array) WriteArray(value, shape.Item, depth);
+        else if (value.ValueKind == JsonValueKind.Object) WriteObject(Resolve(value, depth), shape, depth);
+        else if (shape.NameOf(value) is { } name)
+            _result.Write(Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(name, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\""));
         else _result.Write(JsonMarshal.GetRawUtf8Value(value));
     }
 
@@ -95,20 +100,20 @@ internal sealed class PlainState
         _references.Count > 0 && depth < MaxCopyDepth && _result.WrittenCount < _mostBytes && ReferenceOf(value) is { } id
         && !_open.Contains(id) && _objects.TryGetValue(id, out JsonElement target) ? target : value;
 
-    private void WriteArray(JsonElement array, int depth)
+    private void WriteArray(JsonElement array, ValueShape items, int depth)
     {
         _result.Write("["u8);
         int start = _result.WrittenCount;
         foreach (JsonElement item in array.EnumerateArray())
         {
             if (_result.WrittenCount > start) _result.Write(","u8);
-            Write(item, depth + 1);
+            Write(item, items, depth + 1);
         }
 
         _result.Write("]"u8);
     }
 
-    private void WriteObject(JsonElement value, int depth)
+    private void WriteObject(JsonElement value, ValueShape shape, int depth)
     {
         JsonElement.ObjectEnumerator members = value.EnumerateObject();
         string? id = FirstId(Take(ref members, "$id"u8)), type = Take(ref members, "$type"u8);
@@ -116,13 +121,13 @@ internal sealed class PlainState
         JsonElement.ObjectEnumerator rest = members;
         JsonProperty? first = rest.MoveNext() ? rest.Current : null;
         if ((id ?? type) is not null && first is { } only && !rest.MoveNext() && (Is(only, "$values"u8) || Is(only, "$value"u8)))
-            Write(only.Value, depth + 1);
+            Write(only.Value, shape.As(type), depth + 1);
         else
-            WriteMembers(members, type, depth);
+            WriteMembers(members, type, shape.As(type), depth);
         if (isOpened) _open.Remove(id!);
     }
 
-    private void WriteMembers(JsonElement.ObjectEnumerator members, string? type, int depth)
+    private void WriteMembers(JsonElement.ObjectEnumerator members, string? type, ValueShape shape, int depth)
     {
         _result.Write("{"u8);
         int start = _result.WrittenCount;
@@ -138,7 +143,7 @@ internal sealed class PlainState
             _result.Write(_result.WrittenCount > start ? ",\""u8 : "\""u8);
             _result.Write(JsonMarshal.GetRawUtf8PropertyName(members.Current));
             _result.Write("\":"u8);
-            Write(members.Current.Value, depth + 1);
+            Write(members.Current.Value, shape.Of(members.Current), depth + 1);
         }
 
         _result.Write("}"u8);

@@ -16,7 +16,8 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
     /// <summary>Compares two stored states as plain JSON. Other states are compared as a whole.</summary>
     /// <param name="before">The first state; null if it is cleared.</param>
     /// <param name="after">The second state; null if it is cleared.</param>
-    public static IEnumerable<StateDifference> Find(byte[]? before, byte[]? after)
+    /// <param name="shape">Their class, if enums should appear by their names.</param>
+    public static IEnumerable<StateDifference> Find(byte[]? before, byte[]? after, ValueShape shape = default)
     {
         if ((before is not null && !StateText.IsJson(before)) || (after is not null && !StateText.IsJson(after)))
         {
@@ -24,7 +25,7 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
             yield break;
         }
 
-        using JsonDocument? first = Parse(before), second = Parse(after);
+        using JsonDocument? first = Parse(before, shape), second = Parse(after, shape);
         foreach (StateDifference found in Compare("", first?.RootElement, second?.RootElement, 0)) yield return found;
     }
 
@@ -33,8 +34,9 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
 
     private static string? Describe(byte[]? state) => state is null ? null : FormattableString.Invariant($"({state.Length} bytes)");
 
-    private static JsonDocument? Parse(byte[]? state) =>
-        state is null ? null : JsonDocument.Parse(PlainState.Of(state), new JsonDocumentOptions { MaxDepth = 2 * StateText.MaxDepth });
+    private static JsonDocument? Parse(byte[]? state, ValueShape shape) => state is null
+        ? null
+        : JsonDocument.Parse(PlainState.Of(state, shape), new JsonDocumentOptions { MaxDepth = 2 * StateText.MaxDepth });
 
     private static IEnumerable<StateDifference> Compare(string path, JsonElement? before, JsonElement? after, int depth)
     {

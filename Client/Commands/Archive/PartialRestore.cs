@@ -69,13 +69,13 @@ internal sealed class PartialRestore
         if (rewind is ArchiveRewind selected) await WarnAsync(selected, store, point, differs, cancellationToken);
         if (!writes) return Report(parsed, counts, null, differs, isDone: false);
 
-        string? undo = null;
+        (string? undo, string selection) = (null, Repeat(parsed, rewind, store.Names));
         try
         {
             if (differs)
             {
                 if (await archive.AwaitPointAsync(store.Clerk, cancellationToken) is { } undoMs)
-                    undo = $"archive restore --at {TimeRange.FormatExactly(undoMs)}{Repeat(parsed, rewind)}{source.Repeat(parsed)} --yes";
+                    undo = $"archive restore --at {TimeRange.FormatExactly(undoMs)}{selection}{source.Repeat(parsed)} --yes";
                 Output.Error.WriteLine(undo is null
                     ? "warning: this archive gets no new restore point from the cluster, so it cannot undo the restore"
                     : $"To undo it: {ForShell(parsed, undo)}");
@@ -101,7 +101,7 @@ internal sealed class PartialRestore
 
     private string ForShell(ParseResult parsed, string command) => $"quorleans {command}{_context.Options.Repeat(parsed)}";
 
-    private string Repeat(ParseResult parsed, Rewind rewind)
+    private string Repeat(ParseResult parsed, Rewind rewind, GrainNames names)
     {
         string rest = string.Concat(
             from option in (Option<string?>[])[_type, _grains.Service, _grains.Prefix]
@@ -109,18 +109,18 @@ internal sealed class PartialRestore
         if (rewind is not ArchiveRewind { Grains: var grains })
         {
             (string prefix, string form) = ShellWord.OfKey(PrefixOf(parsed));
-            return ShellWord.Option(_prefix.Name, prefix) + ShellWord.Option(_grains.KeyType.Name, form == GrainKeys.Base64 ? form : null);
+            return ShellWord.Option(_prefix.Name, prefix) + ShellWord.Option(_grains.KeyType.Name, form == GrainName.Base64 ? form : null);
         }
 
         if (grains.Grain is not { } grain) return rest;
-        (string key, string keyType) = ShellWord.OfKey(grain.Key.AsSpan());
-        return ShellWord.Option(_grain.Name, $"{grain.Type}/{key}") + ShellWord.Option(_grains.KeyType.Name, keyType) + rest;
+        (string name, string keyType) = names.ForCommand(grain);
+        return ShellWord.Option(_grain.Name, name) + ShellWord.Option(_grains.KeyType.Name, keyType) + rest;
     }
 
     private byte[] PrefixOf(ParseResult parsed)
     {
         string text = parsed.GetValue(_prefix)!;
-        if (parsed.GetValue(_grains.KeyType) != GrainKeys.Base64) return ShellArguments.ToBytes(text);
+        if (parsed.GetValue(_grains.KeyType) != GrainName.Base64) return ShellArguments.ToBytes(text);
         return System.Buffers.Text.Base64.IsValid(text, out int bytes) && bytes > 0
             ? Convert.FromBase64String(text)
             : throw ClientException.Usage($"{GrainText.Quote(text)} is no prefix in Base64");
@@ -138,22 +138,19 @@ internal sealed class PartialRestore
         }
 
         StateScope[] scopes = await _grains.FindArchivedScopesAsync(parsed, store, point, cancellationToken);
+        GrainNames live = await store.Names.WithAsync(RangeReaders.Of(store.Clerk), scopes.FirstOrDefault().ServiceId, cancellationToken);
+        store.Names = await live.WithAsync(GrainSnapshot.ReaderOf(point), scopes, cancellationToken);
         LaterCopies? copies = parsed.GetValue(_removeImported) ? null : new(store.Clerk, archive, point);
         if (parsed.GetValue(_grain) is not { } named)
             return new ArchiveRewind(store, point, new(scopes, GrainOptions.TypeOf(parsed.GetValue(_type)!), null), copies);
 
-        (GrainType type, string key) = GrainKeys.Parse(named);
-        GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
-        List<GrainId> known = [];
-        foreach (GrainId candidate in candidates.Where(_ => candidates.Length > 1))
-        {
-            GrainSelection one = new(scopes, type, candidate);
-            if (await one.ListAsync(store, cancellationToken).AnyAsync(cancellationToken)
-                || await one.ReadAsync(point, cancellationToken).AnyAsync(cancellationToken))
-                known.Add(candidate);
-        }
+        GrainId grain = await GrainKeys.PickAsync(_grains.NameOf(parsed, named), store.Names, ExistsAsync, writes: true, Output.Error);
+        return new ArchiveRewind(store, point, Of(grain), copies);
 
-        return new ArchiveRewind(store, point, new(scopes, type, GrainKeys.Pick(key, candidates, known, writes: true)), copies);
+        GrainSelection Of(GrainId one) => new(scopes, one.Type, one);
+
+        async ValueTask<bool> ExistsAsync(GrainId one) => await Of(one).ListAsync(store, cancellationToken).AnyAsync(cancellationToken)
+            || await Of(one).ReadAsync(point, cancellationToken).AnyAsync(cancellationToken);
     }
 
     private async Task<(Dictionary<string, long> Counts, long Items)> CountAsync(

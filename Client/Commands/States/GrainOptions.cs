@@ -14,7 +14,7 @@ internal sealed class GrainOptions
     public GrainOptions()
     {
         OptionRules.RefuseEmpty(Service);
-        KeyType.AcceptOnlyFromAmong(GrainKeys.Text, GrainKeys.Integer, GrainKeys.Base64);
+        KeyType.AcceptOnlyFromAmong(GrainName.Text, GrainName.Integer, GrainName.Base64);
     }
 
     public Option<string?> Service { get; } = new("--service")
@@ -37,8 +37,9 @@ internal sealed class GrainOptions
 
     /// <summary>Reads a grain type.</summary>
     /// <exception cref="ClientException">It is empty.</exception>
-    public static GrainType TypeOf(string type) =>
-        type.Length > 0 ? new GrainType(ShellArguments.ToBytes(type)) : throw ClientException.Usage("the grain type is empty");
+    public static GrainType TypeOf(string type) => ShellArguments.ToBytes(type).Length > 0
+        ? new GrainType(TextEscaper.Unescape(type))
+        : throw ClientException.Usage("the grain type is empty");
 
     /// <summary>Creates the error for something that is not stored.</summary>
     public static ClientException NotFound(string message) => new(message) { ExitCode = ExitCode.NotMet };
@@ -58,6 +59,26 @@ internal sealed class GrainOptions
         string? nearest = NearestName.Find(name, known) ?? known.Find(one => name.Contains(one, StringComparison.OrdinalIgnoreCase));
         string others = known.Count is > 0 and <= MostTypesNamed ? $"there are {string.Join(", ", known)}" : "see: grains types";
         return NotFound($"{unknown}; {(nearest is null ? others : $"did you mean {nearest}?")}");
+    }
+
+    /// <summary>Reads a grain's name from a command line.</summary>
+    /// <param name="parsed">The command line.</param>
+    /// <param name="first">The type. Without a key it is <c>TYPE/KEY</c>, which is split at its first slash, as Orleans does.</param>
+    /// <param name="key">The key, or null.</param>
+    /// <exception cref="ClientException">It is no name.</exception>
+    public GrainName NameOf(ParseResult parsed, string first, string? key = null)
+    {
+        if ((key is null ? first.Split('/', 2) : [first, key]) is not [var type, var typed])
+            throw ClientException.Usage($"the grain {GrainText.Quote(first)} lacks its key; write TYPE/KEY, such as cart/ann");
+        byte[] bytes = ShellArguments.ToBytes(typed);
+        try
+        {
+            return GrainName.Parse(TypeOf(type), typed, parsed.GetValue(KeyType));
+        }
+        catch (FormatException e)
+        {
+            throw ClientException.Usage($"{TextEscaper.Quote(bytes)} {e.Message}");
+        }
     }
 
     /// <summary>The scopes that a command line selects.</summary>

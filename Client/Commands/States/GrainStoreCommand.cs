@@ -40,7 +40,8 @@ internal abstract class GrainStoreCommand : ClusterCommand
 
     /// <inheritdoc/>
     protected sealed override Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken) =>
-        ExplainAsync(() => ExecuteAsync(parsed, cluster, new GrainStore(cluster), cancellationToken));
+        ExplainAsync(async () => await ExecuteAsync(
+            parsed, cluster, await GrainStore.OpenAsync(cluster, parsed.GetValue(Grains.Service), cancellationToken), cancellationToken));
 
     /// <summary>Runs the command.</summary>
     /// <returns>The exit status.</returns>

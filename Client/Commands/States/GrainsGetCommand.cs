@@ -11,7 +11,7 @@ internal sealed class GrainsGetCommand : OneGrainCommand
 {
     private readonly Option<bool> _plain = new("--plain")
     {
-        Description = "Leave out the serializer's ids and wrappers; not for `grains put`.",
+        Description = "Leave out the serializer's ids and wrappers, and name enums unless --json is given; not for `grains put`.",
     };
 
     private readonly Option<string?> _output = new("--output")
@@ -56,7 +56,8 @@ internal sealed class GrainsGetCommand : OneGrainCommand
 
             missing = null;
             bool isJson = StateText.IsJson(content);
-            if (isJson && parsed.GetValue(_plain)) content = PlainState.Of(content);
+            if (isJson && parsed.GetValue(_plain))
+                content = PlainState.Of(content, Json(parsed) ? default : store.Names.ShapeOf(grain.Scope, grain.Id.Type, name));
             if (Json(parsed) && path is null)
             {
                 Output.WriteRaw(new GrainLines(Output.IsTerminal).Of(new StateItem(grain.Scope, grain.Id, name, content), etag.Text).Span);

@@ -41,28 +41,28 @@ internal sealed class GrainsHistoryCommand : ClientCommand
     protected override Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken) =>
         GrainStoreCommand.ExplainAsync(async () =>
     {
-        (GrainType type, string key) = GrainKeys.Parse(string.Join('/', parsed.GetRequiredValue(_grain)));
-        GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
+        string[] words = parsed.GetRequiredValue(_grain);
+        GrainName typed = _grains.NameOf(parsed, words[0], words.ElementAtOrDefault(1));
         long sinceMs = TypedTime.Parse(parsed.GetValue(_since) ?? "1d ago", Context.Time).ToUnixTimeMilliseconds();
         if (parsed.GetValue(_limit) < 1) throw ClientException.Usage("--limit must be 1 or more");
         using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
         ArchiveReader reader = await archive.ReadAsync(cancellationToken);
-        StateScope[] scopes = await _grains.FindArchivedScopesAsync(
-            parsed, null, await reader.FindAsync(null, cancellationToken), cancellationToken);
+        RestorePoint newest = await reader.FindAsync(null, cancellationToken);
+        StateScope[] scopes = await _grains.FindArchivedScopesAsync(parsed, null, newest, cancellationToken);
+        GrainNames names = await GrainNames.None.WithAsync(GrainSnapshot.ReaderOf(newest), scopes, cancellationToken);
+        GrainId grain = await GrainKeys.PickAsync(typed, names, one => Read(one).AnyAsync(cancellationToken), writes: false, Output.Error);
 
         string? name = parsed.GetValue(_state);
-        foreach (GrainId grain in candidates)
-        {
-            IAsyncEnumerable<StateVersion> versions = scopes.ToAsyncEnumerable()
-                .SelectMany(scope => new StateHistory(reader, scope, grain).ReadAsync(sinceMs, cancellationToken))
-                .Where(version => name is null || version.Name == name);
-            if (parsed.GetValue(_diff) is [_, ..] wanted
-                ? await CompareAsync(parsed, versions, wanted)
-                : await ListAsync(parsed, versions, sinceMs))
-                return ExitCode.Ok;
-        }
+        IAsyncEnumerable<StateVersion> versions = Read(grain).Where(version => name is null || version.Name == name);
+        bool isFound = parsed.GetValue(_diff) is [_, ..] wanted
+            ? await CompareAsync(parsed, versions, wanted, version => names.ShapeOf(version.Scope, grain.Type, version.Name))
+            : await ListAsync(parsed, versions, sinceMs);
+        return isFound
+            ? ExitCode.Ok
+            : throw GrainOptions.NotFound($"the archive has no state of {names.Of(grain)} since {TimeRange.Format(sinceMs)}");
 
-        throw GrainOptions.NotFound($"the archive has no state of {GrainText.Of(candidates[0])} since {TimeRange.Format(sinceMs)}");
+        IAsyncEnumerable<StateVersion> Read(GrainId one) =>
+            scopes.ToAsyncEnumerable().SelectMany(scope => new StateHistory(reader, scope, one).ReadAsync(sinceMs, cancellationToken));
     });
 
     private async Task<bool> ListAsync(ParseResult parsed, IAsyncEnumerable<StateVersion> versions, long sinceMs)
@@ -106,7 +106,8 @@ internal sealed class GrainsHistoryCommand : ClientCommand
         return earlier.Count + later.Count > 0;
     }
 
-    private async Task<bool> CompareAsync(ParseResult parsed, IAsyncEnumerable<StateVersion> versions, long[] wanted)
+    private async Task<bool> CompareAsync(
+        ParseResult parsed, IAsyncEnumerable<StateVersion> versions, long[] wanted, Func<StateVersion, ValueShape> shapeOf)
     {
         if (await StateHistory.FindPairAsync(versions, wanted is [var first, _] ? first : null, wanted[^1]) is not var (before, after))
         {
@@ -114,8 +115,8 @@ internal sealed class GrainsHistoryCommand : ClientCommand
                 $"the history has no version {string.Join(" or none ", wanted)}; an earlier one needs --since");
         }
 
-        int count = 0;
-        foreach (StateDifference difference in StateDifference.Find(before?.Content, after.Content))
+        (int count, ValueShape shape) = (0, Json(parsed) ? default : shapeOf(after));
+        foreach (StateDifference difference in StateDifference.Find(before?.Content, after.Content, shape))
         {
             if (Json(parsed))
             {

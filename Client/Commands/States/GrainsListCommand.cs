@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Quorleans.Client.States;
+using Quorleans.Hosting;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -20,7 +21,7 @@ internal sealed class GrainsListCommand : GrainStoreCommand
     public GrainsListCommand(ClientContext context)
         : base(context, "list", "List the grains of a type that have stored states.",
             "Prints one line for each state: the grain's key, the state's name and its bytes; in a pipe also its ETag, with tabs between. "
-            + "Control characters are escaped. Orleans stores integer keys in hexadecimal; --key-type integer shows them in decimal. If "
+            + "Control characters are escaped. With --key-type text and --json, keys are as stored: integers in hexadecimal. If "
             + "there are more states, the last line has the token for --continue.",
             "grains list cart", "grains list account --key-type integer --limit 0", "grains list cart --json")
     {
@@ -40,14 +41,14 @@ internal sealed class GrainsListCommand : GrainStoreCommand
         (string? name, bool showsCleared) = (parsed.GetValue(_state), parsed.GetValue(_cleared));
         IAsyncEnumerable<StateEntry> entries = store.Catalog.ListAsync(scope, type, from, RangeReaders.All, cancellationToken)
             .Where(entry => (entry.Record.Exists || showsCleared) && (name ?? entry.Name) == entry.Name);
-        if (await WriteAsync(parsed, entries) is not { } token) return ExitCode.Ok;
+        if (await WriteAsync(parsed, store.Names.In(scope), entries) is not { } token) return ExitCode.Ok;
         if (Json(parsed)) Output.WriteJson(line => line.WriteString("continuation", token));
         else Output.Error.WriteLine($"there are more states: --continue {token}");
         return ExitCode.Ok;
     }
 
     // Returns the token of the first state beyond the limit.
-    private async Task<string?> WriteAsync(ParseResult parsed, IAsyncEnumerable<StateEntry> entries)
+    private async Task<string?> WriteAsync(ParseResult parsed, GrainNames names, IAsyncEnumerable<StateEntry> entries)
     {
         (int limit, string? keyType, bool json) = (parsed.GetRequiredValue(_limit), parsed.GetValue(Grains.KeyType), Json(parsed));
         using ProgressLine? progress = ProgressOfList("states");
@@ -62,8 +63,8 @@ internal sealed class GrainsListCommand : GrainStoreCommand
             count++;
             string bytes = entry.Record.Exists ? entry.Bytes.ToString(CultureInfo.InvariantCulture) : "cleared";
             if (json) Output.WriteRaw(lines.Of(entry).Span);
-            else if (Output.IsTerminal) table.Add(GrainKeys.Show(entry.Grain, keyType), GrainText.Escape(entry.Name), bytes);
-            else table.Add(GrainKeys.Show(entry.Grain, keyType), GrainText.Escape(entry.Name), bytes, entry.ETag.Text!);
+            else if (Output.IsTerminal) table.Add(GrainKeys.Show(entry.Grain, names, keyType), GrainText.Escape(entry.Name), bytes);
+            else table.Add(GrainKeys.Show(entry.Grain, names, keyType), GrainText.Escape(entry.Name), bytes, entry.ETag.Text!);
         }
 
         if (count == 0 && !json) Output.Error.WriteLine("no state fits; --cleared also lists cleared ones");

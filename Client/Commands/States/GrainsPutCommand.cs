@@ -34,18 +34,23 @@ internal sealed class GrainsPutCommand : GrainChangeCommand
         Validators.Add(result =>
         {
             bool hasFile = result.GetResult(_file) is not null;
-            if (!hasFile && result.GetResult(State) is not { Tokens.Count: > 0 }) result.AddError("put needs JSON or --file FILE.");
+            if (!hasFile && result.GetResult(HasSlash(result) ? Key : State) is not { Tokens.Count: > 0 })
+                result.AddError("put needs JSON or --file FILE.");
             if (hasFile && result.GetResult(_json) is { Tokens.Count: > 0 }) result.AddError("put takes JSON or --file, not both.");
         });
     }
 
     /// <inheritdoc/>
+    protected override string? KeyOf(ParseResult parsed) =>
+        parsed.GetValue(_file) is null && parsed.GetValue(State) is null ? null : base.KeyOf(parsed);
+
+    /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(
         ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
-        // STATE is optional, so the JSON may be in its place.
+        // KEY and STATE are optional, so the JSON may be in their place.
         (string? given, string? text, string? file) = (parsed.GetValue(State), parsed.GetValue(_json), parsed.GetValue(_file));
-        if (file is null && text is null) (given, text) = (null, given);
+        if (file is null && text is null) (given, text) = (null, given ?? parsed.GetValue(Key));
         if (text == "-") file = "-";
         bool isBinary = parsed.GetValue(_binary);
         byte[] content = file is null
@@ -75,6 +80,6 @@ internal sealed class GrainsPutCommand : GrainChangeCommand
     {
         string[] names = [.. others.Select(static other => other.Name).Distinct(StringComparer.Ordinal)];
         return names is [var only] ? only : throw ClientException.Usage(
-            $"{GrainText.Of(grain.Id)} has no state yet; name one, such as {string.Join(" or ", names.Take(5).Select(GrainText.Quote))}");
+            $"{grain.Name} has no state yet; name one, such as {string.Join(" or ", names.Take(5).Select(GrainText.Quote))}");
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Quorleans.Client.States;
+using Quorleans.Hosting;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -43,27 +44,35 @@ internal sealed class RemindersListCommand : GrainStoreCommand
     protected override async Task<int> ExecuteAsync(
         ParseResult parsed, ICluster cluster, GrainStore store, CancellationToken cancellationToken)
     {
-        GrainType? type = parsed.GetValue(_type) is { } name ? GrainOptions.TypeOf(name) : null;
-        GrainId?[] grains = type is { } one && parsed.GetValue(_key) is { } key
-            ? [.. GrainKeys.Of(one, key, parsed.GetValue(Grains.KeyType)).Select(static grain => (GrainId?)grain)]
-            : [null];
+        (string? first, string? key, ScopeFilter filter) = (parsed.GetValue(_type), parsed.GetValue(_key), Grains.FilterOf(parsed));
+        (GrainType? type, GrainId? grain) = (first is null ? null : GrainOptions.TypeOf(first), null);
         ReminderCatalog catalog = new(RangeReaders.Of(store.Clerk));
-        IAsyncEnumerable<ReminderItem> reminders = grains.ToAsyncEnumerable()
-            .SelectMany(grain => catalog.ListAsync(Grains.FilterOf(parsed), grain, cancellationToken))
+        if (first is not null && (key is not null || first.IndexOf('/', StringComparison.Ordinal) > 0))
+        {
+            GrainId named = await GrainKeys.PickAsync(
+                Grains.NameOf(parsed, first, key), store.Names, ExistsAsync, writes: false, Output.Error);
+            // One word with a slash may also be a type.
+            if (key is not null || await ExistsAsync(named)) (type, grain) = (named.Type, named);
+        }
+
+        IAsyncEnumerable<ReminderItem> reminders = catalog.ListAsync(filter, grain, cancellationToken)
             .Select(static found => new ReminderItem(found.Scope, found.Entry));
         int limit = parsed.GetRequiredValue(_limit);
-        long count = await WriteAsync(parsed, reminders, type, limit);
+        long count = await WriteAsync(parsed, store.Names, reminders, type, limit);
         if (limit > 0 && count > limit) Output.Error.WriteLine("there are more reminders: raise --limit, or name a grain type");
         if (count > 0) return ExitCode.Ok;
         if (type is { } unknown)
             throw GrainOptions.NotFound(
-                $"{(grains[0] is { } grain ? GrainText.Of(grain) : TextEscaper.Quote(unknown.AsSpan()))} has no reminders");
+                $"{(grain is { } missing ? store.Names.Of(missing) : TextEscaper.Quote(unknown.AsSpan()))} has no reminders");
         if (!Json(parsed)) Output.Error.WriteLine("no reminders are stored");
         return ExitCode.Ok;
+
+        ValueTask<bool> ExistsAsync(GrainId one) => catalog.ListAsync(filter, one, cancellationToken).AnyAsync(cancellationToken);
     }
 
     // Returns the number of reminders that were found, which is one more than the limit if there are more.
-    private async Task<long> WriteAsync(ParseResult parsed, IAsyncEnumerable<ReminderItem> reminders, GrainType? type, int limit)
+    private async Task<long> WriteAsync(
+        ParseResult parsed, GrainNames names, IAsyncEnumerable<ReminderItem> reminders, GrainType? type, int limit)
     {
         using ProgressLine? progress = ProgressOfList("reminders");
         using ColumnLines table = new(Output, "SERVICE", "GRAIN", "NAME", "PERIOD", "NEXT");
@@ -83,7 +92,7 @@ internal sealed class RemindersListCommand : GrainStoreCommand
 
             string service = item.Scope.KeyPrefix.Length == 0 ? item.Scope.ServiceId : $"{item.Scope.ServiceId} ({item.Scope.KeyPrefix})";
             table.Add(
-                GrainText.Escape(service), $"{TextEscaper.Escape(item.Grain.Type.AsSpan())}/{GrainKeys.Show(item.Grain, keyType)}",
+                GrainText.Escape(service), $"{GrainNames.Of(item.Grain.Type)}/{GrainKeys.Show(item.Grain, names, keyType)}",
                 GrainText.Escape(item.Name), item.Entry.Period.ToString("c", CultureInfo.InvariantCulture), NextOf(item.Entry, now));
         }
 

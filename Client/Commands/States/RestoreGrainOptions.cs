@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quorleans.Client.Backup;
 using Quorleans.Client.States;
+using Quorleans.Hosting;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -39,38 +40,47 @@ internal sealed class RestoreGrainOptions
         ClientContext context, ParseResult parsed, ICluster cluster, string path, bool overwrites, CancellationToken cancellationToken) =>
         GrainStoreCommand.ExplainAsync(async () =>
         {
-            (GrainType type, string key) = GrainKeys.Parse(parsed.GetValue(_grain)!);
-            GrainId[] candidates = GrainKeys.Of(type, key, parsed.GetValue(_grains.KeyType));
+            (GrainName typed, ScopeFilter filter) = (_grains.NameOf(parsed, parsed.GetValue(_grain)!), _grains.FilterOf(parsed));
             await cluster.RequireOperatorAsync(cancellationToken);
             await using Stream file = CommandFiles.OpenRead(context, path);
             string name = path == "-" ? "standard input" : path;
-            List<GrainItem> items = await BackupRewind.FindAsync(
-                context, new BackupReader(file, name), file.CanSeek ? file.Length : 0, candidates, _grains.FilterOf(parsed),
-                cancellationToken);
-            if (items.Count == 0) throw GrainOptions.NotFound($"{name} has no state and no reminder of {GrainText.Of(candidates[0])}");
-            GrainId grain =
-                GrainKeys.Pick(key, candidates, [.. candidates.Where(one => items.Exists(item => item.Grain == one))], writes: true);
+            GrainId[] candidates = [.. typed.Readings.Select(static one => one.Grain)];
+            RangeReader saved = await BackupRewind.FindAsync(
+                context, new BackupReader(file, name), file.CanSeek ? file.Length : 0, candidates, cancellationToken);
+            List<GrainItem> items = await GrainSnapshot.ReadAsync(saved, filter, type: null, cancellationToken)
+                .Select(static one => one.Item).ToListAsync(cancellationToken);
+            GrainStore store = await GrainStore.OpenAsync(cluster, filter.ServiceId, cancellationToken);
+            store.Names = await store.Names.WithAsync(saved, filter.ServiceId, cancellationToken);
+            GrainId grain = await GrainKeys.PickAsync(typed, store.Names, ExistsAsync, writes: items.Count > 0, context.Output.Error);
+            string shown = store.Names.Of(grain);
             items.RemoveAll(item => item.Grain != grain);
+            if (items.Count == 0) throw GrainOptions.NotFound($"{name} has no state and no reminder of {shown}");
 
             // One grain may use providers with several prefixes, but each service has grains of its own.
             StateScope[] scopes = [.. items.Select(static item => item.Scope).DistinctBy(static scope => scope.ServiceId)];
             if (scopes.Length > 1)
             {
-                throw ClientException.Usage($"{name} has {GrainText.Of(grain)} under several services; add "
+                throw ClientException.Usage($"{name} has {shown} under several services; add "
                     + string.Join(" or ", scopes.Select(static scope => $"--service {GrainText.Quote(scope.ServiceId)}")));
             }
 
-            int changed = await WriteAsync(context.Output, cluster, items, overwrites, cancellationToken);
+            int changed = await WriteAsync(context.Output, cluster, store, items, overwrites, cancellationToken);
             int states = items.Count(static item => item is StateItem);
-            Report(context.Output, parsed.GetValue(context.Options.Json), grain, states, items.Count - states, changed);
+            Report(context.Output, parsed.GetValue(context.Options.Json), shown, states, items.Count - states, changed);
             return ExitCode.Ok;
+
+            // The user may mean a grain that is newer than the backup.
+            async ValueTask<bool> ExistsAsync(GrainId one) => items.Exists(item => item.Grain == one)
+                || await new GrainSelection([.. items.Select(static item => item.Scope).Distinct()], one.Type, one)
+                    .ListAsync(store, cancellationToken).AnyAsync(cancellationToken);
         });
 
     // Returns the number of items that differed.
     private static async Task<int> WriteAsync(
-        ClientOutput output, ICluster cluster, List<GrainItem> items, bool overwrites, CancellationToken cancellationToken)
+        ClientOutput output, ICluster cluster, GrainStore store, List<GrainItem> items, bool overwrites,
+        CancellationToken cancellationToken)
     {
-        (GrainStore store, GrainId grain, int changed) = (new(cluster), items[0].Grain, 0);
+        (GrainId grain, int changed) = (items[0].Grain, 0);
         BackupRewind rewind = new(store, items, overwrites);
         await rewind.CheckAsync(cancellationToken);
         GrainSelection selection = new([.. items.Select(static item => item.Scope).Distinct()], grain.Type, grain);
@@ -95,12 +105,12 @@ internal sealed class RestoreGrainOptions
         }
     }
 
-    private static void Report(ClientOutput output, bool json, GrainId grain, int states, int reminders, int changed)
+    private static void Report(ClientOutput output, bool json, string grain, int states, int reminders, int changed)
     {
         if (!json)
         {
             output.Out.WriteLine($"ok, {GrainText.Count(states, "state")} and {GrainText.Count(reminders, "reminder")} of "
-                + $"{GrainText.Of(grain)} restored; {changed} differed");
+                + $"{grain} restored; {changed} differed");
             return;
         }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
+using Quorleans.Client.States;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Client.Commands;
@@ -37,22 +38,23 @@ internal sealed class StreamsFailedCommand(ClientContext context) : SetAsideComm
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
         bool isEmpty = true;
+        GrainStore store = await GrainStoreCommand.ExplainAsync(() => GrainStore.OpenAsync(cluster, null, cancellationToken));
         await foreach ((string provider, QueueLog queue, SetAsideRecord failure) in ListAsync(parsed, cluster, cancellationToken))
         {
             isEmpty = false;
             if (Json(parsed)) WriteJson(queue.IdOf(failure), provider, failure);
-            else WriteText(queue.IdOf(failure), provider, failure);
+            else WriteText(queue.IdOf(failure), provider, store.Names.Of(failure.Subscriber), failure);
         }
 
         if (isEmpty && !Json(parsed)) Output.Out.WriteLine("no events are set aside");
         return ExitCode.Ok;
     }
 
-    private void WriteText(string id, string provider, SetAsideRecord failure)
+    private void WriteText(string id, string provider, string subscriber, SetAsideRecord failure)
     {
         Output.Out.WriteLine(id);
         Line("stream", $"{failure.Stream} of {provider}");
-        Line("subscriber", failure.Subscriber);
+        Output.Out.WriteLine($"  subscriber:  {subscriber}");
         Line("events", FormattableString.Invariant($"{failure.Events}, sent {failure.SentAt:u}, set aside {failure.FailedAt:u}"));
         Line("error", failure.Error);
 

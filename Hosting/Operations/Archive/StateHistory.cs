@@ -17,6 +17,8 @@ internal sealed record StateVersion(string Name, long Version, long TimeMs, byte
 {
     /// <summary>The size of the serialized state, also if its content was left out; null if it was cleared or deleted.</summary>
     public long? Bytes { get; init; }
+
+    public StateScope Scope { get; init; }
 }
 
 /// <summary>Reads the writes of one grain's states from an archive. Only the grain's current keys are in memory.</summary>
@@ -112,7 +114,7 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
             : await new StateCatalog(RangeReaders.Of(_items.Values)).ReadContentAsync(entry, cancellationToken);
         return new StateVersion(name, entry?.Version ?? revision, timeMs, content, IsEarlier: false)
         {
-            Bytes = write is null ? null : entry!.Bytes,
+            Bytes = write is null ? null : entry!.Bytes, Scope = scope,
         };
     }
 }

@@ -15,7 +15,7 @@ internal static class GrainViews
 
     public static async Task<View> ShowAsync(Visit visit)
     {
-        Place place = Place.Of(visit);
+        Place place = await Place.OfAsync(visit);
         GrainId grain = await place.FindGrainAsync(visit);
         Html[] parts = await Task.WhenAll(
             ShowStatesAsync(visit, place, grain), ShowRemindersAsync(visit, place, grain), ShowEventsAsync(visit, place, grain));
@@ -29,7 +29,7 @@ internal static class GrainViews
     /// <returns>The view that says why there is none; null after the file.</returns>
     public static async Task<View?> DownloadAsync(Visit visit)
     {
-        Place place = Place.Of(visit);
+        Place place = await Place.OfAsync(visit);
         StateKey key = place.Scope.StateOf(await place.FindGrainAsync(visit), visit.Name("state") ?? "");
         if ((await StoreOf(visit).ReadAsync(key, visit.Stop)).Content is not { } content)
             return new View("Not found", Show.Note("The state is missing or cleared.")) { Status = StatusCodes.Status404NotFound };
@@ -51,7 +51,7 @@ internal static class GrainViews
         {
             Address To(string view) => place.To(view, grain).WithName("state", entry.Name);
             (long version, Html body) = states.Count < MostTrees
-                ? await ReadAsync(visit, entry, new ValueTree(To("grain")))
+                ? await ReadAsync(visit, entry, new ValueTree(To("grain"), place.ShapeOf(entry.Name)))
                 : (entry.Version, Html.Of($"<p>{Show.Link(To("grain"), "Show this state")}</p>"));
             Html? download = entry is { Record.Exists: true, Damage: null } ? Html.Of($" · {Show.Link(To("download"), "Download")}") : null;
             states.Add(Show.Section(

@@ -19,7 +19,7 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
 
     public static async Task<View> ShowAsync(Visit visit, ArchiveAccess archive, Func<Task<ClusterOverview>>? assess)
     {
-        Place place = Place.Of(visit);
+        Place place = await Place.OfAsync(visit);
         GrainId grain = await place.FindGrainAsync(visit);
         Task<Html?> warning = WarnAsync(assess, visit.Stop);
         View view = await archive.ReadAsync(reader => new HistoryView(visit, reader, place, grain).CreateAsync(), visit.Stop)
@@ -50,11 +50,11 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
 
     private static string SizeOf(StateVersion? version) => version?.Bytes is { } bytes ? Show.Size(bytes) : "cleared";
 
-    private static Html Compare(StateVersion? before, StateVersion after, int most, int valueBytes)
+    private Html Compare(StateVersion? before, StateVersion after, int most, int valueBytes)
     {
         if (!IsKnown(before) || !IsKnown(after))
             return Show.Note($"Too large to compare here: {(before is null ? "new" : SizeOf(before))}, then {SizeOf(after)}.");
-        StateDifference[] found = [.. StateDifference.Find(before?.Content, after.Content).Take(most + 1)];
+        StateDifference[] found = [.. StateDifference.Find(before?.Content, after.Content, place.ShapeOf(after.Name)).Take(most + 1)];
         if (found.Length == 0) return $"<span class=\"soft\">No difference.</span>";
         return $"<ul class=\"changes\">{found.Take(most).Select(Line)}{(found.Length > most ? Html.Of($"<li>and more</li>") : null)}</ul>";
 
@@ -130,7 +130,8 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
             Here, "Compare", Show.Field("From version", "from", FormattableString.Invariant($"{before?.Version}")),
             Show.Field("To version", "to", FormattableString.Invariant($"{after.Version}")));
         Html tree = after.Content is { } content
-            ? new ValueTree(Here.With("from", _first).With("to", after.Version)).OfState(visit, content, isWhole: true)
+            ? new ValueTree(Here.With("from", _first).With("to", after.Version), place.ShapeOf(after.Name))
+                .OfState(visit, content, isWhole: true)
             : Show.Note(IsKnown(after) ? "The state was cleared." : "It is too large to show. “quorleans grains history” compares it.");
         return $"{Show.Section("Difference", $"{form}<div id=\"difference\">{Compare(before, after, MostDifferences, ValueBytes)}</div>")}"
             + $"{Show.Section(FormattableString.Invariant($"Version {after.Version}"), tree)}"
@@ -142,11 +143,10 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
     {
         if (isOvertaken)
             return Show.Note("It was replaced before the next restore point, so it cannot be restored. Choose an earlier or later one.");
-        if (RestoreCommand.For(place.Scope, grain, version.TimeMs) is not { } command)
+        if (RestoreCommand.For(place.Names, place.Scope, grain, version.TimeMs) is not { } command)
         {
             return Show.Note("The name of the type or the service has a slash, or characters that shells read differently, so there is no "
-                + $"command to copy. The time for “quorleans archive restore --at” is {TimeRange.FormatExactly(version.TimeMs)}. "
-                + "With a slash it needs --type, which restores all grains of the type.");
+                + $"command to copy. The time for “quorleans archive restore --at” is {TimeRange.FormatExactly(version.TimeMs)}.");
         }
 
         string providers = place.Scope.KeyPrefix.Length == 0 ? "all storage providers" : "the provider with this prefix";

@@ -9,15 +9,20 @@ internal sealed record Place(StateScope Scope, GrainType Type)
     // Servers refuse URLs of more than 8 KiB.
     private const int MostKeyBytes = 4 << 10;
 
+    public GrainNames Names { get; private init; } = GrainNames.None;
+
     public string Name => Show.Name(Type.AsSpan());
 
     /// <summary>The links to all types, and to this one.</summary>
     public Html Trail => $"{Show.Link(new Address("grains"), "Grains")} › {Show.Link(To("type"), Name)}";
 
     /// <exception cref="ArgumentException">The address names no type.</exception>
-    public static Place Of(Visit visit) => visit.Bytes("type") is [_, ..] type
-        ? new(new StateScope(visit.Name("service") ?? "", visit.Name("prefix") ?? ""), new GrainType(type))
-        : throw new ArgumentException("The address names no grain type.");
+    public static async Task<Place> OfAsync(Visit visit)
+    {
+        if (visit.Bytes("type") is not [_, ..] type) throw new ArgumentException("The address names no grain type.");
+        StateScope scope = new(visit.Name("service") ?? "", visit.Name("prefix") ?? "");
+        return new(scope, new GrainType(type)) { Names = await visit.ReadNamesAsync(scope.ServiceId) };
+    }
 
     public Address To(string view) => new Address(view).WithName("service", Scope.ServiceId)
         .WithName("prefix", Scope.KeyPrefix.Length == 0 ? null : Scope.KeyPrefix).With("type", Type.AsSpan());
@@ -28,9 +33,11 @@ internal sealed record Place(StateScope Scope, GrainType Type)
         : To(view).With("hash", Scope.StateOf(grain, "").Record.AsSpan(Scope.Below(StateScope.StatesRoot).Length));
 
     public Html LinkTo(GrainId grain) =>
-        Show.Link(To("grain", grain), grain.Key.AsSpan().IsEmpty ? "(empty key)" : Show.Name(grain.Key.AsSpan()));
+        Show.Link(To("grain", grain), grain.Key.AsSpan().IsEmpty ? "(empty key)" : Names.ShortKeyOf(grain));
 
-    public string NameOf(GrainId grain) => $"{Name}/{Show.Name(grain.Key.AsSpan())}";
+    public string NameOf(GrainId grain) => Names.Of(grain);
+
+    public ValueShape ShapeOf(string state) => Names.ShapeOf(Scope, Type, state);
 
     /// <summary>Finds the grain of an address.</summary>
     /// <exception cref="ArgumentException">Its hash belongs to no stored grain.</exception>

@@ -1,4 +1,3 @@
-using System.Text;
 using Quorleans.Archive;
 using Quorleans.Providers.States;
 
@@ -8,12 +7,10 @@ namespace Quorleans.Hosting.Browsing;
 internal static class RestoreCommand
 {
     /// <returns>Null if the type or the scope cannot be written safely.</returns>
-    public static string? For(StateScope scope, GrainId grain, long timeMs)
+    public static string? For(GrainNames names, StateScope scope, GrainId grain, long timeMs)
     {
-        string type = Encoding.UTF8.GetString(grain.Type.AsSpan());
-        (string key, string keyType) = ShellWord.OfKey(grain.Key.AsSpan());
-        if (type.Contains('/', StringComparison.Ordinal)
-            || ShellWord.TryQuote($"{type}/{key}") is not { } name
+        (string named, string keyType) = names.ForCommand(grain);
+        if (ShellWord.TryQuote(named) is not { } name
             || ShellWord.TryQuote(scope.ServiceId) is not { } service
             || (scope.KeyPrefix.Length == 0 ? "" : ShellWord.TryQuote(scope.KeyPrefix)) is not { } prefix)
             return null;

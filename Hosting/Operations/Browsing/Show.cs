@@ -92,8 +92,8 @@ internal static partial class Show
     private static Html Lines(ReadOnlySpan<byte> text, int most) =>
         $"<pre>{TextEscaper.Escape(Beginning(text, most), keepLines: true)}{(text.Length > most ? "…" : "")}</pre>";
 
-    // It does not end within a character of UTF-8.
-    private static ReadOnlySpan<byte> Beginning(ReadOnlySpan<byte> bytes, int most)
+    /// <summary>The first bytes. They do not end within a character of UTF-8.</summary>
+    public static ReadOnlySpan<byte> Beginning(ReadOnlySpan<byte> bytes, int most)
     {
         if (bytes.Length <= most) return bytes;
         int end = most;

@@ -10,6 +10,7 @@ internal static class StreamViews
     public static async Task<View> ListAsync(Visit visit)
     {
         List<Html> sections = [];
+        GrainNames names = await visit.ReadNamesAsync(null);
         await foreach (StreamStore provider in StreamStore.ListAsync(visit.Store, TimeProvider.System, visit.Stop))
         {
             QueueFigures[] queues = await QueueFigures.ReadAsync(provider, visit.Stop);
@@ -22,7 +23,7 @@ internal static class StreamViews
             });
             List<Html> failures = await queues.Where(static queue => queue.SetAside > 0).Select(queue => provider.Queues[queue.Number])
                 .ToAsyncEnumerable()
-                .SelectMany(queue => queue.ListAsideAsync(long.MaxValue, visit.Stop).Select(one => Describe(queue, one)))
+                .SelectMany(queue => queue.ListAsideAsync(long.MaxValue, visit.Stop).Select(one => Describe(names, queue, one)))
                 .Take(RowsOfOverview).ToListAsync(visit.Stop);
             sections.Add(Show.Section(
                 $"Provider {NameOf(provider)}",
@@ -40,6 +41,7 @@ internal static class StreamViews
             .FirstOrDefaultAsync(one => one.Name == visit.Text("provider"), visit.Stop);
         QueueLog queue = provider?.Queues.FirstOrDefault(one => one.Number == visit.Number("queue"))
             ?? throw new ArgumentException("There is no such queue.");
+        GrainNames names = await visit.ReadNamesAsync(null);
         (List<Html> failures, Address? next, long last) = ([], null, 0);
         await foreach (SetAsideRecord failure in queue.ListAsideAsync(visit.Number("from") ?? 0, long.MaxValue, visit.Stop))
         {
@@ -50,7 +52,7 @@ internal static class StreamViews
                 break;
             }
 
-            failures.Add(Describe(queue, failure));
+            failures.Add(Describe(names, queue, failure));
             last = failure.Sequence;
         }
 
@@ -65,9 +67,9 @@ internal static class StreamViews
 
     private static Address To(StreamStore provider, int queue) => new Address("aside").With("provider", provider.Name).With("queue", queue);
 
-    private static Html Describe(QueueLog queue, SetAsideRecord failure) => $"""
+    private static Html Describe(GrainNames names, QueueLog queue, SetAsideRecord failure) => $"""
         <dl><dt>Id</dt><dd><code>{queue.IdOf(failure)}</code></dd><dt>Stream</dt><dd>{Show.Name(failure.Stream)}</dd>
-        <dt>Subscriber</dt><dd>{Show.Name(failure.Subscriber)}</dd>
+        <dt>Subscriber</dt><dd>{names.Of(failure.Subscriber)}</dd>
         <dt>Sent</dt><dd>{Show.Count(failure.Events, "event")} at {Show.Time(failure.SentAt)}</dd>
         <dt>Set aside</dt><dd>{Show.Time(failure.FailedAt)}</dd>
         <dt>Error</dt><dd class="bad">{Show.Error(failure.Error)}</dd></dl>

@@ -30,10 +30,11 @@ internal static class TypeViews
 
     public static async Task<View> ShowTypeAsync(Visit visit)
     {
-        Place place = Place.Of(visit);
+        Place place = await Place.OfAsync(visit);
         Task<StoredIndex[]> reading = StoredIndex.ListAsync(visit.Store, place.Scope, place.Type, visit.Stop);
         Html result = visit.Text("index") is null ? await ListAsync(visit, place) : await LookUpAsync(visit, place, await reading);
-        Html search = Show.Form(place.To("type"), "Search", Show.Field("Key, or its beginning", "search", visit.Text("search")));
+        string label = place.Names.FormOf(place.Type) == KeyForm.Decimal ? "Key" : "Key, or its beginning";
+        Html search = Show.Form(place.To("type"), "Search", Show.Field(label, "search", visit.Text("search")));
         IEnumerable<Html> lookups = (await reading).Select(index => Show.Form(
             To(place, index), "Look up",
             Show.Field($"Index {Show.Name(index.Name)} ({index.ValueType})", "value", IsAsked(visit, index) ? visit.Text("value") : null),
@@ -50,14 +51,11 @@ internal static class TypeViews
     private static async Task<Html> ListAsync(Visit visit, Place place)
     {
         string search = visit.Text("search") ?? "";
-        byte[] start = TextEscaper.Unescape(search), from = StateCatalog.ReadToken(place.Scope, place.Type, visit.Text("from"))
+        byte[] from = StateCatalog.ReadToken(place.Scope, place.Type, visit.Text("from"))
             ?? throw new ArgumentException("The address has no position of this list.");
-        GrainId typed = new(place.Type, new IdSpan(start));
+        (GrainId meant, byte[] start, GrainId[] others) = ReadSearch(place, search);
         List<Html?[]> rows = [];
-
-        // Orleans stores a Guid or an integer in another form than people type.
-        if (from.Length == 0 && (TypedKeys.OfGuid(search) ?? TypedKeys.OfInteger(search)) is { } key && key != typed.Key)
-            rows.AddRange(await ReadRowsAsync(visit, place, new GrainId(place.Type, key), null));
+        foreach (GrainId grain in from.Length == 0 ? others : []) rows.AddRange(await ReadRowsAsync(visit, place, grain, null));
         (Address? next, long bytes) = (null, 0);
         await foreach (StateEntry entry in visit.Catalog.SearchAsync(place.Scope, place.Type, start, from, Visit.PageRows + 1, visit.Stop))
         {
@@ -72,10 +70,24 @@ internal static class TypeViews
         }
 
         // A deleted grain is in no list, but it has a history.
-        Html? deleted = rows.Count > 0 || search.Length == 0 ? null : Show.Next(
-            place.To("history", TypedKeys.OfGuid(search) is { } guid ? new GrainId(place.Type, guid) : typed),
-            "Look for it in the archive");
+        Html? deleted = rows.Count > 0 || search.Length == 0 ? null : Show.Next(place.To("history", meant), "Look for it in the archive");
         return Show.Section("States", $"{TableOf(rows, "No state was found.")}{Show.Next(next)}{deleted}");
+    }
+
+    // Returns the grain that a search names, the beginning of the stored keys that fit, and the grains that fit without that beginning.
+    private static (GrainId Meant, byte[] Start, GrainId[] Others) ReadSearch(Place place, string search)
+    {
+        (GrainName name, KeyForm? form) = (GrainName.Parse(place.Type, search, null), place.Names.FormOf(place.Type));
+        GrainId[] grains = form is { } known ? name.In(known) : [.. name.Readings.Select(static one => one.Grain)];
+        byte[] start = name.In(form ?? KeyForm.Stored)[^1].Key.AsSpan().ToArray();
+        if (search.Length > 0 && search.All(static letter => char.IsAsciiHexDigit(letter) || letter is '-' or 'x'))
+        {
+            // The first hexadecimal digits of an integer say nothing about its decimal ones, so only extensions may follow.
+            if (form == KeyForm.Decimal) start = [.. start, (byte)'+'];
+            if (form == KeyForm.Guid) start = Encoding.ASCII.GetBytes(search.Replace("-", "", StringComparison.Ordinal).ToLowerInvariant());
+        }
+
+        return (name.In(form ?? KeyForm.Guid)[^1], start, [.. grains.Where(grain => !grain.Key.AsSpan().StartsWith(start))]);
     }
 
     private static async Task<Html> LookUpAsync(Visit visit, Place place, StoredIndex[] indexes)
@@ -113,16 +125,16 @@ internal static class TypeViews
     private static Html?[] RowOf(Place place, StateEntry entry) =>
     [
         place.LinkTo(entry.Grain), Html.Of($"{Show.Name(entry.Name)}"), Show.Cell(entry.Record.Exists ? Show.Size(entry.Bytes) : "cleared"),
-        Show.Cell(entry.Version), PreviewOf(entry),
+        Show.Cell(entry.Version), PreviewOf(place, entry),
     ];
 
-    private static Html? PreviewOf(StateEntry entry)
+    private static Html? PreviewOf(Place place, StateEntry entry)
     {
         if (entry.Damage is not null) return $"<span class=\"bad\">damaged</span>";
         if (!entry.Record.Exists) return null;
         if (entry.Record.IsInParts || entry.Bytes > MostPreviewedBytes) return $"<span class=\"soft\">large</span>";
         if (!StateText.IsJson(entry.Record.Content.Span)) return $"<span class=\"soft\">not JSON</span>";
-        string json = Encoding.UTF8.GetString(PlainState.Of(entry.Record.Content));
+        string json = Encoding.UTF8.GetString(PlainState.Of(entry.Record.Content, place.ShapeOf(entry.Name)));
         return $"<code class=\"soft\">{Show.Preview(json, PreviewBytes)}</code>";
     }
 }

@@ -10,7 +10,8 @@ namespace Quorleans.Hosting.Browsing;
 /// that lead to an element, such as <c>0.3</c>, and <c>skip</c> is the number of its children to pass over.
 /// </summary>
 /// <param name="address">The view that shows the value.</param>
-internal sealed class ValueTree(Address address)
+/// <param name="shape">The class of a state.</param>
+internal sealed class ValueTree(Address address, ValueShape shape = default)
 {
     /// <summary>The size above which only the beginning of a state is shown.</summary>
     public const int MostBytes = 4 << 20;
@@ -26,8 +27,8 @@ internal sealed class ValueTree(Address address)
     public Html OfState(Visit? visit, ReadOnlyMemory<byte> content, bool isWhole)
     {
         _isCut = !isWhole;
-        if (isWhole && StateText.IsJson(content.Span)) return OfJson(visit, PlainState.Of(content));
-        if (!isWhole && StateText.Complete(content.Span) is { } completed) return OfJson(visit, PlainState.Of(completed));
+        if (isWhole && StateText.IsJson(content.Span)) return OfJson(visit, PlainState.Of(content, shape));
+        if (!isWhole && StateText.Complete(content.Span) is { } completed) return OfJson(visit, PlainState.Of(completed, shape));
         return Show.Bytes(content.Span);
     }
 

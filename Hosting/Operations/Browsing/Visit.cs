@@ -58,6 +58,9 @@ internal sealed class Visit(HttpContext http, IServiceProvider services, Cancell
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number
         : throw new ArgumentException($"The parameter '{name}' must be a number.");
 
+    /// <summary>Reads the names of a service's grains, or for null those of all.</summary>
+    public Task<GrainNames> ReadNamesAsync(string? service) => GrainNames.None.WithAsync(RangeReaders.Of(Store), service, stop);
+
     /// <summary>Responds with a download, in place of the view.</summary>
     public async Task SendFileAsync(string name, ReadOnlyMemory<byte> content)
     {

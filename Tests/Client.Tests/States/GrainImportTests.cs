@@ -162,7 +162,7 @@ public sealed class GrainImportTests : IDisposable
 
         import.Fails(ExitCode.Usage, message);
         Assert.Contains("Nothing was imported", import.Error, StringComparison.Ordinal);
-        Assert.Equal(0, _to.Cluster.Store.Calls);
+        Assert.Empty((await _to.Store.Clerk.ScanAsync(new Clerk.ScanRequest { Prefix = "$"u8.ToArray() })).Items);
     }
 
     [Fact]
@@ -217,7 +217,7 @@ public sealed class GrainImportTests : IDisposable
     {
         string line = "\uFEFF{ \"state\": { \"$id\": \"0\", \"a\": \"b c\" }, " + Names + ", \"name\": \"cart\" }\r\n\r\n";
         (await _to.PipeAsync(line, "grains", "import", "-", "--dry-run")).Succeeds();
-        Assert.Equal(0, _to.Cluster.Store.Calls);
+        Assert.Empty((await _to.Store.Clerk.ScanAsync(new Clerk.ScanRequest { Prefix = "$"u8.ToArray() })).Items);
 
         (await _to.PipeAsync(line + line, "grains", "import", "-", "--service", "test", "--key-prefix", "p")).Succeeds();
 

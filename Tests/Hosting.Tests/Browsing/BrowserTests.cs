@@ -7,6 +7,7 @@ using Quorleans.Hosting.Browsing;
 using Quorleans.KeyValue;
 using Quorleans.MapReduce.Jobs;
 using Quorleans.Providers;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Streams.Queues;
 
@@ -31,6 +32,21 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
         Assert.Equal(["2A", "42"], await (await TypeAsync("account", "&search=42")).ListAsync("grain"));
         Assert.Equal([id.ToString("N")], await (await TypeAsync("account2", $"&search={id}")).ListAsync("grain"));
         Assert.Equal(HttpStatusCode.BadRequest, (await TypeAsync("account", "&from=JGRhdGE")).Status);
+    }
+
+    [Fact]
+    public async Task Keys_AreShownAndFound_AsTheApplicationWritesThem()
+    {
+        const string id = "0f8fad5b-d9cb-469f-a165-70867728950e";
+        foreach (GrainShape type in (GrainShape[])[new("number", KeyKinds.IntegerCompound, []), new("guid", KeyKinds.Guid, [])])
+            await silo.Store.PutAsync(ShapeCatalog.KeyOf(BrowsedSilo.Scope, type), ShapeCatalog.Encode(type));
+        foreach (string key in (string[])["2A", "2A+eu", "2A0", "42"]) await silo.WriteAsync(GrainId.Create("number", key), "1");
+        await silo.WriteAsync(GrainId.Create("guid", Guid.Parse(id).ToString("N")), "1");
+
+        Assert.Equal(["42", "42+eu"], await (await TypeAsync("number", "&search=42")).ListAsync("grain"));
+        Assert.Equal([id], await (await TypeAsync("guid", "&search=0F8FAD5B-D9")).ListAsync("grain"));
+        Seen grain = (await (await TypeAsync("number", "&search=0x42")).FollowAsync("66")).Shows("number/66");
+        await (await grain.FollowAsync("History")).AwaitAsync("--grain number/66 --key-type integer");
     }
 
     [Fact]
@@ -125,7 +141,7 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
     public void RestoreCommand_MeansTheSameInEveryShell_OrIsLeftOut(string type, string key, string service, string prefix, string? rest) =>
         Assert.Equal(
             rest is null ? null : $"quorleans archive restore --at 1970-01-01T00:00:01.500Z {rest}",
-            RestoreCommand.For(new StateScope(service, prefix), GrainId.Create(type, key), 1_500));
+            RestoreCommand.For(GrainNames.None, new StateScope(service, prefix), GrainId.Create(type, key), 1_500));
 
     [Fact]
     public async Task HugeState_ShowsItsBeginning_WithoutBeingRead()

@@ -58,7 +58,7 @@ public sealed class ShopBrowserTests(ArchivedShop shop) : IClassFixture<Archived
         await ShowsAsync(page, ".tree", "Parcels: 1");
         await LookAtAsync(page, "grain");
 
-        string[] order = [.. (await TextAsync(page, "h1")).Split('/'), "--key-type", "text"];
+        string[] order = [await TextAsync(page, "h1")];
         string state = await RunAsync(["grains", "get", .. order]), file = Path.Combine(shop.Folder.Path, "order.json");
         await File.WriteAllTextAsync(file, state.Replace("\"Parcels\": 1", "\"Parcels\": 7", StringComparison.Ordinal));
         await RunAsync(["grains", "put", .. order, "--file", file, "--force"]);

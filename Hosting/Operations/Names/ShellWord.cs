@@ -12,8 +12,8 @@ internal static class ShellWord
     /// <returns>The word, and the value of <c>--key-type</c> for it.</returns>
     public static (string Word, string KeyType) OfKey(ReadOnlySpan<byte> key) =>
         Encoding.UTF8.GetString(key) is not ['-', ..] and var text && text.All(IsPlain)
-            ? (text, "text")
-            : (Convert.ToBase64String(key), "base64");
+            ? (text, GrainName.Text)
+            : (Convert.ToBase64String(key), GrainName.Base64);
 
     /// <summary>Quotes a stored name, which a stranger may have chosen.</summary>
     /// <returns>Null if it could be an option, or has a character that ends or ignores quotes in sh, fish, PowerShell or cmd.</returns>
