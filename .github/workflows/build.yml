@@ -11,6 +11,11 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      # .ci/prepare installs MinIO with it, and the other programs with apt and npm.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
       - run: .ci/run
 
   # .ci/run pauses processes, cuts networks and fills disks by Linux' means. Other systems run the parts that need none of that.

@@ -23,4 +23,9 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      # .ci/prepare installs MinIO with it, and the other programs with apt and npm.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
       - run: git config --global --add safe.directory "$PWD" && .ci/nightly ${{ matrix.part }}

@@ -43,8 +43,9 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         {
             await using ChaosWorld world = ChaosWorld.Build(options, folder, log);
             interruption.Ending = world.Abandon;
-            if (options.HasArchive && Minio.Program is null) log.Say($"no archive: minio is not installed; see .ci/cloud-servers");
-            await using ArchiveServer? archive = _archive = options.HasArchive && Minio.Program is not null ? new(world, log) : null;
+            if (options.HasArchive && Minio.Program is null)
+                throw new InvalidOperationException("--archive needs minio on the PATH; see .ci/cloud-servers.");
+            await using ArchiveServer? archive = _archive = options.HasArchive ? new(world, log) : null;
             if (archive is not null) await archive.StartAsync();
             await world.StartAsync(interruption.Token);
             log.Say($"{world.Nodes.Count} nodes are up, at {TimeProvider.System.GetLocalNow():HH:mm:ss.f}");

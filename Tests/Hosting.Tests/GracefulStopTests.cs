@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Concurrency;
 using Orleans.Placement;
@@ -12,7 +13,6 @@ namespace Quorleans.Hosting.Tests;
 public sealed class GracefulStopTests
 {
     private const string ServesOn = "serves on, so that silos that stop with it can save their grains";
-    private static readonly string[] OurErrorAtAStop = ["failed to stop", nameof(ObjectDisposedException), "at Quorleans."];
     private readonly string _secret = ClusterSecret.Create();
 
     [Fact]
@@ -76,14 +76,19 @@ public sealed class GracefulStopTests
     public async Task Host_ThatIsDisposedOfWithoutAStop_EndsEachPart_AndFreesItsData()
     {
         await using SecuredSilos silos = new(1);
-        await silos.StartAllAsync(Secure);
+        // Orleans cancels this stop at once, which its own services may log as errors. Its lifecycle logs the exceptions of all services.
+        await silos.StartAllAsync(Secure, static silo => silo.ConfigureLogging(static logging => logging
+            .SetMinimumLevel(LogLevel.None).AddFilter("Quorleans", LogLevel.Error)
+            .AddFilter(typeof(SiloLifecycleSubject).FullName, LogLevel.Error)));
         await silos.ClerkOf(0).PutAsync("kept", "yes");
         silos.Abandon(0);
-        // Orleans cancels this stop at once, which its own services may log as errors.
-        string[] errors = [.. silos.Log.Where(static line => Array.TrueForAll(OurErrorAtAStop, line.Contains))];
+        string[] errors = [.. silos.Log.Where(static line => !IsOfOrleans(line))];
         Assert.True(errors is [], string.Join('\n', errors));
         await silos.StartAllAsync(Secure);
         Assert.Equal("yes", await silos.ClerkOf(0).GetStringAsync("kept"));
+
+        static bool IsOfOrleans(string line) => line.Contains("at Orleans.", StringComparison.Ordinal)
+            && !line.Contains("Quorleans", StringComparison.Ordinal);
     }
 
     [Fact]

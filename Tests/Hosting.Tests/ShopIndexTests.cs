@@ -48,11 +48,11 @@ public sealed class ShopIndexTests(SharedShop shared)
         Assert.Equal(scanned, found);
     }
 
-    // The kill comes under the full load. A tenth of it remains during the start, which needs the processors.
+    // The kill comes under the full load. A tenth of it remains during the start, unless the run is thorough.
     private async Task RestartAsync(params int[] copies)
     {
         await _shop.KillAsync(copies);
-        _isStarting = true;
+        _isStarting = !Depth.IsThorough;
         await _shop.StartAsync(copies);
         _isStarting = false;
     }

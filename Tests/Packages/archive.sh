@@ -2,7 +2,7 @@
 # archive.sh PACKAGES   Follows docs/archive.md with the Shop on three secured processes and MinIO. The command lines come from the page.
 # PACKAGES is made by `dotnet pack -c Release -o PACKAGES`. Each machine is a folder with ports of its own on the loopback.
 set -euo pipefail
-command -v minio >/dev/null || { echo "The archive's guide is skipped, because minio is not installed; see .ci/cloud-servers."; exit 0; }
+command -v minio >/dev/null || { echo "The archive's guide needs minio on the PATH; see .ci/cloud-servers."; exit 1; }
 packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd) folder=$(mktemp -d)
 port=$((12000 + RANDOM % 7000))
 pids=()

@@ -74,16 +74,18 @@ wait_for() {
   echo "Copy $1 does not count."; tail "output$1"; exit 1
 }
 pids=()
-touch calm
+# The thorough run keeps the full load.
+calm() { [ "${QUORLEANS_THOROUGH:-slow}" != slow ] || touch calm; }
+calm
 for i in 1 2 3; do : > "output$i"; start $i; done
 for i in 1 2 3; do wait_for $i 1; done
 for i in 1 2 3; do
-  rm calm
+  rm -f calm
   for copy in 1 2 3; do wait_for $copy 100; done
   kill -9 "${pids[$i]}"
   wait "${pids[$i]}" 2>/dev/null || true
   wait_for $((i % 3 + 1)) 100
-  touch calm
+  calm
   start $i
   wait_for $i 1
 done
