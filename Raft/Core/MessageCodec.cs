@@ -221,7 +221,7 @@ public static class MessageCodec
                 writer.Number(m.Index.Value);
                 break;
             case MessageKind.Checkup or MessageKind.CheckupReply:
-                writer.Flags(m.Accepted, false);
+                writer.Flags(m.Accepted, m.IsDispensable);
                 writer.Number(m.Index.Value);
                 writer.Number(m.IndexTerm.Value);
                 writer.Number(m.DiskDelayMs);
@@ -318,9 +318,11 @@ public static class MessageCodec
                     Index = new LogIndex(reader.Number()),
                 };
             case MessageKind.Checkup or MessageKind.CheckupReply:
+                (bool votesInTime, bool isDispensable) = reader.Flags();
                 return new RaftMessage
                 {
-                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence, Accepted = reader.Flags().First,
+                    Kind = kind, From = from, To = to, Term = term, Sequence = sequence,
+                    Accepted = votesInTime, IsDispensable = isDispensable,
                     Index = new LogIndex(reader.Number()), IndexTerm = new Term(reader.Number()), DiskDelayMs = reader.Int(),
                 };
             default:

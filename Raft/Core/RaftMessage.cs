@@ -71,6 +71,9 @@ public sealed class RaftMessage
     /// <summary>Checkup and its reply: how long operations of the sender's disk take; the maximum if it must not lead.</summary>
     internal int DiskDelayMs { get; init; }
 
+    /// <summary>Checkup and its reply: whether the sender's configuration has a majority without the receiver.</summary>
+    internal bool IsDispensable { get; init; }
+
     /// <summary>
     /// RequestVote: the last index of the candidate's log. AppendEntries: the index before the entries, repeated in a refusing
     /// AppendEntriesReply. ReadIndexReply: the read index. Checkup and its reply: a committed entry that the receiver has stored.

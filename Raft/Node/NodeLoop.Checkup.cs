@@ -13,16 +13,20 @@ internal sealed partial class NodeLoop
 
     /// <summary>
     /// Stops the replicas, also those of groups without evidence, which may have forgotten votes and entries as well. A group of one or
-    /// two voters keeps its replica: it has no majority without it, and any other voter has all committed entries.
+    /// two voters keeps its replica: it has no majority without it, and any other voter has all committed entries. That number of voters
+    /// comes from the old data, so it counts only until a witness contradicts it. If an only voter must stop, all do: the peers may be
+    /// unable to reach the other groups, which would go on serving alone.
     /// </summary>
     /// <param name="evidence">The data that the node has lost, and the member that knows it.</param>
-    internal void OnOlderCopy(string evidence)
+    /// <param name="mustStop">A replica that stops whatever its own configuration says, or null.</param>
+    internal void OnOlderCopy(string evidence, Replica? mustStop)
     {
         string finding = $"{OlderCopy}: {evidence}.";
         LogOlderCopy(_logger, finding);
         foreach (Replica replica in _replicas)
         {
-            if (replica.Failure is not null || replica.Health.IsIndispensable) continue;
+            bool isContradicted = replica == mustStop || (mustStop is { Guard.IsOnlyVoter: true } && replica.Guard.IsOnlyVoter);
+            if (replica.Failure is not null || (replica.Health.IsIndispensable && !isContradicted)) continue;
             replica.StopAsOutdated(finding);
 
             // The other members forget the evidence when they restart.
@@ -47,6 +51,6 @@ internal sealed partial class NodeLoop
     private static partial void LogSlowDisk(ILogger logger, string node, int milliseconds);
 
     [LoggerMessage(9522, LogLevel.Error,
-        "{Finding} Its replicas have no vote until they are rebuilt, except in groups of one or two voters.")]
+        "{Finding} Its replicas have no vote until they are rebuilt, except those that can go on in groups of one or two voters.")]
     private static partial void LogOlderCopy(ILogger logger, string finding);
 }

@@ -16,10 +16,16 @@ internal sealed partial class Replica
     private void OnCheckup(RaftMessage checkup)
     {
         _slowDiskHandover.OnCheckup(checkup);
-        if (Guard.FindLoss(checkup) is { } loss) _node.OnOlderCopy(loss);
-        if (Failure is not null) return;
+        if (!Survives(checkup)) return;
         Guard.OnCheckup(checkup);
         ReceiveHeldRequests();
+    }
+
+    /// <summary>Looks for proof of an older copy in a message, and returns whether the replica still runs.</summary>
+    private bool Survives(RaftMessage message)
+    {
+        if (Guard.FindLoss(message) is { } loss) _node.OnOlderCopy(loss, mustStop: Guard.MayCatchUp(message) ? null : this);
+        return Failure is null;
     }
 
     private void ReceiveHeldRequests()

@@ -104,6 +104,12 @@ internal sealed partial class Replica : ReplicaPort
             return;
         }
 
+        if (!Survives(message))
+        {
+            request.Abandon(Failure!);
+            return;
+        }
+
         if (Guard.TryHold(request)) return;
         if (message.Kind == MessageKind.TimeoutNow && TryRefuseAsBlocked(request)) return;
         if (message.Kind == MessageKind.Repair)
@@ -245,6 +251,10 @@ internal sealed partial class Replica : ReplicaPort
             if (message.Context != 0)
             {
                 if (_requests.TryRemove(message.Context, out InboundRequest? request)) request.SetAnswer(WithState(message));
+            }
+            else if (Guard.Blocks(message))
+            {
+                OnUndelivered(message);
             }
             else if (message.Kind == MessageKind.InstallSnapshot)
             {

@@ -45,6 +45,38 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
         await HoldsEachOnceAsync("/marks/visits", _appended);
     }
 
+    [SlowFact]
+    public async Task Copy_FromBeforeTheGrowth_ServesAloneUntilAPeerReachesIt_AndIsRebuilt()
+    {
+        await StartAsync(0);
+        await KillAsync(0);
+        Dictionary<string, byte[]> copy =
+            Directory.GetFiles(FolderOf(0), "*", SearchOption.AllDirectories).ToDictionary(static path => path, File.ReadAllBytes);
+        await StartAsync(0);
+        await StartAsync(1);
+        await StartAsync(2);
+        await HasVotersAsync("n1", "n2", "n3");
+        await Eventually.Holds("three nodes write", () => _running[2].TryMarkAsync("list", "kept"));
+
+        await KillAsync(0);
+        foreach (string path in Directory.GetFiles(FolderOf(0), "*", SearchOption.AllDirectories)) File.Delete(path);
+        foreach ((string path, byte[] bytes) in copy) await File.WriteAllBytesAsync(path, bytes, _ending.Token);
+        await SignalOthersAsync("STOP");
+        await StartAsync(0);
+        await Eventually.Holds("the copy writes", () => _running[0].TryMarkAsync("list", "alone"));
+        await SignalOthersAsync("CONT");
+
+        ChildProcess older = _running[0].Process;
+        string ledger = copy.Keys.Single(static path => Path.GetFileName(path) == "replicas.json");
+        await Eventually.Holds("its three replicas are marked", () => File.ReadAllText(ledger).AsSpan().Count("outdatedIn") == 3);
+        await Eventually.Holds("its process ends", () => older.HasExited);
+        await StartAsync(0);
+        await HasVotersAsync("n1", "n2", "n3");
+        Assert.Equal(["kept"], (await _running[0].ReadMarksAsync("list")).Distinct());
+
+        Task SignalOthersAsync(string name) => Task.WhenAll(_running[1].Process.SignalAsync(name), _running[2].Process.SignalAsync(name));
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();

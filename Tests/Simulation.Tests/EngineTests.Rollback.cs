@@ -65,12 +65,64 @@ public sealed partial class EngineTests
         Assert.True(_cluster.Start(older));
         Settle();
         Assert.Null(older.Failure("g1"));
+    }
 
-        void ChangeMembers(Func<Membership, MembershipChange> change)
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(1, 2)]
+    [InlineData(2, 0)]
+    public void OlderCopy_FromBeforeTheGroupGrew_StopsWhenAPeerReachesIt_AndSpreadsNoEntry(int voters, int learners)
+    {
+        Start(nodes: voters, spares: 3 - voters, retainedBytes: 1 << 20);
+        SimulatedNode older = Leader;
+        SimulatedNode[] others = [.. _cluster.Nodes.Where(node => node != older)];
+        Write(0, 5);
+        Add(_cluster.Nodes.Skip(voters).Take(learners));
+        older.Crash(UnsyncedFate.Kept);
+        IReadOnlyDictionary<string, byte[]> copy = older.Disk.Copy();
+        Assert.True(_cluster.Start(older));
+        Write(5, 5);
+        Add(_cluster.Nodes.Skip(voters + learners));
+        ChangeMembers(static now => new() { Expected = now.Index, Promote = [.. now.Learners.Select(static learner => learner.Id)] });
+        Write(10, 30);
+        Settle();
+
+        foreach (SimulatedNode node in others) node.Pause();
+        older.Crash(UnsyncedFate.Kept);
+        older.Disk.RollBack(copy);
+        Assert.True(_cluster.Start(older));
+        _cluster.Network.Sent = (packet, _) =>
+            Assert.False(packet is { Kind: PacketKind.RaftRequest, Message: MessageKind.AppendEntries } && packet.From == older.Name);
+        // The only voter reuses a term, and its log overtakes the others. So it has an entry for each index and term that they know.
+        for (int i = 0; voters == 1 && i < 50; i++) Run([new(OperationKind.Put, "k0"u8.ToArray(), "alone"u8.ToArray())]);
+        foreach (SimulatedNode node in others) node.Resume();
+
+        _world.RunFor(TimeSpan.FromSeconds(5));
+        Assert.Contains("older copy", older.Failure("g1"));
+        ReadAll();
+
+        void Add(IEnumerable<SimulatedNode> nodes)
         {
-            Task<MembershipOutcome> outcome = Leader.Raft!.ChangeMembershipAsync("g1", change(Leader.Core("g1")!.Membership));
-            Assert.True(_world.RunUntil(() => outcome.IsCompleted, Limit) && outcome.Result.IsDone);
+            foreach (SimulatedNode node in nodes) ChangeMembers(now => new() { Expected = now.Index, Add = [new(node.Name, node.NodeId)] });
+            _world.RunFor(TimeSpan.FromSeconds(3));
         }
+    }
+
+    [Fact]
+    public void OlderCopy_WithAnotherCommittedEntry_Stops_AlsoAsOneOfTwoVoters()
+    {
+        Start(nodes: 2);
+        Write(0, 1);
+        Settle();
+        (SimulatedNode node, RaftCore core) = (Follower, Follower.Core("g1")!);
+        RaftMessage checkup = new()
+        {
+            Kind = MessageKind.Checkup, From = core.Leader, To = core.Self, Term = core.Term,
+            Index = core.Commit, IndexTerm = core.Term.Next,
+        };
+        Task answer = node.Raft!.HandleAsync("g1", MessageCodec.Encode(node.Options.ClusterId, core.Group, checkup));
+        Assert.True(_world.RunUntil(() => answer.IsCompleted, Limit));
+        Assert.Contains("had stored entry", node.Failure("g1"));
     }
 
     [Fact]
@@ -152,6 +204,12 @@ public sealed partial class EngineTests
         Assert.True(_cluster.Start(old));
         Settle();
         Assert.Null(old.Failure("g1"));
+    }
+
+    private void ChangeMembers(Func<Membership, MembershipChange> change)
+    {
+        Task<MembershipOutcome> outcome = Leader.Raft!.ChangeMembershipAsync("g1", change(Leader.Core("g1")!.Membership));
+        Assert.True(_world.RunUntil(() => outcome.IsCompleted, Limit) && outcome.Result.IsDone);
     }
 
     private SimulatedNode RollBackFollower(Action<SimulatedNode>? started = null)

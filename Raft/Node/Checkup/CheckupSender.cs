@@ -22,6 +22,7 @@ internal sealed class CheckupSender(
             Kind = kind, From = core.Self, To = to, Term = term, Index = index,
             IndexTerm = index <= core.Commit && core.Log.TryTermAt(index, out Term indexTerm) ? indexTerm : Term.Zero,
             Accepted = watchdog.VotesInTime, DiskDelayMs = IsFitToLead ? diskHealth.ExpectedMs : int.MaxValue,
+            IsDispensable = !health.NeedsVoteOf(to),
         };
     }
 }

@@ -9,7 +9,8 @@ namespace Quorleans.Raft.Node;
 /// </summary>
 /// <remarks>
 /// After a start, a replica asks the voters first, and holds back all their requests. It stops waiting for silent voters an election
-/// timeout after it has heard any member, because it may be needed for a majority.
+/// timeout after it has heard any member, because it may be needed for a majority. The only voter asks its learners, which may be voters by
+/// now. It serves meanwhile, but sends them nothing else.
 /// </remarks>
 internal sealed class RollbackGuard(RaftCore core, PeerRecords records, CheckupSender checkups, TurnClock clock, string node)
 {
@@ -27,16 +28,19 @@ internal sealed class RollbackGuard(RaftCore core, PeerRecords records, CheckupS
 
     private bool HasContact => _giveUpAt != long.MaxValue;
 
+    internal bool IsOnlyVoter => core.Membership is { IsJoint: false, Voters: [var only] } && only.Id == core.Self;
+
     /// <summary>Begins to wait. Called for a replica that was loaded from the disk.</summary>
     internal void BeginWait()
     {
         foreach (Member member in core.Membership.All())
-            if (member.Id != core.Self && core.Membership.IsVoter(member.Id)) _awaited.Add(member.Id);
+            if (member.Id != core.Self && (IsOnlyVoter || core.Membership.IsVoter(member.Id))) _awaited.Add(member.Id);
     }
 
     internal void Tick()
     {
         if (clock.Ticks < DueAt) return;
+        _awaited.RemoveAll(IsRemoved);
         if (clock.Ticks >= _giveUpAt) _awaited.Clear();
         else Ask();
     }
@@ -66,6 +70,9 @@ internal sealed class RollbackGuard(RaftCore core, PeerRecords records, CheckupS
     /// <summary>Whether the core must not have a reply, because it would win an election with it.</summary>
     internal bool Withholds(RaftMessage reply) => IsWaiting && reply is { Kind: MessageKind.RequestVoteReply, Accepted: true };
 
+    /// <summary>Whether a request must not be sent yet. A copy that has elected itself would spread its entries with it.</summary>
+    internal bool Blocks(RaftMessage request) => IsWaiting && IsFromLeader(request) && _awaited.Contains(request.To);
+
     /// <summary>Notes what a reply proves. Called after the core has handled it.</summary>
     internal void OnReply(RaftMessage reply)
     {
@@ -90,15 +97,43 @@ internal sealed class RollbackGuard(RaftCore core, PeerRecords records, CheckupS
         while (_held.TryDequeue(out InboundRequest? request)) request.Abandon(reason);
     }
 
-    /// <summary>Describes the data that a checkup proves this replica to have lost; null if there is none.</summary>
-    internal string? FindLoss(RaftMessage checkup)
+    /// <summary>Describes the data that a request or a checkup's reply proves this replica to have lost; null if there is none.</summary>
+    internal string? FindLoss(RaftMessage message)
     {
-        bool hasEntry = checkup.Index <= core.Commit
-            || (core.Log.TryTermAt(checkup.Index, out Term term) && (term == checkup.IndexTerm || checkup.IndexTerm == Term.Zero));
-        if (hasEntry && checkup.Term <= core.Term) return null;
-        string witness = core.Membership.TryGet(checkup.From, out Member member) ? member.Node : $"member {checkup.From}";
-        return $"{witness} knows that it had stored {(hasEntry ? $"term {checkup.Term}" : $"entry {checkup.Index}")} of {core.Group.Name}";
+        if (IsOnlyVoter)
+        {
+            // No member is added and no leader is elected without the only voter's disk. These proofs need no memory of a witness.
+            if (message.From >= core.Membership.NextId) return $"{core.Group.Name} has a member {message.From} that it does not know";
+            if (IsFromLeader(message) && (message.Term > core.Term || (message.Term == core.Term && core.Role == RaftRole.Leader)))
+                return $"{NameOf(message.From)} leads {core.Group.Name} without its vote";
+        }
+
+        return message.Kind is MessageKind.Checkup or MessageKind.CheckupReply ? Compare(message) : null;
     }
+
+    /// <summary>
+    /// Whether the replica may go on after a proven loss: the witness needs its vote, and a leader can send it the entries again. The only
+    /// voter has no other leader, and no leader replaces a committed entry.
+    /// </summary>
+    internal bool MayCatchUp(RaftMessage proof) => !proof.IsDispensable && !IsOnlyVoter && (proof.Index > core.Commit || HasEntry(proof));
+
+    private static bool IsFromLeader(RaftMessage message) => message.Kind is MessageKind.AppendEntries or MessageKind.InstallSnapshot;
+
+    private string? Compare(RaftMessage checkup)
+    {
+        bool hasEntry = HasEntry(checkup);
+        if (hasEntry && checkup.Term <= core.Term) return null;
+        string lost = hasEntry ? $"term {checkup.Term}" : $"entry {checkup.Index}";
+        return $"{NameOf(checkup.From)} knows that it had stored {lost} of {core.Group.Name}";
+    }
+
+    private bool HasEntry(RaftMessage checkup) => core.Log.TryTermAt(checkup.Index, out Term term)
+        ? term == checkup.IndexTerm || checkup.IndexTerm == Term.Zero
+        : checkup.Index <= core.Commit;
+
+    private bool IsRemoved(MemberId id) => !core.Membership.IsMember(id);
+
+    private string NameOf(MemberId id) => core.Membership.TryGet(id, out Member member) ? member.Node : $"member {id}";
 
     // Earlier programs send a commit index that their own disk may lack. They refuse checkups, which tells them apart.
     private void NoteLeader(RaftMessage request)

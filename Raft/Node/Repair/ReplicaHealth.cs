@@ -31,10 +31,10 @@ internal sealed class ReplicaHealth(RaftCore core, string node)
     internal bool IsBlocked => _blockedAt > core.Applied || HasNoState;
 
     /// <summary>Whether the group has no majority without this replica.</summary>
-    internal bool IsIndispensable => (core.Membership.Voters.Length < 3 && core.Membership.IsVoter(core.Self)) || IsOneOfTwoVoters;
+    internal bool IsIndispensable => NeedsVoteOf(core.Self);
 
     /// <summary>Whether this is one of two voters. A change of the members needs its vote until the change is committed.</summary>
-    internal bool IsOneOfTwoVoters => IsOneOfTwo(core.Membership) || IsOneOfTwo(core.CommittedMembership);
+    internal bool IsOneOfTwoVoters => IsOneOfTwo(core.Self);
 
     internal string DamageRemedy => core.Membership.Voters.Length == 1
         ? $"This is the only replica of {core.Group.Name}, so nothing can rebuild it. Restore a backup into a new cluster "
@@ -47,8 +47,13 @@ internal sealed class ReplicaHealth(RaftCore core, string node)
     /// <summary>Lets the replica try its next entry again.</summary>
     internal void Unblock() => _blockedAt = default;
 
-    private bool IsOneOfTwo(Membership membership) => IsOneOfTwo(membership.Voters) || IsOneOfTwo(membership.Outgoing);
+    /// <summary>Whether the group has no majority without a member, by this replica's configuration.</summary>
+    internal bool NeedsVoteOf(MemberId id) => (core.Membership.Voters.Length < 3 && core.Membership.IsVoter(id)) || IsOneOfTwo(id);
 
-    private bool IsOneOfTwo(ImmutableArray<Member> voters) =>
-        !voters.IsDefault && voters is [var first, var second] && (first.Id == core.Self || second.Id == core.Self);
+    private bool IsOneOfTwo(MemberId id) => IsOneOfTwo(id, core.Membership) || IsOneOfTwo(id, core.CommittedMembership);
+
+    private static bool IsOneOfTwo(MemberId id, Membership members) => IsOneOfTwo(id, members.Voters) || IsOneOfTwo(id, members.Outgoing);
+
+    private static bool IsOneOfTwo(MemberId id, ImmutableArray<Member> voters) =>
+        !voters.IsDefault && voters is [var first, var second] && (first.Id == id || second.Id == id);
 }

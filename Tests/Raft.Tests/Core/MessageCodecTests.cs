@@ -216,7 +216,7 @@ public sealed class MessageCodecTests
             Index = k is MessageKind.RequestVote or MessageKind.ReadIndexReply || request || appendReply || repair || checkup
                 ? new LogIndex(n.A)
                 : default,
-            DiskDelayMs = checkup ? (int)(n.C & int.MaxValue) : 0,
+            DiskDelayMs = checkup ? (int)(n.C & int.MaxValue) : 0, IsDispensable = checkup && flags.B,
             IndexTerm = k == MessageKind.RequestVote || request || checkup ? new Term(n.B % 6) : default, Entries = request ? entries : [],
             Commit = request ? new LogIndex(n.B) : default, Time = request ? new LogTime(n.D) : default, ReadRound = request || appendReply ? n.C : 0,
             Match = appendReply || k == MessageKind.InstallSnapshotReply ? new LogIndex(n.B) : default,

@@ -22,10 +22,8 @@ internal sealed class Rollback(FaultInjector f, SimulatedNode node, RaftCore cor
     {
         if (f.Running() is not { HasStopped: false } node || f.CoreOf(node) is not { } core || !IsIntact(f, node)) return false;
 
-        // The copy must have this configuration, and know that it is committed. A group of fewer voters would keep the replica.
-        if (core.Membership is not { IsJoint: false, Voters.Length: >= 3 } members) return false;
-        if (node.Log is not { IsInFlight: false, HasPending: false } || node.LogOf(core.Group.Name)!.HardState.Commit < members.Index)
-            return false;
+        // The copy must have this configuration.
+        if (node.Log is not { IsInFlight: false, HasPending: false }) return false;
         f.World.After(f.Duration(), new Rollback(f, node, core).Return);
         return true;
     }
@@ -48,8 +46,14 @@ internal sealed class Rollback(FaultInjector f, SimulatedNode node, RaftCore cor
         Watch(witness, witness.Life, node.Life, f.World.NowUs + (raft.ElectionTicks * raft.TickMilliseconds * 1000L / 4));
     }
 
-    private bool KnowsBetter(SimulatedNode other) =>
-        f.CoreOf(other) is { } its && _members.IsVoter(its.Self) && other.ReplicaOf(its.Group.Name)!.Peers.StoredBy(_self).Index > _last;
+    private bool KnowsBetter(SimulatedNode other) => f.CoreOf(other) is { } its && IsHeard(its.Self)
+        && other.ReplicaOf(its.Group.Name) is { } replica && replica.Peers.StoredBy(_self).Index > _last
+        && !replica.Health.NeedsVoteOf(_self);
+
+    // The copy asks its voters. The only voter asks its learners, and without any, every request comes from an unknown member.
+    private bool IsHeard(MemberId witness) => _members is { IsJoint: false, Voters: [var only] } && only.Id == _self
+        ? _members.IsMember(witness) || _members.Learners.IsEmpty
+        : _members.IsVoter(witness);
 
     private void Watch(SimulatedNode witness, int witnessLife, int life, long untilUs)
     {
