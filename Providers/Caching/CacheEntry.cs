@@ -59,13 +59,16 @@ internal readonly record struct CacheEntry(ReadOnlyMemory<byte> Stored, long Wri
     /// <param name="nowMs">Unix time.</param>
     public bool NeedsRefresh(long nowMs) => Slides && Math.Abs(nowMs - WrittenMs) >= SlidingMs / 8;
 
-    /// <summary>The same entry, written now.</summary>
-    /// <param name="nowMs">Unix time.</param>
-    public CacheEntry Refresh(long nowMs)
+    /// <summary>The same entry, written now. It keeps the time that is left until its absolute expiry.</summary>
+    /// <param name="nowMs">Unix time by the clock that has stamped the entry.</param>
+    /// <param name="stampMs">Unix time by the clock that stamps it anew.</param>
+    public CacheEntry Refresh(long nowMs, long stampMs)
     {
+        long endMs = EndMs == long.MaxValue ? EndMs : stampMs + (EndMs - nowMs);
         byte[] stored = Stored.ToArray();
-        BinaryPrimitives.WriteInt64LittleEndian(stored.AsSpan(1), nowMs);
-        return this with { Stored = stored, WrittenMs = nowMs };
+        BinaryPrimitives.WriteInt64LittleEndian(stored.AsSpan(1), stampMs);
+        BinaryPrimitives.WriteInt64LittleEndian(stored.AsSpan(1 + (2 * sizeof(long))), endMs);
+        return this with { Stored = stored, WrittenMs = stampMs, EndMs = endMs };
     }
 
     /// <summary>Creates an entry.</summary>

@@ -46,19 +46,23 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
     {
         ArgumentNullException.ThrowIfNull(options);
         byte[] name = Key(key);
-        DateTimeOffset now = time.GetLatestNow();
-        // On a machine whose clock is behind, the application computes dates that have passed by the cluster's clock.
-        if (time is ClusterClock && options is { AbsoluteExpirationRelativeToNow: null, AbsoluteExpiration: { } end } && end <= now
-            && end - TimeProvider.System.GetUtcNow() is { Ticks: > 0 } left)
-            options = new() { AbsoluteExpirationRelativeToNow = left, SlidingExpiration = options.SlidingExpiration };
-        CacheEntry entry = CacheEntry.Create(value, options, now);
+        (DateTimeOffset now, DateTimeOffset latest) = ReadClock();
+        if (time is ClusterClock && options is { AbsoluteExpirationRelativeToNow: null, AbsoluteExpiration: { } end })
+        {
+            // On a machine whose clock is behind, the application computes dates that have passed by the cluster's clock.
+            TimeSpan left = end - (end > now ? now : TimeProvider.System.GetUtcNow());
+            if (left > TimeSpan.Zero && (end <= now || latest > now))
+                options = new() { AbsoluteExpirationRelativeToNow = left, SlidingExpiration = options.SlidingExpiration };
+        }
+
+        CacheEntry entry = CacheEntry.Create(value, options, latest);
         if (!HasLease(entry))
         {
             await clerk.ExecuteAsync(Put(name, entry), token).ConfigureAwait(false);
             return;
         }
 
-        TransactionStep grant = Grant(name, entry);
+        TransactionStep grant = Grant(name, entry, entry.WrittenMs);
         await clerk.ExecuteAsync(grant, token).ConfigureAwait(false);
         await clerk.ExecuteAsync(Do.Put(name, entry.Stored, grant.Number), token).ConfigureAwait(false);
     }
@@ -94,7 +98,7 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
         if (!found.Found || CacheEntry.Read(found.Value) is not { } entry) return null;
         bool hasLease = HasLease(entry);
         // An entry with a lease does not show when other processes have renewed it.
-        if (entry.HasEnded(NowMs) || (!hasLease && entry.IsIdle(NowMs))) return null;
+        if (entry.HasEnded(NowOf(entry, ReadClock())) || (!hasLease && entry.IsIdle(NowMs))) return null;
         CacheEntry refreshed = hasLease && _renewals.TryGetValue(key, out long renewedMs) ? entry with { WrittenMs = Math.Max(entry.WrittenMs, renewedMs) } : entry;
         if (!refreshed.NeedsRefresh(NowMs)) return entry;
         try
@@ -113,21 +117,40 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
 
     private async Task RenewAsync(string key, byte[] name, CacheEntry entry, CancellationToken token)
     {
-        await clerk.ExecuteAsync(Grant(name, entry), token).ConfigureAwait(false);
+        await clerk.ExecuteAsync(Grant(name, entry, NowOf(entry, ReadClock())), token).ConfigureAwait(false);
         // A forgotten time costs one renewal too many.
         if (_renewals.Count >= MaxRenewals) _renewals.Clear();
         _renewals[key] = NowMs;
     }
 
-    private TransactionStep Put(byte[] name, in CacheEntry entry) => entry.TimeToLive(NowMs) is { } timeToLive ? Do.Put(name, entry.Stored, timeToLive) : Do.Put(name, entry.Stored);
+    // Both times of an entry come from one clock, so the store gets the caller's duration even if that clock is wrong.
+    private static TransactionStep Put(byte[] name, in CacheEntry entry) =>
+        entry.TimeToLive(entry.WrittenMs) is { } timeToLive ? Do.Put(name, entry.Stored, timeToLive) : Do.Put(name, entry.Stored);
 
-    private Txn Rewrite(byte[] name, long version, in CacheEntry entry) => Txn.If(When.Version(name, CompareOperator.Equal, version))
-        .Then(Put(name, entry.Refresh(time.GetLatestNow().ToUnixTimeMilliseconds())));
+    private Txn Rewrite(byte[] name, long version, in CacheEntry entry)
+    {
+        (DateTimeOffset Now, DateTimeOffset Latest) clock = ReadClock();
+        return Txn.If(When.Version(name, CompareOperator.Equal, version))
+            .Then(Put(name, entry.Refresh(NowOf(entry, clock), clock.Latest.ToUnixTimeMilliseconds())));
+    }
+
+    private (DateTimeOffset Now, DateTimeOffset Latest) ReadClock()
+    {
+        if (time is ClusterClock cluster && cluster.Read() is var read) return (read.Now, read.Latest);
+        DateTimeOffset now = time.GetUtcNow();
+        return (now, now);
+    }
+
+    // The time by the clock that has stamped an entry. A stamp in the future comes from the fastest clock, which may be gone by now.
+    private static long NowOf(in CacheEntry entry, (DateTimeOffset Now, DateTimeOffset Latest) clock) =>
+        entry.WrittenMs <= (clock.Now + ClusterClock.Tolerance).ToUnixTimeMilliseconds()
+            ? clock.Now.ToUnixTimeMilliseconds()
+            : Math.Max(entry.WrittenMs, clock.Latest.ToUnixTimeMilliseconds());
 
     private bool HasLease(in CacheEntry entry) => entry.Slides && entry.Stored.Length > maxRewrittenBytes;
 
-    private TransactionStep Grant(byte[] name, in CacheEntry entry) =>
-        Do.Grant(name, entry.Lease(name), entry.TimeToLive(NowMs) ?? TimeSpan.FromMilliseconds(OperationTable.MaxTimeToLiveMs));
+    private static TransactionStep Grant(byte[] name, in CacheEntry entry, long nowMs) =>
+        Do.Grant(name, entry.Lease(name), entry.TimeToLive(nowMs) ?? TimeSpan.FromMilliseconds(OperationTable.MaxTimeToLiveMs));
 
     private byte[] Key(string key)
     {

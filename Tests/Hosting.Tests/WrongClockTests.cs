@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
@@ -70,6 +71,19 @@ public sealed class WrongClockTests
         await silos.StartAsync(0, static _ => { });
         ReminderEntry? row = await silos.ServicesOf(0).GetRequiredService<IReminderTable>().ReadRow(later.GetGrainId(), "tick");
         Assert.InRange(DateTime.UtcNow - row!.StartAt, -Minute, Day / 2);
+    }
+
+    [Fact]
+    public async Task SilentMajority_IsLogged_WhenItLasts()
+    {
+        await using SecuredSilos logger = new(1);
+        FakeTimeProvider time = new();
+        using ClusterClock clock = new(new NodeClocks(time) { Silent = { "n2", "n3" } }, time, logger);
+        await clock.CompareAsync(TestContext.Current.CancellationToken);
+        Assert.Empty(logger.Log);
+        time.Advance(Minute);
+        await clock.CompareAsync(TestContext.Current.CancellationToken);
+        Assert.Contains("silent are n2, n3", Assert.Single(logger.Log), StringComparison.Ordinal);
     }
 
     [Theory]

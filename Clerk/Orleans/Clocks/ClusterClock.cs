@@ -25,6 +25,7 @@ internal sealed partial class ClusterClock : TimeProvider, IDisposable
     private readonly BackgroundLoop _loop;
     private readonly RepeatedProblem _problem;
     private volatile Comparison? _last;
+    private long? _inDoubtSince;
 
     /// <summary>Creates the clock. It shows the machine's time until its first comparison.</summary>
     /// <param name="nodes">Reads the nodes' clocks.</param>
@@ -89,6 +90,7 @@ internal sealed partial class ClusterClock : TimeProvider, IDisposable
             : counted is { } kept && AreClose(found, kept) ? kept : found;
         _last = new Comparison(start, own, time, agreed is not null, clocks.Values.Append(own).Max());
         _compared.TrySetResult();
+        _inDoubtSince = agreed is null ? _inDoubtSince ?? start : null;
 
         if (counted - time is { } step && step.Duration() > Tolerance) LogStep(_logger, Seconds(-step));
         if (agreed is not null && time != own)
@@ -98,6 +100,11 @@ internal sealed partial class ClusterClock : TimeProvider, IDisposable
         else if (agreed is null && clocks.Count > 1 && !AreClose(clocks.Values.Min(), clocks.Values.Max()))
         {
             if (_problem.IsDue("all")) LogNoMajority(_logger, string.Join(", ", clocks.Select(Describe).Order(StringComparer.Ordinal)));
+        }
+        else if (_inDoubtSince is { } since && _machine.GetElapsedTime(since) >= Validity)
+        {
+            // Shorter silences are part of every start.
+            if (_problem.IsDue("few")) LogTooFew(_logger, string.Join(", ", nodes.Except(clocks.Keys)));
         }
         else
         {
@@ -161,6 +168,10 @@ internal sealed partial class ClusterClock : TimeProvider, IDisposable
     [LoggerMessage(9361, LogLevel.Warning, "No majority of the nodes agrees on the time: {Clocks}. Nothing is deleted by its age "
         + "meanwhile. Let NTP set the clocks, and start the nodes that are down.")]
     private static partial void LogNoMajority(ILogger logger, string clocks);
+
+    [LoggerMessage(9620, LogLevel.Warning, "Too few nodes answer to agree on the time; silent are {Nodes}. Nothing is deleted by its age "
+        + "meanwhile. Start these nodes, or remove them.")]
+    private static partial void LogTooFew(ILogger logger, string nodes);
 
     [LoggerMessage(9362, LogLevel.Warning, "The clocks of most nodes have jumped by {Seconds} s. The store follows them.")]
     private static partial void LogStep(ILogger logger, long seconds);

@@ -22,12 +22,21 @@ internal static class ClockAlarms
 
         if (clocks.Length == 0) return [];
         ((string Node, long Ms) first, (string Node, long Ms) last) = (clocks.MinBy(Time), clocks.MaxBy(Time));
-        if (last.Ms - first.Ms <= ToleranceMs) return [];
+        if (last.Ms - first.Ms <= ToleranceMs) return FindSilence(overview);
         string text = $"No majority of the nodes agrees on the time: the clock of node {Compare(last, first.Ms)} that of {first.Node}.";
         if (last.Ms - first.Ms > ClusterClock.Tolerance.TotalMilliseconds) text += " Expiry and retention may wait meanwhile.";
         return [new ClusterAlarm(Kind, false, text, Action)];
 
         static long Time((string Node, long Ms) clock) => clock.Ms;
+    }
+
+    // A group without a leader has a serious alarm with the same remedy.
+    private static ClusterAlarm[] FindSilence(ClusterOverview overview)
+    {
+        if (overview.Groups.Count == 0 || overview.Groups.Any(static group => group.Leader is null)) return [];
+        string[] silent = [.. from node in overview.Nodes where node.State != nameof(NodeState.Running) select node.Name];
+        const string text = "Too few nodes answer to agree on the time, so expiry and retention wait.";
+        return 2 * silent.Length < overview.Nodes.Count ? [] : [new(Kind, false, text, $"Start or remove {string.Join(", ", silent)}.")];
     }
 
     private static string Compare((string Node, long Ms) clock, long otherMs) =>

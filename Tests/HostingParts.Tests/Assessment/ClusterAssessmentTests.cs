@@ -79,6 +79,15 @@ public sealed class ClusterAssessmentTests
     }
 
     [Fact]
+    public void Expiry_IsReportedToWait_WhenTheGroupsWorkButHalfOfTheNodesAreSilent()
+    {
+        ClusterOverview working = Healthy().Assess();
+        Assert.Empty(ClockAlarms.Find(working with { Nodes = Healthy(4).Stop("n4").Assess().Nodes }));
+        ClusterOverview half = working with { Nodes = Healthy(4).Stop("n3").Stop("n4").Assess().Nodes };
+        Assert.Equal("Start or remove n3, n4.", Assert.Single(ClockAlarms.Find(half)).Action);
+    }
+
+    [Fact]
     public void Remedy_DoesNotCountOnANodeWithAnEmptyDisk()
     {
         ClusterReports one = Healthy().EmptyDisk("n2");

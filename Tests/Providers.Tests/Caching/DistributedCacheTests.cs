@@ -150,6 +150,28 @@ public sealed class DistributedCacheTests(OneNode cluster)
         }
     }
 
+    [Theory]
+    [InlineData(false, 1000)]
+    [InlineData(true, 1000)]
+    [InlineData(true, 10)]
+    public async Task Entry_LivesForItsDuration_BesideAClockThatIsADayAhead(bool slides, int maxRewrittenBytes)
+    {
+        NodeClocks nodes = new(TimeProvider.System) { Silent = { "n2" } };
+        nodes.Set(TimeSpan.FromDays(1), "n3");
+        using ClusterClock clock = await nodes.OpenAsync("n1");
+        QuorleansDistributedCache cache = new(cluster.Clerk, "ahead", clock, maxRewrittenBytes);
+        DistributedCacheEntryOptions options = new()
+        {
+            AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(300), SlidingExpiration = slides ? TimeSpan.FromHours(1) : null,
+        };
+        await cache.SetAsync("k", [7], options);
+        await cache.RefreshAsync("k");
+        nodes.Silent.Clear();
+        await clock.CompareAsync(TestContext.Current.CancellationToken);
+        await cache.RefreshAsync("k");
+        await Eventually.Holds("the store removes the entry", async () => !(await cluster.Clerk.GetAsync("$cache/ahead/k")).Found);
+    }
+
     [Fact]
     public async Task Entries_AreCompatibleWithTheFirstRelease()
     {
