@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorleans;
 
 /// <summary>
@@ -8,7 +6,6 @@ namespace Quorleans;
 /// </summary>
 internal static partial class PrivateFiles
 {
-    private const int Exists = 17;
     private const UnixFileMode OfFile = UnixFileMode.UserRead | UnixFileMode.UserWrite, OfFolder = OfFile | UnixFileMode.UserExecute;
 
     /// <summary>Creates a folder unless it exists. Missing folders above it get the usual mode, because others may share them.</summary>
@@ -61,35 +58,4 @@ internal static partial class PrivateFiles
             // Some file systems, such as SMB shares, have the same mode for all files.
         }
     }
-
-    /// <summary>Renames a file, unless the new name exists. Of several concurrent calls for one name, one succeeds.</summary>
-    /// <returns>False if the name exists.</returns>
-    public static bool TryRename(string path, string name)
-    {
-        // On Unix, File.Move looks for the name first, and then replaces whatever has appeared since.
-        if (!OperatingSystem.IsWindows())
-        {
-            if (Link(path, name) == 0)
-            {
-                File.Delete(path);
-                return true;
-            }
-
-            if (Marshal.GetLastPInvokeError() == Exists) return false;
-        }
-
-        // File systems without hard links, such as SMB shares, end up here.
-        try
-        {
-            File.Move(path, name, overwrite: false);
-            return true;
-        }
-        catch (IOException) when (File.Exists(name))
-        {
-            return false;
-        }
-    }
-
-    [LibraryImport("libc", EntryPoint = "link", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Link(string path, string name);
 }

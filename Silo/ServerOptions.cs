@@ -76,7 +76,7 @@ internal sealed record ServerOptions
     public ArchiveOptions? ReadArchive() => Archive is null ? null : new(Archive)
     {
         Retention = ArchiveRetention,
-        Key = ArchiveKey ?? (Environment.GetEnvironmentVariable("QUORLEANS_ARCHIVE_KEY") is { Length: > 0 } key ? key : null),
+        Key = ArchiveKey ?? ArchiveOptions.DefaultKey,
     };
 
     /// <summary>Validates the options.</summary>

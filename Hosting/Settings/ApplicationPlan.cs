@@ -40,7 +40,10 @@ internal static class ApplicationPlan
             Backup = endpoints is null ? null : options.Backup.Resolve(root),
             Archive = endpoints is null || !options.StoresData || options.Archive is not { Length: > 0 } archive
                 ? null
-                : new ArchiveOptions(archive) { Retention = options.ArchiveRetention, Key = options.ArchiveKey }.Resolve(root),
+                : new ArchiveOptions(archive)
+                {
+                    Retention = options.ArchiveRetention, Key = options.ArchiveKey ?? ArchiveOptions.DefaultKey,
+                }.Resolve(root),
             ConfigureNode = options.ConfigureNode, MapReduce = options.MapReduce is { } jobs ? new MapReduceShare(jobs) : null,
         }.Validate(QuorleansOptions.Section);
         if (endpoints is null || !options.StoresData || options.Connection is not null) return plan;

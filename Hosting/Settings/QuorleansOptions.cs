@@ -143,7 +143,8 @@ public sealed class QuorleansOptions
 
     /// <summary>
     /// A secret that encrypts the <see cref="Archive"/>; <c>quorleans secret new</c> makes one. Without it nothing can be restored. To
-    /// change it, list several with commas: the first one encrypts, and all decrypt. Default: null, no encryption.
+    /// change it, list several with commas: the first one encrypts, and all decrypt. Default: null, for the environment variable
+    /// <c>QUORLEANS_ARCHIVE_KEY</c>; without that, no encryption.
     /// </summary>
     public string? ArchiveKey { get; set; }
 

@@ -1,3 +1,4 @@
+using Amazon.S3;
 using Azure.Storage.Blobs;
 using Quorleans.Tests.Shared;
 
@@ -16,8 +17,51 @@ public sealed class StorageTests : IDisposable
     public async Task Folder_KeepsAnArchive()
     {
         await ExerciseAsync(Path.Combine(_folder.Path, "new", "archive"), races: 300);
+        Assert.Equal("*\n", await File.ReadAllTextAsync(Path.Combine(_folder.Path, "new", "archive", ".gitignore"), Cancel));
+        using FolderStorage amongOthers = new(_folder.Path);
+        await amongOthers.CreateAsync("log/1", [1], Cancel);
+        Assert.False(File.Exists(Path.Combine(_folder.Path, ".gitignore")));
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "file"), "", Cancel);
         await FailsAsync(Path.Combine(_folder.Path, "file"), "Cannot write log/1 in");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Name_GoesToOneFile_WithoutHardLinks(bool byClaim)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The exclusive rename is Linux's.");
+        const int writers = 4, races = 200;
+        using Barrier together = new(writers);
+        for (int race = 0; race < races; race++)
+        {
+            string name = Path.Combine(_folder.Path, $"{race}");
+            bool[] won = await Task.WhenAll(Enumerable.Range(0, writers).Select(writer =>
+                Task.Factory.StartNew(() => Race(name, writer), Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+            Assert.Single(won, static wins => wins);
+            Assert.Equal($"{Array.IndexOf(won, true)}", await File.ReadAllTextAsync(name, Cancel));
+        }
+
+        Assert.Empty(Directory.GetDirectories(_folder.Path));
+
+        bool Race(string name, int writer)
+        {
+            string part = $"{name}.{writer}.part";
+            File.WriteAllText(part, $"{writer}");
+            together.SignalAndWait(Cancel);
+            return (byClaim ? null : PrivateFiles.RenameExclusively(part, name)) ?? PrivateFiles.RenameByClaim(part, name);
+        }
+    }
+
+    [Fact]
+    public void Claim_OfAKilledWriter_IsFinishedByTheNextOne()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows needs no claims.");
+        string name = Path.Combine(_folder.Path, "1");
+        File.WriteAllText(Path.Combine(Directory.CreateDirectory(name + ".claim").FullName, "1.killed.part"), "killed");
+        File.WriteAllText(name + ".next.part", "next");
+        Assert.False(PrivateFiles.RenameByClaim(name + ".next.part", name));
+        Assert.Equal("killed", File.ReadAllText(name));
     }
 
     [Fact]
@@ -27,6 +71,10 @@ public sealed class StorageTests : IDisposable
         await using Minio minio = new(_folder.Path);
         await minio.StartAsync();
         await ExerciseAsync(minio.Location, races: 20);
+        using AmazonS3Client s3 = new(new AmazonS3Config { ServiceURL = minio.Location.Split('=')[1], ForcePathStyle = true });
+        await s3.PutBucketAsync("versioned", Cancel);
+        await s3.PutBucketVersioningAsync(new() { BucketName = "versioned", VersioningConfig = new() { Status = "Enabled" } }, Cancel);
+        await ExerciseAsync(minio.Location.Replace("//archive", "//versioned", StringComparison.Ordinal), races: 5);
         await FailsAsync(minio.Location.Replace("//archive", "//other", StringComparison.Ordinal), "bucket does not exist");
         await minio.DisposeAsync();
         await FailsAsync(minio.Location, "Connection refused");

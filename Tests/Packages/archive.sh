@@ -30,20 +30,23 @@ mkdir Shop && (
   dotnet add package Quorleans >/dev/null
   eval "$(line 'add package')" >/dev/null
   dotnet build -v q -clp:NoSummary -o ../good
+  ls ../good/AWSSDK.{SecurityToken,SSO,SSOOIDC}.dll >/dev/null # for roles and single sign-on
   # The bad version empties each cart that is looked at.
   bad="async Task<Cart> Get() { state.State.Items.Clear(); await state.WriteStateAsync(); return new Cart([]); }"
   sed -i "s/Task<Cart> Get() =>.*/$bad/" Grains/CartGrain.cs
   dotnet build -v q -clp:NoSummary -o ../bad
 )
 
-export AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=testsecret AWS_EC2_METADATA_DISABLED=true AWS_ENDPOINT_URL_S3=http://127.0.0.1:$port
+unset "${!AWS_@}"
+export AWS_REGION=us-east-1 AWS_CONFIG_FILE=$folder/none AWS_SHARED_CREDENTIALS_FILE=$folder/none
+export AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=testsecret AWS_EC2_METADATA_DISABLED=true AWS_ENDPOINT_URL=http://127.0.0.1:$port
 mkdir -p minio/shop-archive
 MINIO_ROOT_USER=test MINIO_ROOT_PASSWORD=testsecret MINIO_UPDATE=off MINIO_BROWSER=off \
   minio server minio --address "127.0.0.1:$port" > output0 2>&1 & pids[0]=$!
 eval "$(line 'export Orleans')"
 QUORLEANS_SECRET=$(openssl rand -base64 32) QUORLEANS_ARCHIVE_KEY=$(openssl rand -base64 32)
 export QUORLEANS_SECRET QUORLEANS_ARCHIVE_KEY
-export Orleans__Quorleans__Secret=$QUORLEANS_SECRET Orleans__Quorleans__ArchiveKey=$QUORLEANS_ARCHIVE_KEY
+export Orleans__Quorleans__Secret=$QUORLEANS_SECRET
 
 launch() {
   dotnet "$1/Shop.dll" --urls "http://127.0.0.1:$((port + 30 + $2))" --Shop:PackingSeconds=0.2 --Orleans:ServiceId=shop \

@@ -12,13 +12,19 @@ internal sealed class FolderStorage(string root) : IArchiveStorage
 
     // A network file system may hang. Its calls must neither take threads of the application's pool, nor pile up.
     private readonly SemaphoreSlim _threads = new(32);
+    private readonly Lock _creating = new();
 
     /// <inheritdoc/>
     public Task<bool> CreateAsync(string name, byte[] content, CancellationToken cancellationToken) => RunAsync(
         () =>
         {
             string path = PathOf(name), part = $"{path}.{Guid.NewGuid():N}{Unfinished}";
-            CreateFolder(Path.GetDirectoryName(path)!);
+            if (Path.GetDirectoryName(path) is { } folder && !Directory.Exists(folder))
+            {
+                CreateRoot();
+                CreateFolder(folder);
+            }
+
             try
             {
                 using (FileStream file = PrivateFiles.Open(part, FileMode.CreateNew, FileAccess.Write, FileShare.Read, bufferBytes: 0))
@@ -103,6 +109,16 @@ internal sealed class FolderStorage(string root) : IArchiveStorage
         if (Path.GetDirectoryName(path) is { } parent) CreateFolder(parent);
         PrivateFiles.CreateFolder(path);
         FileSync.SyncName(path);
+    }
+
+    // A folder with other content may be a project's, whose files Git must still see.
+    private void CreateRoot()
+    {
+        lock (_creating)
+        {
+            CreateFolder(root);
+            if (!Directory.EnumerateFileSystemEntries(root).Any()) PrivateFiles.Write(PathOf(".gitignore"), "*\n"u8);
+        }
     }
 
     private string PathOf(string name) => Path.Combine(root, name);

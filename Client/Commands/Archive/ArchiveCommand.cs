@@ -126,7 +126,7 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
 internal sealed class ArchiveAdoptCommand(ClientContext context) : ClusterCommand(
     context, "adopt", "Let this cluster continue an archive that another one has written.",
     "Use it when this cluster replaces the other one, as after a restore or `recover`. The other cluster can no longer write the archive. "
-    + "Earlier restore points stay until their retention ends.",
+    + "Earlier restore points stay until their retention ends. It brings no data back: after lost disks, use `archive restore` first.",
     "archive adopt")
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Pause = TimeSpan.FromMilliseconds(250);

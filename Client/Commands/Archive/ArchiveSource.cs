@@ -9,7 +9,6 @@ namespace Quorleans.Client.Commands;
 /// <summary>The options that name an archive and its key.</summary>
 internal sealed class ArchiveSource
 {
-    private const string KeyVariable = "QUORLEANS_ARCHIVE_KEY";
     private const int MostKeyBytes = 64 << 10;
 
     private readonly Option<string?> _location = new("--archive")
@@ -20,7 +19,7 @@ internal sealed class ArchiveSource
 
     private readonly Option<string?> _keyFile = new("--archive-key-file")
     {
-        Description = $"A file with the archive's keys. Default: the variable {KeyVariable}.", HelpName = "FILE",
+        Description = $"A file with the archive's keys. Default: the variable {ArchiveOptions.KeyVariable}.", HelpName = "FILE",
     };
 
     /// <summary>Adds the options to a command.</summary>
@@ -47,9 +46,15 @@ internal sealed class ArchiveSource
     {
         string? key = parsed.GetValue(_keyFile) is { } path
             ? Encoding.UTF8.GetString(TextBytes.ToUtf8(await CommandFiles.ReadAsync(context, path, MostKeyBytes, cancellationToken)).Span)
-            : Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } variable ? variable : null;
+            : ArchiveOptions.DefaultKey;
         string location = parsed.GetValue(_location) ?? await AskAsync(context, parsed, cluster, cancellationToken);
         if ((ArchiveLocation.FindProblem(location) ?? ArchiveKeys.FindProblem(key)) is { } problem) throw ClientException.Usage(problem);
+        if (ArchiveLocation.LacksSignature(location))
+        {
+            context.Output.Error.WriteLine("note: this command signs in with DefaultAzureCredential, as after `az login`. A cluster never "
+                + $"passes on its SAS; to use one: --archive '{ArchiveLocation.Describe(location)}?SAS'");
+        }
+
         return new OpenArchive(
             new ArchiveOptions(location).Resolve(Environment.CurrentDirectory).Location, new ArchiveKeys(key), context.Time);
     }

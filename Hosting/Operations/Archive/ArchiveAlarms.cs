@@ -29,7 +29,9 @@ internal static class ArchiveAlarms
             { IsWriter: false } => null,
             { IsForeign: true } => new(
                 "archive-foreign", true, $"This cluster does not write the archive {status.Location}. {status.Problem}",
-                "Give a copy another archive, or none. If this cluster replaces the other one: archive adopt"),
+                "If this cluster has lost its data, restore it first: stop the nodes, and run `archive restore --archive PLACE --to "
+                + "EMPTY-DIRECTORY --adopt`. Give a copy another archive, or none. Only if this cluster's data shall replace the "
+                + "archived data: archive adopt"),
             { AgeMs: > MostAgeMs, HasBase: false, Problem: null } => new(
                 "archive-lag", false, "The archive has no new restore points until its base is complete.", "Wait for it."),
             { AgeMs: > MostAgeMs } => new(

@@ -6,6 +6,7 @@ namespace Quorleans.Hosting;
 /// <param name="Location">See <see cref="QuorleansOptions.Archive"/>.</param>
 public sealed record ArchiveOptions(string Location)
 {
+    internal const string KeyVariable = "QUORLEANS_ARCHIVE_KEY";
     internal static readonly TimeSpan DefaultRetention = TimeSpan.FromDays(7);
 
     /// <summary>See <see cref="QuorleansOptions.ArchiveRetention"/>.</summary>
@@ -13,6 +14,9 @@ public sealed record ArchiveOptions(string Location)
 
     /// <summary>See <see cref="QuorleansOptions.ArchiveKey"/>.</summary>
     public string? Key { get; init; }
+
+    /// <summary>The keys of a process that has no setting for them.</summary>
+    internal static string? DefaultKey => Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } key ? key : null;
 
     /// <summary>The location, without credentials and without the key.</summary>
     public override string ToString() => ArchiveLocation.Describe(Location);

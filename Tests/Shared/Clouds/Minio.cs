@@ -5,7 +5,7 @@ namespace Quorleans.Tests.Shared.Processes;
 /// <param name="host">An address of this machine.</param>
 internal sealed class Minio(string folder, string host = "127.0.0.1") : IAsyncDisposable
 {
-    private const string Bucket = "archive", User = "test", Password = "testsecret";
+    private const string Bucket = "archive", User = DummyCloud.User, Password = DummyCloud.Password;
     private readonly string _address = FormattableString.Invariant($"{host}:{Ports.FindRun(1)}");
 
     /// <summary>The program; null if it is not installed.</summary>
@@ -21,20 +21,10 @@ internal sealed class Minio(string folder, string host = "127.0.0.1") : IAsyncDi
     public static string? Find(string name) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         .Select(part => Path.Combine(part, name)).FirstOrDefault(File.Exists);
 
-    /// <summary>Gives this process and its children the credentials. The SDK then asks no metadata address.</summary>
-    public static void UseCredentials()
-    {
-        Environment.SetEnvironmentVariable("AWS_ACCESS_KEY_ID", User);
-        Environment.SetEnvironmentVariable("AWS_SECRET_ACCESS_KEY", Password);
-        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
-        foreach (string name in (string[])["AWS_SESSION_TOKEN", "AWS_PROFILE"]) Environment.SetEnvironmentVariable(name, null);
-    }
-
     /// <summary>Starts the server, after killing it if it runs, and waits until it serves.</summary>
     public async Task StartAsync()
     {
         await DisposeAsync();
-        UseCredentials();
         Directory.CreateDirectory(Path.Combine(folder, Bucket));
         Dictionary<string, string> settings = new()
         {
