@@ -58,7 +58,7 @@ public sealed class StressTests(ITestOutputHelper output)
         CancellationToken cancel = TestContext.Current.CancellationToken;
         using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         ConcurrentDictionary<string, int> refusals = new();
-        Membership alone = Membership.Initial([("n1", _nodeId)]);
+        Membership alone = Membership.Initial([("n1", _nodeId)]) with { NextId = new MemberId(3) };
         await using RaftNode node = RaftNode.Start(Options, disk, new SoloNode.NoTransport(), _ => new ListMachine(), NullLogger.Instance);
         MemberId self = alone.Voters[0].Id;
         await node.CreateGroupAsync(new GroupId("g1", 1), self, alone, new ListMachine());
@@ -156,7 +156,7 @@ public sealed class StressTests(ITestOutputHelper output)
         return outcome.Status;
     }
 
-    /// <summary>A pre-vote request from an unknown member. The replica answers it and does not change.</summary>
+    /// <summary>A pre-vote request from a removed member. The replica answers it and does not change.</summary>
     private byte[] VoteRequest(string group, MemberId to) => MessageCodec.Encode(
         _cluster,
         new GroupId(group, 1),
