@@ -54,7 +54,7 @@ internal sealed class ReadTypes : ISerializationBinder
         {
             try
             {
-                return _shared.Names.BindToType(assemblyName, typeName);
+                return _shared.Names.Declared.Bind(_state.Type, _shared.Model, assemblyName, typeName);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -67,7 +67,7 @@ internal sealed class ReadTypes : ISerializationBinder
             (assemblyName, typeName) = StateTypeNames.Split(_shared.Names.Format(type));
         else Missing = _moved.Missing;
 
-        // Orleans decides whether the type is allowed.
-        return _shared.Names.BindToType(assemblyName, typeName);
+        // Orleans decides whether a type that the state does not declare is allowed.
+        return _shared.Names.Declared.Bind(_state.Type, _shared.Model, assemblyName, typeName);
     }
 }

@@ -15,6 +15,9 @@ internal sealed partial class StateTypeNames(ISerializationBinder orleans) : ISe
     private readonly ConcurrentDictionary<(string?, string), Type> _types = [];
     private readonly ConcurrentDictionary<Type, string> _names = [];
 
+    /// <summary>The further types that each state allows.</summary>
+    public DeclaredTypes Declared => field ??= new(this);
+
     /// <summary>
     /// The type as which a value is read. Sequences of the compiler and of .NET's internals, such as <c>["a"]</c> or the result of
     /// <c>Where</c>, cannot be created by name. They become their public base class, or a list.
