@@ -39,6 +39,19 @@ public sealed class PartialRestoreTests(RestoredShop shop) : IClassFixture<Resto
     }
 
     [Fact]
+    public async Task Copy_IsAnnouncedBeforeItsWrite_UntilItHasItsMark()
+    {
+        // The unique index refuses the second copy.
+        foreach ((string user, bool isAnnounced) in ((string, bool)[])[("user/first", false), ("user/second", true)])
+        {
+            shop.Old[user] = "shared";
+            Assert.Equal("shared", await shop.Grain(user).ReadAsync());
+            byte[] intent = ImportMark.IntentOf(new StateScope("default", "").StateOf(GrainId.Parse(user), "state").Record);
+            Assert.Equal(isAnnounced, (await shop.App.Clerk.ForSystemKeys().GetAsync(intent, Cancel)).Found);
+        }
+    }
+
+    [Fact]
     public async Task ImportedItems_Stay_UnlessTheImportIsUndone()
     {
         string good = await shop.App.AwaitPointAsync(), file = shop.App.Data + ".jsonl";

@@ -3,7 +3,7 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Archive;
 
-/// <summary>The store as it was at a cut. Reading it needs bounded memory. Not thread-safe.</summary>
+/// <summary>The store as it was at a cut. Reading it needs bounded memory. Reads may overlap.</summary>
 /// <param name="reader">The archive.</param>
 /// <param name="holder">The object with the cut.</param>
 /// <param name="cut">The cut.</param>
