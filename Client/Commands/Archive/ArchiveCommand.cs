@@ -115,7 +115,8 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
         else
         {
             Output.Out.WriteLine($"ok, {GrainText.Count(check.Objects, "object")} read, {GrainText.Count(check.Comparisons, "base")} "
-                + $"equal to a replay\nThe newest point, {TimeRange.Format(newest.TimeMs)}, has {GrainText.Count(newest.Keys, "key")}.");
+                + $"equal to a replay\nThe newest point, {TimeRange.FormatExactly(newest.TimeMs)}, "
+                + $"has {GrainText.Count(newest.Keys, "key")}.");
         }
 
         return ExitCode.Ok;
