@@ -9,10 +9,11 @@ namespace Quorleans.Client;
 /// <param name="location">A folder's full path, or a URL.</param>
 /// <param name="keys">Its keys.</param>
 /// <param name="time">The clock.</param>
-internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvider time) : IDisposable
+/// <param name="storage">Replaces the location's storage, in tests.</param>
+internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvider time, TimedStorage? storage = null) : IDisposable
 {
     private static readonly TimeSpan PointTimeout = TimeSpan.FromSeconds(10), Pause = TimeSpan.FromMilliseconds(200);
-    private readonly ArchiveObjects _objects = new(ArchiveLocation.Open(location, time), keys);
+    private readonly ArchiveObjects _objects = new(storage ?? ArchiveLocation.Open(location, time), keys);
 
     /// <summary>The location, without credentials.</summary>
     public string Name => ArchiveLocation.Describe(location);

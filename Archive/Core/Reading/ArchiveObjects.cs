@@ -40,7 +40,7 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
         }
         finally
         {
-            await ((Task)Task.WhenAll(open)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(open).IgnoreError();
         }
     }
 

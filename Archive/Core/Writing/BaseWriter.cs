@@ -52,10 +52,7 @@ internal sealed class BaseWriter(ArchiveObjects objects, long firstSegment, Shar
     {
         BaseInfo info = Info;
         foreach (int[] some in Enumerable.Range(0, _parts.Count).Chunk(Upkeep.DeletedAtOnce))
-        {
-            await objects.Storage.DeleteAsync([.. some.Select(i => ObjectName.OfPart(info, i))], cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+            await objects.Storage.DeleteAsync([.. some.Select(i => ObjectName.OfPart(info, i))], cancellationToken).IgnoreError();
     }
 
     /// <summary>Completes the base, after <see cref="FlushAsync"/>.</summary>

@@ -17,10 +17,9 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
     /// <summary>The time for which steps may fail, or one step may run, before the loop has a <see cref="Problem"/>.</summary>
     public static readonly TimeSpan StallTime = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan LongestRetryPause = TimeSpan.FromSeconds(5);
     private readonly CancellationTokenSource _stopping = new();
     private readonly RepeatedProblem _errors = new(leastGap: TimeSpan.FromMinutes(1), time);
-    private volatile TaskCompletionSource _wake = NewWake();
+    private volatile TaskCompletionSource _wake = new(), _retry = new();
     private volatile Task _running = Task.CompletedTask;
     private volatile Attempt? _attempt;
 
@@ -30,8 +29,14 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
     /// <summary>The pause before the first step. Default: none.</summary>
     public TimeSpan FirstPause { get; init; }
 
-    /// <summary>The pause after a failure. It doubles with each further one, up to five seconds. Default: one second.</summary>
+    /// <summary>The pause after a failure. It doubles with each further one. Default: one second.</summary>
     public TimeSpan RetryPause { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The limit of the doubled <see cref="RetryPause"/>. Default: five seconds.</summary>
+    public TimeSpan LongestRetryPause { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>Receives each step's error, or null after a success.</summary>
+    public Action<Exception?>? Stepped { get; init; }
 
     /// <summary>Whether a step may take any time, as a backup does. Only failures are then a <see cref="Problem"/>.</summary>
     public bool HasLongSteps { get; init; }
@@ -58,13 +63,17 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
 
         async Task RunAndLeaveAsync()
         {
-            await using (stopping.Register(_stopping.Cancel).ConfigureAwait(false)) await RepeatAsync().ConfigureAwait(false);
+            await using (stopping.Register(_stopping.Cancel).ConfigureAwait(false))
+                await RepeatAsync(_stopping.Token).ConfigureAwait(false);
             host?.Remove(this);
         }
     }
 
     /// <summary>Ends the current pause, or the next one if a step is running. A back-off is not shortened.</summary>
     public void Wake() => _wake.TrySetResult();
+
+    /// <summary>Ends the current back-off, or the next one if a step is running.</summary>
+    public void Retry() => _retry.TrySetResult();
 
     /// <summary>Cancels the running step, and waits for its end.</summary>
     public async Task StopAsync()
@@ -73,39 +82,47 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
         await _running.ConfigureAwait(false);
     }
 
-    private static TaskCompletionSource NewWake() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    private async Task RepeatAsync()
+    /// <summary>Runs the loop in the caller's context, instead of <see cref="RunAsync"/>. A simulation keeps it on one thread.</summary>
+    public async Task RepeatAsync(CancellationToken stopping)
     {
-        CancellationToken stopping = _stopping.Token;
         for (TimeSpan pause = FirstPause, backOff = RetryPause; !stopping.IsCancellationRequested;)
         {
             try
             {
-                if (pause != TimeSpan.Zero)
-                    await _wake.Task.WaitAsync(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (pause != TimeSpan.Zero) await PauseAsync(_wake.Task, pause, stopping);
                 if (stopping.IsCancellationRequested) return;
-                if (_wake.Task.IsCompleted) _wake = NewWake();
+                if (_wake.Task.IsCompleted) _wake = new();
+                if (_retry.Task.IsCompleted) _retry = new();
                 _attempt ??= new Attempt(time.GetTimestamp(), null);
-                pause = await step(stopping).ConfigureAwait(false);
+                pause = await step(stopping);
                 (_attempt, backOff) = (null, RetryPause);
+                Stepped?.Invoke(null);
             }
             catch (Exception e)
             {
                 // During a stop, the step's resources may already be closed, which causes other exceptions than a cancellation.
                 if (stopping.IsCancellationRequested) return;
                 Report(e);
-                await Task.Delay(backOff, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(_retry.Task, backOff, stopping);
                 pause = TimeSpan.Zero;
                 if (backOff < LongestRetryPause) backOff = backOff * 2 < LongestRetryPause ? backOff * 2 : LongestRetryPause;
             }
         }
     }
 
+    private async Task PauseAsync(Task end, TimeSpan pause, CancellationToken stopping)
+    {
+        await end.WaitAsync(pause, time, stopping)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        // The step must not run inside of the call that has ended the pause.
+        if (end.IsCompleted) await Task.Yield();
+    }
+
     private void Report(Exception error)
     {
         string line = error.Message.Split('\r', '\n')[0].TrimEnd('.');
         _attempt = new Attempt(_attempt?.Since ?? time.GetTimestamp(), line);
+        Stepped?.Invoke(error);
         if (!_errors.IsDue(line)) return;
         if (LogError is { } log) log(error);
         else LogFailed(logger, error, name);

@@ -20,12 +20,18 @@ internal static class ArchiveAlarms
     {
         if (StatusOf(overview.Nodes) is not { } status) return null;
         string? leader = overview.Groups.FirstOrDefault(static group => group.Name == GroupNames.Members)?.Leader;
+        return !status.IsWriter && overview.Nodes.Any(node => node.Name == leader && node.Details is { Archive: null })
+            ? new("archive-lag", true, $"Node {leader} would write the archive, but lacks the setting.", "Give all nodes the same archive.")
+            : Find(status);
+    }
+
+    /// <summary>Returns the alarm of a writer, or null.</summary>
+    public static ClusterAlarm? Find(ArchiveStatus status)
+    {
         const string repair =
             "Remove the cause; the store goes on, and the archive heals by itself. `archive status` shows what it can restore.";
         return status switch
         {
-            { IsWriter: false } when overview.Nodes.Any(node => node.Name == leader && node.Details is { Archive: null }) => new(
-                "archive-lag", true, $"Node {leader} would write the archive, but lacks the setting.", "Give all nodes the same archive."),
             { IsWriter: false } => null,
             { IsForeign: true } => new(
                 "archive-foreign", true, $"This cluster does not write the archive {status.Location}. {status.Problem}",

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Quorleans.Archive;
-using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
@@ -20,7 +19,6 @@ internal sealed partial class ArchiveFeed
     private readonly Queue<Batch> _spool = new();
     private readonly ArchiveSite _site;
     private readonly LogWriter _log;
-    private readonly Cutter _cutter;
     private readonly ILogger _logger;
     private readonly BackgroundLoop _collecting, _cutting, _uploading;
     private ChangeCollector? _collector;
@@ -28,7 +26,7 @@ internal sealed partial class ArchiveFeed
 
     public ArchiveFeed(ArchiveSite site, LogWriter log)
     {
-        (_site, _log, _cutter, _logger) = (site, log, new Cutter(site.Nodes), site.Logger);
+        (_site, _log, _logger) = (site, log, site.Logger);
         if (log.Last.Header.Run != Guid.Empty) _collector = Collect(log.Last.Header);
         _collecting = site.CreateLoop("the archive's collection of changes", CollectAsync);
         _cutting = site.CreateLoop("the archive's restore points", CutAsync);
@@ -58,8 +56,7 @@ internal sealed partial class ArchiveFeed
 
     private long NowMs => (long)_site.Time.GetElapsedTime(0).TotalMilliseconds;
 
-    public Task RunAsync(CancellationToken stopping) =>
-        Task.WhenAll(((BackgroundLoop[])[_collecting, _cutting, _uploading]).Select(loop => loop.RunAsync(_site.Host.Loops, stopping)));
+    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_collecting, _cutting, _uploading], stopping);
 
     /// <summary>Waits until a cut is stored that begins after this call.</summary>
     /// <returns>The segment that has it, or a later one; null if the run has ended.</returns>
@@ -74,7 +71,7 @@ internal sealed partial class ArchiveFeed
         return null;
     }
 
-    private ChangeCollector Collect(ObjectHeader last) => new(last, _site.Node.Node, ArchiveContent.Rules, NowMs);
+    private ChangeCollector Collect(ObjectHeader last) => new(last, _site.Store.Node, ArchiveContent.Rules, NowMs);
 
     private async Task<TimeSpan> CollectAsync(CancellationToken stopping)
     {
@@ -82,15 +79,14 @@ internal sealed partial class ArchiveFeed
         List<ChangeCollector.Question> questions;
         lock (_lock)
         {
-            if (_spoolBytes >= _site.SpoolBytes) _collector?.WantCut(NowMs);
-            if (_collector is null || _spoolBytes >= _site.SpoolBytes) return Idle;
+            if (_spoolBytes >= _site.Store.SpoolBytes) _collector?.WantCut(NowMs);
+            if (_collector is null || _spoolBytes >= _site.Store.SpoolBytes) return Idle;
             collector = _collector;
-            if (_site.Host.Peers.Configuration.Nodes is { Count: > 0 } nodes)
-                collector.Sources.Nodes = [.. nodes.Select(static node => node.Name)];
+            collector.Sources.Nodes = _site.Store.Nodes;
             questions = collector.Ask(NowMs);
         }
 
-        byte[]?[] answers = await Task.WhenAll(questions.Select(question => _site.Nodes.ReadChangesAsync(question.Node, question.Request)));
+        byte[]?[] answers = await Task.WhenAll(questions.Select(question => _site.Store.ReadChangesAsync(question.Node, question.Request)));
         lock (_lock)
         {
             if (_collector != collector) return TimeSpan.Zero;
@@ -109,18 +105,14 @@ internal sealed partial class ArchiveFeed
         (long beganMs, long[]? known) = (NowMs, null);
         lock (_lock)
         {
-            if (_collector is null ? _spool.Count > 0 : _spoolBytes >= _site.SpoolBytes) return Idle;
+            if (_collector is null ? _spool.Count > 0 : _spoolBytes >= _site.Store.SpoolBytes) return Idle;
             bool isWanted = _collector is { HasWaitingCut: false } && _collector.LastCut < _wantedCut;
             if (!isWanted && _collector?.TimeUntilCut(beganMs) is > 0 and long waitMs)
                 return _collector.LastCut < _wantedCut ? Awaiting : TimeSpan.FromMilliseconds(waitMs);
             known = _collector?.Positions.ToArray();
         }
 
-        ShardMap? map = await _site.GetMapAsync(stopping);
-        Cut? cut = map is null ? null : await _cutter.TryCutAsync(map, mayHold: !_site.Nodes.IsLeaving);
-        CutProblem = cut is not null ? null
-            : _site.Nodes.OldNode is { } old ? $"node {old} runs a program without an archive"
-            : map is null ? "the shard controller does not answer" : _cutter.Problem;
+        (Cut? cut, CutProblem) = await _site.Store.TryCutAsync(stopping);
         if (cut is null) return Idle;
         lock (_lock)
         {

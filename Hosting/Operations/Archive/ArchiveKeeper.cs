@@ -1,7 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Quorleans.Archive;
-using Quorleans.Clerk;
-using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
@@ -38,7 +36,10 @@ internal sealed partial class ArchiveKeeper
     /// <summary>Whether the newest stored cut can be restored.</summary>
     public bool HasBase => _feed.Last.Header.Run == _base?.Run;
 
-    public Task RunAsync(CancellationToken stopping) => _loop.RunAsync(_site.Host.Loops, stopping);
+    private static TaskScheduler Here =>
+        SynchronizationContext.Current is null ? TaskScheduler.Default : TaskScheduler.FromCurrentSynchronizationContext();
+
+    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_loop], stopping);
 
     private async Task<TimeSpan> StepAsync(CancellationToken stopping)
     {
@@ -50,7 +51,8 @@ internal sealed partial class ArchiveKeeper
 
         // A full archive gets its room first.
         await _upkeep.DeleteAsync(listing, _site.Time.GetAgreedNow()?.ToUnixTimeMilliseconds(), stopping).ContinueWith(
-            deletion => _site.Report("the archive's deletions", deletion.Exception?.InnerException), TaskScheduler.Default);
+            deletion => _site.Report("the archive's deletions", deletion.Exception?.InnerException), CancellationToken.None,
+            TaskContinuationOptions.None, Here);
         if (basis is null || await _upkeep.IsOutdatedAsync(listing, basis, _site.CalendarMs, stopping))
         {
             // After a takeover, the first cut shows whether the run goes on.
@@ -66,7 +68,7 @@ internal sealed partial class ArchiveKeeper
     {
         Task<byte[]?> read = _site.Objects.Storage.ReadAsync(known.Name, 0, 1, CancellationToken.None);
         // The uploads report a storage that fails.
-        await ((Task)read).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await read.IgnoreError();
         if (read is not { IsCompletedSuccessfully: true } || await read is not null) return;
         if (!ReferenceEquals(Interlocked.CompareExchange(ref _base, null, known), known)) return;
         LogDamage(ArchiveException.Missing(known.Name).Message);
@@ -77,19 +79,20 @@ internal sealed partial class ArchiveKeeper
     {
         long segment = _feed.Last.Number + 1;
         if (_feed.Current is not { } start || start.Run != run) return;
-        BaseWriter writer = new(_site.Objects, segment, _site.Node.Shards, _site.Host.Description!.Limits, ArchiveContent.Rules);
+        BaseWriter writer = new(_site.Objects, segment, _site.Store.Cluster.Shards, _site.Store.Cluster.Limits, ArchiveContent.Rules);
         Progress progress = new();
         try
         {
-            for (int failures = 0; progress.Shard < start.Revisions.Length && _feed.Current?.Run == run;)
+            for (int failures = 0; _feed.Current?.Run == run;)
             {
-                int before = progress.Shard;
+                int before = progress.Last.Shard;
                 try
                 {
                     await CopyAsync(writer, progress, run, stopping);
+                    break;
                 }
                 catch (Exception e) when (e is not OutOfMemoryException && !stopping.IsCancellationRequested
-                    && (failures = progress.Shard > before ? 0 : failures + 1) < MostFailures)
+                    && (failures = progress.Last.Shard > before ? 0 : failures + 1) < MostFailures)
                 {
                     // A node has restarted, or the archive is away. Another capture continues at the same key.
                     _site.Report(_loop.Name, e);
@@ -102,7 +105,7 @@ internal sealed partial class ArchiveKeeper
             progress.MayExist = true;
             BaseInfo info = await writer.CompleteAsync(start.Revisions, stored, stopping);
             _base = new(run, writer.Name.Text);
-            LogBase(_site.Node.Node, info.Keys, info.Bytes, TimeRange.Format(stored.LastCutMs));
+            LogBase(_site.Store.Node, info.Keys, info.Bytes, TimeRange.Format(stored.LastCutMs));
         }
         finally
         {
@@ -113,29 +116,17 @@ internal sealed partial class ArchiveKeeper
     private async Task CopyAsync(BaseWriter writer, Progress progress, Guid run, CancellationToken stopping)
     {
         if (writer.IsFull) await writer.FlushAsync(stopping);
-        await using StoreCapture capture = await _site.Store.CaptureAsync(stopping);
-        long capturedMs = _site.CalendarMs, workingSince = _site.Time.GetTimestamp();
-        for (; progress.Shard < capture.Shards.Count; (progress.Shard, progress.LastKey) = (progress.Shard + 1, default))
+        long workingSince = _site.Time.GetTimestamp();
+        await foreach (Change item in _site.Store.ReadItemsAsync(progress.Last, stopping))
         {
-            TimesToLive times = new();
-            await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in capture.ReadAsync(progress.Shard, stopping))
-                if (!times.TryTake(key.Span, value.Span)) break;
+            writer.Add(progress.Last = item);
+            if (!writer.IsFull) continue;
 
-            KeyRange rest = progress.LastKey.IsEmpty ? KeyRange.All : new KeyRange((byte[])[.. progress.LastKey.Span, 0], default);
-            await foreach (ScanItem item in capture.ScanShardAsync(progress.Shard, rest, stopping))
-            {
-                long endMs = capturedMs + times.Take(item.Key.Span) ?? 0;
-                writer.Add(new Change(progress.Shard, ChangeKind.Put, item.Version, item.Key, item.Value, endMs));
-                progress.LastKey = item.Key;
-                if (!writer.IsFull) continue;
-
-                // The application keeps at least half of the time.
-                TimeSpan rested = _site.Time.GetElapsedTime(workingSince);
-                await Task.WhenAll(
-                    writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, _site.Time, stopping));
-                if (_feed.Current?.Run != run) return;
-                workingSince = _site.Time.GetTimestamp();
-            }
+            // The application keeps at least half of the time.
+            TimeSpan rested = _site.Time.GetElapsedTime(workingSince);
+            await Task.WhenAll(writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, _site.Time, stopping));
+            if (_feed.Current?.Run != run) return;
+            workingSince = _site.Time.GetTimestamp();
         }
     }
 
@@ -150,9 +141,7 @@ internal sealed partial class ArchiveKeeper
 
     private sealed class Progress
     {
-        public int Shard { get; set; }
-
-        public ReadOnlyMemory<byte> LastKey { get; set; }
+        public Change Last { get; set; }
 
         /// <summary>Whether the object that names the parts may be stored.</summary>
         public bool MayExist { get; set; }

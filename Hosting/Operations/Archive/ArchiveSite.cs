@@ -1,39 +1,30 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.Archive;
 using Quorleans.Clerk;
-using Quorleans.Grains.Raft;
-using Quorleans.Grains.Sharding;
-using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
 /// <summary>Holds the archive, the store, the clock and the current problems for all parts of a node's writer. Thread-safe.</summary>
 internal sealed partial class ArchiveSite : IDisposable
 {
-    private const long MostSpoolBytes = 64 << 20, LongestRetrySeconds = 15;
+    private const long LongestRetrySeconds = 15;
     private readonly ConcurrentDictionary<string, long> _attempts = new();
     private readonly ConcurrentDictionary<string, string> _problems = new();
     private readonly RepeatedProblem _logged;
     private readonly TimedStorage _storage;
-    private readonly ControllerLink _controller;
     private readonly ILogger _logger;
-    private ShardMap? _map;
     private long _gaps, _failures;
 
-    public ArchiveSite(NodeHost host, ArchiveOptions options, IServiceProvider silo)
+    public ArchiveSite(IArchivedStore store, ArchiveOptions options, TimedStorage storage, TimeProvider time, ILogger logger)
     {
-        (Host, Options, Time) = (host, options, silo.GetRequiredService<ClusterClock>());
-        (_logger, _controller) = (silo.GetRequiredService<ILogger<ArchiveService>>(), silo.GetRequiredService<ShardingService>().Link);
-        (_storage, _logged) = (ArchiveLocation.Open(options.Location, Time), new RepeatedProblem(TimeSpan.FromMinutes(1), Time));
-        (Objects, Store) = (new ArchiveObjects(_storage, new ArchiveKeys(options.Key)), silo.GetRequiredService<OrleansClerk>());
-        Nodes = new ArchivedNodes(host, silo.GetRequiredService<IGrainFactory>(), Time);
+        (Store, Options, _storage, Time, _logger) = (store, options, storage, time, logger);
+        _logged = new RepeatedProblem(TimeSpan.FromMinutes(1), time);
+        Objects = new ArchiveObjects(storage, new ArchiveKeys(options.Key));
     }
 
-    public NodeHost Host { get; }
-
-    public NodeService Node => Host.RequireService();
+    /// <summary>The host's loops; null in a simulation, whose loops stay on its thread.</summary>
+    public BackgroundLoops? Loops { get; init; }
 
     public ArchiveOptions Options { get; }
 
@@ -46,12 +37,7 @@ internal sealed partial class ArchiveSite : IDisposable
 
     public ArchiveObjects Objects { get; }
 
-    public IClerk Store { get; }
-
-    public ArchivedNodes Nodes { get; }
-
-    /// <summary>The compressed bytes of changes that may wait for their upload.</summary>
-    public long SpoolBytes => Math.Min(MostSpoolBytes, Node.MemoryBudgetBytes / 4);
+    public IArchivedStore Store { get; }
 
     /// <summary>The sentence of an error that has not ended; null if there is none.</summary>
     public string? Problem => _problems.Values.Order(StringComparer.Ordinal).FirstOrDefault();
@@ -62,13 +48,9 @@ internal sealed partial class ArchiveSite : IDisposable
 
     public void CountGap() => Interlocked.Increment(ref _gaps);
 
-    /// <summary>The map of shards, from the own replica of the shard controller if there is one; null if it is unknown.</summary>
-    public async Task<ShardMap?> GetMapAsync(CancellationToken cancellationToken)
-    {
-        if (Node.LocalMap is { } local && Node.Raft is { } raft && await raft.GetStateAsync(GroupNames.Controller) is { IsMember: true })
-            return local;
-        return _map = (await _controller.GetMapAsync(_map, cancellationToken))?.Map ?? _map;
-    }
+    /// <summary>Runs some loops until they are stopped.</summary>
+    public Task RunAsync(BackgroundLoop[] loops, CancellationToken stopping) =>
+        Task.WhenAll(loops.Select(loop => Loops is null ? loop.RepeatAsync(stopping) : loop.RunAsync(Loops, stopping)));
 
     /// <summary>Creates a loop whose errors are the archive's <see cref="Problem"/>.</summary>
     public BackgroundLoop CreateLoop(string name, Func<CancellationToken, Task<TimeSpan>> step)

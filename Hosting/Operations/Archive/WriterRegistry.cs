@@ -48,7 +48,7 @@ internal sealed class WriterRegistry(IClerk store, Guid cluster) : IWriterRegist
     public async Task ReserveAsync(Guid writer, long number, CancellationToken cancellationToken)
     {
         // An upload seldom waits for the store, because the grant is renewed ahead.
-        if (!Covers(writer, number)) await _renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!Covers(writer, number)) await _renewal.IgnoreError();
         if (!Covers(writer, number)) await RenewAsync(writer, number, cancellationToken);
         else if (!Covers(writer, number + (ReservedSegments / 2)) && _renewal.IsCompleted)
             _renewal = RenewAsync(writer, number, cancellationToken);

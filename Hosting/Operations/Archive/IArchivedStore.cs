@@ -1,0 +1,42 @@
+using Quorleans.Archive;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The cluster, as the archive's writer on one node sees it.</summary>
+internal interface IArchivedStore
+{
+    /// <summary>The own node.</summary>
+    string Node { get; }
+
+    /// <summary>All nodes.</summary>
+    IReadOnlyList<string> Nodes { get; }
+
+    /// <summary>The cluster's id, shard function and limits.</summary>
+    (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster { get; }
+
+    /// <summary>A Clerk for system keys.</summary>
+    IClerk Clerk { get; }
+
+    /// <summary>The compressed bytes of changes that may wait for their upload.</summary>
+    long SpoolBytes { get; }
+
+    /// <summary>Whether other silos are stopping, and may still write their last states.</summary>
+    bool HasStoppingSilos { get; }
+
+    /// <summary>Whether the own node is the one to write the archive.</summary>
+    Task<bool> LeadsAsync();
+
+    /// <summary>Asks a node for changes.</summary>
+    /// <returns>The encoded answer; null if there is none.</returns>
+    Task<byte[]?> ReadChangesAsync(string node, byte[] request);
+
+    /// <summary>Takes a cut, or returns the reason why there is none. One call at a time.</summary>
+    Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken);
+
+    /// <summary>Reads the items of a new capture, in the order of shards and keys.</summary>
+    /// <param name="after">The last item that an earlier capture has given; the default to read all.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    IAsyncEnumerable<Change> ReadItemsAsync(Change after, CancellationToken cancellationToken);
+}
