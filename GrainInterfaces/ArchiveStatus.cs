@@ -22,4 +22,13 @@ internal sealed record ArchiveStatus([property: Id(0)] string Location)
 
     /// <summary>Whether this node's takeover has succeeded.</summary>
     [Id(6)] public bool HasTakenOver { get; init; }
+
+    /// <summary>The number of the newest segment that this node has stored; 0 if there is none.</summary>
+    [Id(7)] public long Segment { get; init; }
+
+    /// <summary>The run of that segment.</summary>
+    [Id(8)] public Guid Run { get; init; }
+
+    /// <summary>Whether the upload of the next segment has failed.</summary>
+    [Id(9)] public bool IsStalled { get; init; }
 }

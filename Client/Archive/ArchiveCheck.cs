@@ -1,4 +1,5 @@
 using Quorleans.Archive;
+using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 
@@ -11,6 +12,10 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
 {
     private readonly List<string> _problems = [];
     private long _keys, _bytes;
+    private bool _hasMetLock;
+
+    /// <summary>The cluster's view of the archive, from before the listing; null without a cluster.</summary>
+    public ArchiveStatus? Writer { get; init; }
 
     /// <summary>A sentence for each problem.</summary>
     public IEnumerable<string> Problems => _problems.Distinct();
@@ -28,8 +33,8 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
     {
         ArchiveSummary summary = await archive.SummarizeAsync(cancellationToken);
         _problems.AddRange(summary.Problems);
-        IEnumerable<string> parts = summary.Bases.Select(static stored => stored.Header.Base!)
-            .SelectMany(static info => Enumerable.Range(0, info.Parts.Length).Select(i => ObjectName.OfPart(info, i)));
+        if (Writer is { IsWriter: true, IsForeign: false } writer) await TryAsync(() => CheckEndAsync(writer, cancellationToken));
+        IEnumerable<string> parts = summary.Bases.SelectMany(static stored => ObjectName.OfParts(stored.Header.Base!));
         // The newest segments come first, because they are deleted once they are packed.
         foreach (string name in Enumerable.Reverse(archive.Listing.Log).Select(static name => name.Text).Concat(parts))
             await TryAsync(() => ReadAsync(name, cancellationToken));
@@ -42,6 +47,21 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
             RestorePoint point = await again.FindAsync(null, cancellationToken);
             Newest = (point.Cut.TimeMs, (await ReplayAsync(point, cancellationToken)).Keys);
         });
+    }
+
+    // No object names its successor, so only the writer knows where the archive ends.
+    private async Task CheckEndAsync(ArchiveStatus writer, CancellationToken cancellationToken)
+    {
+        if (writer.Segment > 0 && (archive.Listing.Cover(writer.Segment) is not [var name, ..] || !name.Contains(writer.Segment)
+            || (await archive.Objects.OpenAsync(name.Text, cancellationToken)).Header.Run != writer.Run))
+        {
+            _problems.Add($"The archive lacks its end: the cluster has stored {ObjectName.OfSegment(writer.Segment)}, which is not there. "
+                + "Check that this machine and all nodes see the same place.");
+        }
+        else if (writer.Problem is { } problem && (!writer.HasTakenOver || writer.IsStalled || writer.AgeMs > ArchiveAlarms.MostAgeMs))
+        {
+            _problems.Add($"The archive lacks its end, because the cluster cannot write it. {problem}");
+        }
     }
 
     private async Task ReadAsync(string name, CancellationToken cancellationToken)
@@ -86,7 +106,9 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
         }
         catch (ArchiveException e) when (e.InnerException is null)
         {
-            _problems.Add(e.Message);
+            // A missing key locks thousands of objects.
+            if (!e.IsLocked || !_hasMetLock) _problems.Add(e.Message);
+            _hasMetLock |= e.IsLocked;
         }
     }
 }

@@ -1,5 +1,6 @@
 using Quorleans.Archive;
 using Quorleans.Clerk;
+using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 
@@ -13,10 +14,18 @@ namespace Quorleans.Client;
 internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvider time, TimedStorage? storage = null) : IDisposable
 {
     private static readonly TimeSpan PointTimeout = TimeSpan.FromSeconds(10), Pause = TimeSpan.FromMilliseconds(200);
-    private readonly ArchiveObjects _objects = new(storage ?? ArchiveLocation.Open(location, time), keys);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(15);
+    private readonly ArchiveObjects _objects =
+        new(new RetryingStorage(storage ?? ArchiveLocation.Open(location, time), RetryTimeout, time), keys) { Time = time };
+
+    /// <inheritdoc cref="RetryingStorage.Warn"/>
+    public Action<string>? Warn { init => ((RetryingStorage)_objects.Storage).Warn = value; }
 
     /// <summary>The location, without credentials.</summary>
     public string Name => ArchiveLocation.Describe(location);
+
+    /// <summary>The answer of the cluster that has named the location; null if none was asked.</summary>
+    public ArchiveStatus? Status { get; init; }
 
     /// <summary>Lists the archive.</summary>
     /// <exception cref="ClientException">It has no objects.</exception>

@@ -2,6 +2,11 @@ namespace Quorleans.KeyValue.Store;
 
 public sealed partial class KeyValueStateMachine
 {
+    private (long[] Revisions, long AtMs)? _start;
+
+    /// <summary>Returns a monotonic time for <see cref="GroupCut.Start"/>. The replicated state never depends on it.</summary>
+    internal Func<long> ReadUptimeMs { get; init; } = static () => 0;
+
     /// <summary>
     /// Captures the current keys and values, which can then be read while the store changes. Takes as long as <see cref="Capture"/>. Must be called
     /// on the thread that applies entries.
@@ -21,7 +26,10 @@ public sealed partial class KeyValueStateMachine
                 one.Shard.Id.Value, one.Id,
                 TransactionTable.BodyOf(one.Shard.Transactions!.Find(TransactionTable.Prepared, one.Id)).ToArray()));
         return new GroupCut(
-            [.. shards], [.. prepared], [.. ItemCapture.RecordsOf(_state, TransactionTable.Committed).ConvertAll(static one => one.Id)]);
+            [.. shards], [.. prepared], [.. ItemCapture.RecordsOf(_state, TransactionTable.Committed).ConvertAll(static one => one.Id)])
+        {
+            Start = _start is { } start ? new(start.Revisions, ReadUptimeMs() - start.AtMs) : null,
+        };
     }
 
     /// <summary>
@@ -31,4 +39,8 @@ public sealed partial class KeyValueStateMachine
     /// <param name="capture">The capture.</param>
     /// <param name="transactions">Encoded ids of transactions that are committed in the capture of their primary.</param>
     internal CaptureProgress Complete(ItemCapture capture, IReadOnlyList<byte[]> transactions) => capture.Complete(_state, transactions);
+
+    // An entry whose result is wanted was proposed by this process, and so is not replayed from the time before a restart.
+    private void NoteStart() =>
+        _start = ([.. _state.Shards.Select((shard, i) => _state.Serves(i) ? shard.Revision : -1)], ReadUptimeMs());
 }

@@ -90,6 +90,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
     /// <exception cref="InvariantViolationException"><see cref="Validate"/> would refuse the entry, or log time decreased.</exception>
     public ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult)
     {
+        if (wantResult && _start is null) NoteStart();
         BeginChanges(entry.Payload);
         ReadOnlyMemory<byte> result = ApplyEntry(entry, wantResult);
         EndChanges();

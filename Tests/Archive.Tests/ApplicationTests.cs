@@ -64,7 +64,7 @@ public sealed class ApplicationTests : IDisposable
         (await shop.RunAsync($"archive restore --at {good} --prefix stock/ --yes")).Expect(0, "ok, 0 replaced, 1 created, 1 removed");
         (await shop.RunAsync($"archive restore --at {good} --prefix stock/")).Expect(1, "\"stock/tea\" (equal, except");
         (await shop.RunAsync("get stock/tea")).Expect(0, "5");
-        Assert.DoesNotContain("gap", (await shop.RunAsync("archive status")).Expect(0, "restores").Output);
+        Assert.DoesNotContain("gap", (await shop.RunAsync("archive status")).Expect(0, "encrypted yes").Output);
         (await shop.RunAsync("archive verify")).Expect(0, "ok, ");
         Assert.Contains("the newest restore point is", (await shop.RunAsync("doctor")).Output);
         Assert.Contains("the archive is on the file system of the data", (await shop.RunAsync("doctor --production")).Output);
@@ -189,6 +189,29 @@ public sealed class ApplicationTests : IDisposable
         await clone.StartAsync();
         await clone.PrintsAsync("doctor", "Another copy of this cluster's disks has written the archive");
         await shop.AwaitPointAsync();
+    }
+
+    [SlowFact]
+    public async Task TimeOfADeployment_RestoresThePointBeforeIt_AlthoughTheNewProcessesWriteAtOnce()
+    {
+        await using ArchivedApplication shop = new(3, _folder.Path, "shop");
+        await shop.StartAsync();
+        await shop.AwaitPointAsync();
+        await shop.Note("ann").WriteAsync("good");
+        await shop.StopAsync();
+        string stopped = TimeRange.FormatExactly(DateTimeOffset.UtcNow.AddSeconds(2).ToUnixTimeMilliseconds());
+
+        // A shorter stop is covered anyway. The archive is away until the first write is done.
+        await Task.Delay(TimeSpan.FromSeconds(10), Cancel);
+        Directory.Move(shop.Archive, shop.Archive + "-away");
+        await File.WriteAllTextAsync(shop.Archive, "", Cancel);
+        await shop.StartAsync();
+        await shop.Note("ann").WriteAsync("bad");
+        File.Delete(shop.Archive);
+        Directory.Move(shop.Archive + "-away", shop.Archive);
+        await shop.AwaitPointAsync();
+        (await shop.RunAsync($"archive restore --at {stopped} --grain note/ann --yes")).Expect(0, "ok, 1 replaced");
+        Assert.Equal("good", await shop.Note("ann").ReadAsync());
     }
 
     [Fact]

@@ -112,7 +112,7 @@ internal sealed class ModelStore(IArchiveStorage storage, string? key = null, in
     {
         Upkeep upkeep = new(Objects, retention ?? TimeSpan.FromDays(7));
         ArchiveListing listing = await ArchiveListing.ReadAsync(storage, Cancel);
-        StoredObject? basis = await upkeep.FindBaseAsync(listing, Log.Last, Cancel);
+        StoredObject? basis = (await upkeep.ReadBackAsync(listing, Log.Last, Cancel)).Base;
         await upkeep.DeleteAsync(listing, clocksAgree ? NowMs : null, Cancel);
         bool isDue = basis is null || await upkeep.IsOutdatedAsync(listing, basis, NowMs, Cancel);
         if (isDue) await WriteBaseAsync();

@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using Quorleans.KeyValue;
+
 namespace Quorleans.Archive;
 
 /// <summary>A restore point: a revision of each shard, which together are one consistent state of the store.</summary>
@@ -13,6 +16,18 @@ internal sealed record Cut(long[] Revisions, PendingOperations[] Pending)
 
     /// <summary>The time of the previous cut, if that one stands for the whole time in between; otherwise its own time.</summary>
     public long SinceMs { get; init; }
+
+    /// <summary>The time for which the previous cut stands, if that ends long before this one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public TimeRange? Unchanged { get; init; }
+
+    /// <summary>The time for which the previous cut stands.</summary>
+    [JsonIgnore]
+    public TimeRange Before => Unchanged ?? new(SinceMs, TimeMs);
+
+    /// <summary>The groups before their leaders' first writes. It is not stored.</summary>
+    [JsonIgnore]
+    public EarlierRevisions[] Starts { get; init; } = [];
 }
 
 /// <summary>One shard's part of a decided transaction.</summary>

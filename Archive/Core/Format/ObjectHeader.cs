@@ -29,6 +29,9 @@ internal sealed record ObjectHeader
     /// <summary>The time of that cut.</summary>
     public long LastCutMs { get; init; }
 
+    /// <summary>Whether the run has stored changes that are later than that cut.</summary>
+    public bool HasLaterChanges { get; init; }
+
     /// <summary>The times that its cuts cover.</summary>
     public TimeRange[] Times { get; init; } = [];
 
@@ -71,7 +74,11 @@ internal sealed record BlockInfo(int FirstShard, int LastShard, int Length, byte
 /// <param name="Bytes">The bytes of its keys and values.</param>
 /// <param name="ShardFunction">The name of the cluster's shard function.</param>
 /// <param name="Limits">The cluster's limits.</param>
-internal sealed record BaseInfo(string Data, BlockInfo[] Parts, long Keys, long Bytes, string ShardFunction, KeyValueLimits Limits);
+internal sealed record BaseInfo(string Data, BlockInfo[] Parts, long Keys, long Bytes, string ShardFunction, KeyValueLimits Limits)
+{
+    /// <summary>The size of its parts.</summary>
+    internal long StoredBytes => Parts.Sum(static part => (long)part.Length);
+}
 
 /// <summary>The time from one moment to another, both included, in milliseconds since 1970.</summary>
 internal readonly record struct TimeRange(long FromMs, long ToMs)

@@ -24,10 +24,15 @@ internal sealed partial record ObjectName(string Text, long First, long Last)
     /// <summary>The name of a base's part.</summary>
     public static string OfPart(BaseInfo info, int position) => FormattableString.Invariant($"{info.Data}_{position}");
 
+    /// <summary>The names of all parts of a base.</summary>
+    public static IEnumerable<string> OfParts(BaseInfo info) => Enumerable.Range(0, info.Parts.Length).Select(i => OfPart(info, i));
+
     /// <summary>Reads a name; null if it is none of an archive's.</summary>
     public static ObjectName? Parse(string text) => Form().Match(text) is { Success: true, Groups: var groups }
         ? new(text, Number(groups["first"]), Number(groups["last"].Success ? groups["last"] : groups["first"]))
         : null;
+
+    public bool Contains(long segment) => First <= segment && segment <= Last;
 
     /// <inheritdoc/>
     public override string ToString() => Text;

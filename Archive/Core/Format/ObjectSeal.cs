@@ -27,21 +27,19 @@ internal sealed class ObjectSeal
         Name = name;
         if (start.Length < PrefixBytes || !start.StartsWith(Magic)) throw ArchiveException.Damaged(name);
         if (start[FormatAt] != Format)
-        {
-            throw new ArchiveException(
-                $"The archive's object {name} has format {start[FormatAt]}, and this program knows {Format}. Upgrade it.");
-        }
-
+            throw ArchiveException.Locked(name, $"has format {start[FormatAt]}, and this program knows {Format}. Upgrade it.");
         HeaderBytes = BinaryPrimitives.ReadInt32LittleEndian(start[LengthAt..]);
         if (HeaderBytes is < TagBytes or > MostHeaderBytes) throw ArchiveException.Damaged(name);
         _context = [.. start[..PrefixBytes], .. Encoding.UTF8.GetBytes(name)];
         if (!start[IdAt..SaltAt].ContainsAnyExcept((byte)0)) return;
-        _key = keys.Find(start[IdAt..SaltAt], start[SaltAt..LengthAt]) ?? throw new ArchiveException(
-            $"The archive's object {name} is encrypted{(keys.CurrentId.ContainsAnyExcept((byte)0) ? " with another key" : "")}. Give the "
+        _key = keys.Find(start[IdAt..SaltAt], start[SaltAt..LengthAt]) ?? throw ArchiveException.Locked(
+            name, $"is encrypted{(keys.CurrentId.ContainsAnyExcept((byte)0) ? " with another key" : "")}. Give the "
             + "archive's key and all earlier ones: in ArchiveKey, or to the CLI in QUORLEANS_ARCHIVE_KEY or by --archive-key-file.");
     }
 
     public string Name { get; }
+
+    public bool IsEncrypted => _key is not null;
 
     /// <summary>The stored length of the header.</summary>
     public int HeaderBytes { get; }

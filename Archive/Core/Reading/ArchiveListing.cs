@@ -9,6 +9,9 @@ internal sealed record ArchiveListing(List<ObjectName> Segments, List<ObjectName
     /// <summary>The unfinished files that killed processes have left in a folder.</summary>
     public List<string> Leftovers { get; private init; } = [];
 
+    /// <summary>The parts of bases, also of those that are not complete.</summary>
+    public HashSet<ObjectName> Parts { get; private init; } = [];
+
     /// <summary>The number of the newest segment; 0 if there is none.</summary>
     public long Newest => Segments.Concat(Packs).Select(static name => name.Last).DefaultIfEmpty().Max();
 
@@ -17,12 +20,13 @@ internal sealed record ArchiveListing(List<ObjectName> Segments, List<ObjectName
 
     public static async Task<ArchiveListing> ReadAsync(IArchiveStorage storage, CancellationToken cancellationToken)
     {
-        // In this order no change is missed: a base follows its first cut, and a segment is deleted after its pack exists.
+        // In this order no change is missed: a base follows its parts and its first cut, and a segment is deleted after its pack exists.
         List<string> leftovers = [];
         List<ObjectName> bases = await ListAsync(storage, ObjectName.Bases, leftovers, cancellationToken);
         List<ObjectName> segments = await ListAsync(storage, ObjectName.Segments, leftovers, cancellationToken);
         List<ObjectName> packs = await ListAsync(storage, ObjectName.Packs, leftovers, cancellationToken);
-        return new ArchiveListing(segments, packs, bases) { Leftovers = leftovers };
+        List<ObjectName> parts = await ListAsync(storage, ObjectName.Data, leftovers, cancellationToken);
+        return new ArchiveListing(segments, packs, bases) { Leftovers = leftovers, Parts = [.. parts] };
     }
 
     /// <summary>Lists one folder. Foreign names are left out.</summary>
@@ -33,6 +37,10 @@ internal sealed record ArchiveListing(List<ObjectName> Segments, List<ObjectName
         leftovers?.AddRange(names.Where(FolderStorage.IsUnfinished));
         return [.. names.Order(StringComparer.Ordinal).Select(ObjectName.Parse).OfType<ObjectName>()];
     }
+
+    /// <summary>Returns the name of a part that a base lacks; null if it has all.</summary>
+    public string? FindMissingPart(BaseInfo info) =>
+        ObjectName.OfParts(info).FirstOrDefault(name => !Parts.Contains(ObjectName.Parse(name)!));
 
     /// <summary>The fewest objects that have all listed segments from a number on.</summary>
     public List<ObjectName> Cover(long first)

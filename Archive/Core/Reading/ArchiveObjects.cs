@@ -24,22 +24,28 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
 
     public ArchiveKeys Keys => keys;
 
-    /// <summary>Starts some tasks ahead, and returns their results in order.</summary>
-    public static async IAsyncEnumerable<TResult> ReadAhead<T, TResult>(IEnumerable<T> items, int count, Func<T, Task<TResult>> read)
+    /// <summary>The clock of its readers; null if they have none.</summary>
+    public TimeProvider? Time { get; init; }
+
+    /// <summary>Starts some tasks ahead, and returns their results in order. It cancels those that the caller leaves.</summary>
+    public static async IAsyncEnumerable<TResult> ReadAhead<T, TResult>(
+        IEnumerable<T> items, Func<T, CancellationToken, Task<TResult>> read, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        using CancellationTokenSource wanted = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Queue<Task<TResult>> open = new();
         try
         {
             foreach (T item in items)
             {
-                open.Enqueue(read(item));
-                if (open.Count == count) yield return await open.Dequeue();
+                open.Enqueue(read(item, wanted.Token));
+                if (open.Count == ReadsAtOnce) yield return await open.Dequeue();
             }
 
             while (open.TryDequeue(out Task<TResult>? next)) yield return await next;
         }
         finally
         {
+            wanted.Cancel();
             await Task.WhenAll(open).IgnoreError();
         }
     }
@@ -64,6 +70,12 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
     public void Forget(Func<string, bool> isUnwanted)
     {
         foreach (string name in _headers.Keys.Where(isUnwanted)) _headers.TryRemove(name, out _);
+        ForgetBlocks(isUnwanted);
+    }
+
+    /// <summary>Keeps only the headers of some objects.</summary>
+    public void ForgetBlocks(Func<string, bool> isUnwanted)
+    {
         foreach (string name in _contents.Keys.Where(isUnwanted))
             if (_contents.TryRemove(name, out byte[]? bytes)) Interlocked.Add(ref _cachedBytes, -bytes.Length);
     }
@@ -84,7 +96,7 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
 
     /// <summary>Reads the headers of some objects, in order.</summary>
     public IAsyncEnumerable<StoredObject> OpenAsync(IEnumerable<string> names, CancellationToken cancellationToken) =>
-        ReadAhead(names, ReadsAtOnce, name => OpenAsync(name, cancellationToken));
+        ReadAhead(names, OpenAsync, cancellationToken);
 
     /// <summary>Reads and checks blocks of some objects, in order.</summary>
     /// <param name="objects">The objects.</param>
@@ -95,7 +107,7 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         IEnumerable<Read> reads = objects.SelectMany(stored => Combine(stored, select(stored.Header.Blocks)));
-        await foreach ((Read read, ReadOnlyMemory<byte> bytes) in ReadAhead(reads, ReadsAtOnce, one => FetchAsync(one, cancellationToken)))
+        await foreach ((Read read, ReadOnlyMemory<byte> bytes) in ReadAhead(reads, FetchAsync, cancellationToken))
         {
             long[] offsets = read.Object.Offsets;
             for (int i = read.First; i < read.End; i++)

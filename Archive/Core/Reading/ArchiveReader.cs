@@ -3,13 +3,6 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Archive;
 
-/// <summary>The times that an archive can restore, and its size.</summary>
-/// <param name="Times">The restorable times, in the order in which they were written.</param>
-/// <param name="Bases">The readable bases, the oldest first.</param>
-/// <param name="Bytes">The stored bytes of bases and changes.</param>
-/// <param name="Problems">A sentence for each object that is missing, or whose header is damaged.</param>
-internal sealed record ArchiveSummary(TimeRange[] Times, List<StoredObject> Bases, long Bytes, List<string> Problems);
-
 /// <summary>Finds restore points in an archive, as it was listed at one moment. It never writes.</summary>
 /// <param name="objects">The archive.</param>
 /// <param name="listing">Its names.</param>
@@ -25,49 +18,24 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
     /// <summary>The memory for the changed keys of one shard. More of them take several passes.</summary>
     public long ReplayBytes { get; init; } = 64 << 20;
 
+    /// <summary>The reader's time after the listing; null without a clock.</summary>
+    public long? NowMs { get; } = objects.Time?.GetUtcNow().ToUnixTimeMilliseconds();
+
     public static async Task<ArchiveReader> OpenAsync(ArchiveObjects objects, CancellationToken cancellationToken) =>
         new(objects, await ArchiveListing.ReadAsync(objects.Storage, cancellationToken));
 
     /// <summary>Reads the bases' headers, the oldest first.</summary>
-    /// <param name="problems">Receives a sentence for each one that is damaged.</param>
+    /// <param name="errors">Receives the error of each one that is damaged or locked.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public async Task<List<StoredObject>> OpenBasesAsync(List<string> problems, CancellationToken cancellationToken) =>
-        await OpenReadableAsync(listing.Bases, problems, cancellationToken).ToListAsync(cancellationToken);
-
-    /// <summary>Reads all headers.</summary>
-    public async Task<ArchiveSummary> SummarizeAsync(CancellationToken cancellationToken)
+    /// <exception cref="ArchiveException">None can be read, because a key is missing.</exception>
+    public async Task<List<StoredObject>> OpenBasesAsync(List<ArchiveException> errors, CancellationToken cancellationToken)
     {
-        List<string> problems = [];
-        List<StoredObject> bases = await OpenBasesAsync(problems, cancellationToken);
-        if (listing.Bases is [var oldest, ..]) problems.AddRange(listing.FindHoles(oldest.First).Select(DescribeHole));
-        long bytes = bases.Sum(static stored => stored.Header.Base!.Parts.Sum(static part => (long)part.Length));
-        List<TimeRange> times = [];
-        (StoredObject? previous, ObjectHeader? basis, bool hasBegun) = (null, null, false);
-        await foreach (StoredObject stored in OpenReadableAsync(listing.Log, problems, cancellationToken))
-        {
-            (ObjectHeader header, ObjectName name) = (stored.Header, stored.Numbers);
-            if (previous is null || !Continues(previous, stored)) (basis, hasBegun) = (null, false);
-            basis ??= bases.Find(one => one.Header.Run == header.Run && name.First <= one.Numbers.First && one.Numbers.First <= name.Last)
-                ?.Header;
-            if (basis is not null && header.LastCut >= basis.LastCut)
-            {
-                long firstMs = hasBegun ? long.MinValue : basis.LastCutMs;
-                times.AddRange(header.Times.Where(range => range.ToMs >= firstMs)
-                    .Select(range => range with { FromMs = Math.Max(range.FromMs, firstMs) }));
-                hasBegun = true;
-            }
-
-            (previous, bytes) = (stored, bytes + stored.Length);
-        }
-
-        if (problems.Count == 0 && times.Count > 0 && !hasBegun && previous?.Header is { LastCut: > 0 } newest)
-        {
-            problems.Add($"The archive's changes up to {TimeRange.Format(newest.LastCutMs)} have no base. A running cluster is writing "
-                + $"one; otherwise it is missing in {ObjectName.Bases}.");
-        }
-
-        return new ArchiveSummary(TimeRange.Join(times), bases, bytes, problems);
+        List<StoredObject> bases = await OpenReadableAsync(listing.Bases, errors, cancellationToken).ToListAsync(cancellationToken);
+        return bases.Count == 0 && errors.Find(static e => e.IsLocked) is { } locked ? throw locked : bases;
     }
+
+    /// <inheritdoc cref="ArchiveSummary.ReadAsync"/>
+    public Task<ArchiveSummary> SummarizeAsync(CancellationToken cancellationToken) => ArchiveSummary.ReadAsync(this, cancellationToken);
 
     /// <summary>Whether the newest cut is earlier than a time, or unknown.</summary>
     public async Task<bool> EndsBeforeAsync(long timeMs, CancellationToken cancellationToken) =>
@@ -80,35 +48,46 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
     /// <exception cref="ArchiveException">The archive does not cover the time, or a needed object is missing or damaged.</exception>
     public async Task<RestorePoint> FindAsync(long? timeMs, CancellationToken cancellationToken)
     {
-        // The newest point must not silently be an older one, so damage is an error there.
-        IEnumerable<ObjectName> newestFirst = Enumerable.Reverse(listing.Log);
-        IAsyncEnumerable<StoredObject> log = timeMs is null
-            ? objects.OpenAsync(newestFirst.Select(static name => name.Text), cancellationToken)
-            : OpenReadableAsync(newestFirst, [], cancellationToken);
-        (long? wantedNumber, Guid run, RestorePoint? distant) = (null, default, null);
-        await foreach (StoredObject stored in log)
+        for (ArchiveReader reader = this; ;)
         {
-            TimeRange[] times = stored.Header.Times;
-            bool isWanted = wantedNumber is not null && stored.Header.Run == run;
-            if (times.Length == 0 || !(isWanted || timeMs is not { } at || times.Any(one => one.FromMs <= at && at <= one.ToMs + ReachMs)))
-                continue;
-            List<Cut> cuts = await objects.ReadCutsAsync([stored], cancellationToken).ToListAsync(cancellationToken);
-            if (cuts.FindLast(cut => isWanted ? cut.Number == wantedNumber : !(cut.TimeMs > timeMs)) is not { } found)
+            try
             {
-                // The time lies between the previous object's last cut and this one's first.
-                if (!isWanted) (wantedNumber, run) = (cuts[0].Number - 1, stored.Header.Run);
-                continue;
+                return await reader.FindListedAsync(timeMs, cancellationToken);
             }
+            catch (ArchiveException e) when (e.InnerException is null)
+            {
+                // During a long pause, the writer may have moved segments into packs.
+                ArchiveListing again = await ArchiveListing.ReadAsync(objects.Storage, cancellationToken);
+                if (!reader.Listing.Log.Except(again.Segments.Concat(again.Packs)).Any()) throw;
+                reader = new(objects, again) { ReplayBytes = ReplayBytes };
+            }
+        }
+    }
 
-            wantedNumber = null;
-            if (await TryOpenAsync(stored, found, null, cancellationToken) is not { } point) continue;
-
-            // A long time without a cut is that of a stopped cluster, or a jump of its clocks over times that earlier cuts have.
-            if (!(timeMs - found.TimeMs > 2 * ChangeCollector.IdleCutEveryMs)) return point;
-            distant ??= point;
+    private async Task<RestorePoint> FindListedAsync(long? timeMs, CancellationToken cancellationToken)
+    {
+        // After a clock was set back, several cuts may have the time.
+        (ArchiveException? error, RestorePoint? partial, (Guid, long) tried) = (null, null, default);
+        await foreach ((StoredObject holder, Cut cut) in FindCutsAsync(timeMs, cancellationToken))
+        {
+            // Its successor has the time, and is only damaged.
+            bool isSuperseded = tried == (holder.Header.Run, cut.Number + 1) && (partial is not null || error is not null);
+            tried = (holder.Header.Run, cut.Number);
+            if (isSuperseded) continue;
+            try
+            {
+                if (await TryOpenAsync(holder, cut, null, cancellationToken) is not { } point) continue;
+                if (timeMs is null || listing.FindMissingPart(point.Base) is null) return point;
+                partial ??= point;
+            }
+            catch (ArchiveException e) when (timeMs is not null && e.InnerException is null)
+            {
+                error ??= e;
+            }
         }
 
-        if (distant is not null) return distant;
+        if (partial is not null) return partial;
+        if (error is not null) throw error;
         ArchiveSummary summary = await SummarizeAsync(cancellationToken);
         string covered = summary.Times.Length == 0 ? "It has no restore point."
             : $"It covers {string.Join(", and ", summary.Times.OrderBy(Distance).Take(2).OrderBy(static range => range.FromMs))}.";
@@ -150,8 +129,8 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
         await foreach (StoredObject stored in objects.OpenAsync(names, cancellationToken))
         {
             if (log is [.., var last] && stored.Numbers.First > last.Numbers.Last + 1)
-                throw new ArchiveException(DescribeHole((last.Numbers.Last + 1, stored.Numbers.First - 1)));
-            if (log is [.., var previous] && !Continues(previous, stored)) break;
+                throw DescribeHole((last.Numbers.Last + 1, stored.Numbers.First - 1));
+            if (log is [.., var previous] && !stored.Continues(previous)) break;
             log.Add(stored);
         }
 
@@ -174,11 +153,12 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
         }
     }
 
-    /// <summary>The highest revision of each shard that the archive knows.</summary>
-    public async Task<long[]> FindHighestAsync(Cut cut, CancellationToken cancellationToken)
+    /// <summary>The highest revision of each shard that the archive knows, from a point on.</summary>
+    public async Task<long[]> FindHighestAsync(RestorePoint point, CancellationToken cancellationToken)
     {
-        long[] highest = [.. cut.Revisions];
-        await foreach (StoredObject stored in OpenReadableAsync(listing.Bases.Concat(listing.Log.TakeLast(1)), [], cancellationToken))
+        long[] highest = [.. point.Cut.Revisions];
+        IEnumerable<ObjectName> later = listing.Bases.Where(name => name.First >= point.BaseObject.Numbers.First);
+        await foreach (StoredObject stored in OpenReadableAsync(later.Concat(listing.Log.TakeLast(1)), [], cancellationToken))
         {
             for (int i = 0; i < Math.Min(highest.Length, stored.Header.To.Length); i++)
                 highest[i] = Math.Max(highest[i], stored.Header.To[i]);
@@ -197,56 +177,82 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
         StoredObject holder, Cut cut, Func<string, bool>? isExcluded, CancellationToken cancellationToken)
     {
         long last = holder.Numbers.Last;
-        List<string> problems = [];
-        IEnumerable<ObjectName> names = listing.Bases.Where(name => name.First <= last && isExcluded?.Invoke(name.Text) != true);
-        StoredObject? basis = await OpenReadableAsync(names, problems, cancellationToken)
-            .Where(one => one.Header.Run == holder.Header.Run && one.Header.LastCut <= cut.Number)
-            .OrderBy(static one => one.Header.LastCut).LastOrDefaultAsync(cancellationToken);
-        if (basis is null) return problems is [.., var problem] ? throw new ArchiveException(problem) : null;
-        if (listing.FindHoles(basis.Numbers.First).FirstOrDefault() is ( > 0, _) hole && hole.First <= last)
-            throw new ArchiveException(DescribeHole(hole));
-
-        IEnumerable<string> cover = listing.Cover(basis.Numbers.First).TakeWhile(name => name.First <= last)
-            .Select(static name => name.Text);
-        List<StoredObject> log = await objects.OpenAsync(cover, cancellationToken).ToListAsync(cancellationToken);
-        long[] reached = basis.Header.From;
-        foreach (StoredObject stored in log)
+        List<ArchiveException> errors = [];
+        bool hasReadOne = false;
+        // One at a time, because earlier bases are seldom needed.
+        foreach (ObjectName name in listing.Bases.Where(one => one.First <= last && isExcluded?.Invoke(one.Text) != true).Reverse())
         {
-            if (stored.Header.Run != basis.Header.Run || !Reaches(reached, stored.Header.From))
-                throw new ArchiveException($"The archive's object {stored.Name} does not continue the changes before it.");
-            reached = stored.Header.To;
+            if (await TryOpenAsync(name, hasReadOne ? [] : errors, cancellationToken) is not { } basis) continue;
+            hasReadOne = true;
+            if (basis.Header.Run != holder.Header.Run || basis.Header.LastCut > cut.Number) continue;
+            if (listing.FindHoles(name.First).FirstOrDefault() is ( > 0, _) hole && hole.First <= last) throw DescribeHole(hole);
+
+            List<ObjectName> cover = listing.Cover(name.First);
+            IEnumerable<string> names = cover.Take(cover.FindIndex(one => one.Last >= last) + 1).Select(static one => one.Text);
+            List<StoredObject> log = await objects.OpenAsync(names, cancellationToken).ToListAsync(cancellationToken);
+            if (log.Count == 0) throw ArchiveException.Missing(holder.Name);
+
+            // The packs of two writers may overlap.
+            log.RemoveRange(0, Math.Max(0, log.FindLastIndex(one => one.Begins(basis))));
+            if (log.Where((one, i) => !(i == 0 ? one.Begins(basis) : one.Continues(log[i - 1]))).FirstOrDefault() is not { } stranger)
+                return new RestorePoint(this, holder, cut, basis, log) { IsExcluded = isExcluded };
+            errors.Add(new ArchiveException($"The archive's object {stranger.Name} does not continue the changes before it."));
         }
 
-        return new RestorePoint(this, holder, cut, basis, log) { IsExcluded = isExcluded };
+        return errors is [var error, ..] ? throw error : null;
     }
 
-    private static bool Reaches(long[] revisions, long[] wanted) =>
-        revisions.Length == wanted.Length && revisions.Zip(wanted).All(static pair => pair.First >= pair.Second);
-
-    private static bool Continues(StoredObject previous, StoredObject next) =>
-        next.Numbers.First <= previous.Numbers.Last + 1 && next.Header.Run == previous.Header.Run
-        && Reaches(previous.Header.To, next.Header.From);
-
-    private static string DescribeHole((long First, long Last) hole) => hole.First == hole.Last
-        ? ArchiveException.Missing(ObjectName.OfSegment(hole.First).Text).Message
-        : $"The archive's object {ObjectName.OfPack(hole.First, hole.Last)} is missing, and so are its segments.";
-
-    private IAsyncEnumerable<StoredObject> OpenReadableAsync(
-        IEnumerable<ObjectName> names, List<string> problems, CancellationToken cancellationToken)
+    /// <summary>Finds the cuts that stand for a time, the newest first. Without a time, it gives the last cut of each object.</summary>
+    internal async IAsyncEnumerable<(StoredObject Holder, Cut Cut)> FindCutsAsync(
+        long? timeMs, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        return ArchiveObjects.ReadAhead(names, ArchiveObjects.ReadsAtOnce, TryOpenAsync).OfType<StoredObject>();
-
-        async Task<StoredObject?> TryOpenAsync(ObjectName name)
+        // The newest point must not silently be an older one, so damage is an error there.
+        IEnumerable<ObjectName> newestFirst = Enumerable.Reverse(listing.Log);
+        IAsyncEnumerable<StoredObject> log = timeMs is null
+            ? objects.OpenAsync(newestFirst.Select(static name => name.Text), cancellationToken)
+            : OpenReadableAsync(newestFirst, [], cancellationToken);
+        // The cut whose predecessor stands for the time, which may be in an earlier object.
+        (Guid Run, Cut Cut)? next = null;
+        await foreach (StoredObject stored in log.Where(static one => one.Header.Times.Length > 0))
         {
-            try
+            if (next?.Run != stored.Header.Run || stored.Header.LastCut < next?.Cut.Number - 1) next = null;
+            if (next is null && stored.Header.Times.All(one => timeMs < one.FromMs || one.ToMs + ReachMs < timeMs)) continue;
+            await foreach (Cut cut in objects.ReadCutsAsync([stored], cancellationToken).Reverse())
             {
-                return await objects.OpenAsync(name.Text, cancellationToken);
+                bool precedes = cut.Number + 1 == next?.Cut.Number && cut.TimeMs == next?.Cut.Before.FromMs;
+                if (precedes || timeMs - cut.TimeMs is null or (>= 0 and <= ReachMs)) yield return (stored, cut);
+                if (timeMs is null) break;
+                if (cut.Number < next?.Cut.Number) next = null;
+                if (cut.Before.FromMs <= timeMs && timeMs <= cut.Before.ToMs && timeMs < cut.TimeMs
+                    && !await IsJumpAsync(cut.Before, cancellationToken))
+                    next = (stored.Header.Run, cut);
             }
-            catch (ArchiveException e) when (e.ObjectName is not null)
-            {
-                lock (problems) problems.Add(e.Message);
-                return null;
-            }
+        }
+    }
+
+    internal static ArchiveException DescribeHole((long First, long Last) hole) => new(hole.First == hole.Last
+        ? ArchiveException.Missing(ObjectName.OfSegment(hole.First).Text).Message
+        : $"The archive's object {ObjectName.OfPack(hole.First, hole.Last)} is missing, and so are its segments.");
+
+    /// <summary>Reads headers in order, and collects the errors of the objects that are missing, damaged or locked.</summary>
+    internal IAsyncEnumerable<StoredObject> OpenReadableAsync(
+        IEnumerable<ObjectName> names, List<ArchiveException> errors, CancellationToken cancellationToken) =>
+        ArchiveObjects.ReadAhead(names, (name, token) => TryOpenAsync(name, errors, token), cancellationToken).OfType<StoredObject>();
+
+    private async Task<bool> IsJumpAsync(TimeRange pause, CancellationToken cancellationToken) => ClockReadings.IsLong(pause)
+        && new ClockReadings(await OpenReadableAsync(listing.Log, [], cancellationToken).ToListAsync(cancellationToken), NowMs)
+            .Contradict(pause);
+
+    private async Task<StoredObject?> TryOpenAsync(ObjectName name, List<ArchiveException> errors, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await objects.OpenAsync(name.Text, cancellationToken);
+        }
+        catch (ArchiveException e) when (e.ObjectName is not null)
+        {
+            lock (errors) errors.Add(e);
+            return null;
         }
     }
 }

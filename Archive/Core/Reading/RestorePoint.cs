@@ -18,6 +18,9 @@ internal sealed class RestorePoint(ArchiveReader reader, StoredObject holder, Cu
     /// <summary>The base.</summary>
     public BaseInfo Base => basis.Header.Base!;
 
+    /// <summary>The object that describes the base.</summary>
+    public StoredObject BaseObject => basis;
+
     /// <summary>The cluster's shard function.</summary>
     public ShardFunction Shards => field ??= ShardFunction.Parse(Base.ShardFunction);
 

@@ -24,4 +24,13 @@ internal sealed class StoredObject
 
     /// <summary>Its size in bytes.</summary>
     public long Length => Offsets[^1];
+
+    /// <summary>Whether its changes follow those of another segment or pack without a gap.</summary>
+    public bool Continues(StoredObject previous) => Numbers.First <= previous.Numbers.Last + 1 && Follows(previous, previous.Header.To);
+
+    /// <summary>Whether it has the first changes that a base may lack.</summary>
+    public bool Begins(StoredObject basis) => Numbers.Contains(basis.Numbers.First) && Follows(basis, basis.Header.From);
+
+    private bool Follows(StoredObject other, long[] revisions) => Header.Run == other.Header.Run
+        && revisions.Length == Header.From.Length && revisions.Zip(Header.From).All(static pair => pair.First >= pair.Second);
 }

@@ -26,9 +26,9 @@ internal sealed class ChangeCollector
     private readonly KeyRules _rules;
     private readonly AreaSet _areas;
     private readonly PayloadWriter[] _changes;
-    private readonly long[] _positions, _lastIncluded;
+    private readonly long[] _positions, _firstIncluded, _lastIncluded;
     private readonly Queue<(Cut Cut, long AtMs)> _waiting = new();
-    private readonly long _firstCut;
+    private readonly ObjectHeader _inherited;
     private ObjectHeader _sealed;
     private Cut _lastCut;
     private long _bytes, _lastCutAtMs;
@@ -42,10 +42,11 @@ internal sealed class ChangeCollector
     public ChangeCollector(ObjectHeader last, string self, KeyRules rules, long nowMs)
     {
         (_sealed, _rules, _positions, _lastIncluded) = (last, rules, [.. last.To], new long[last.To.Length]);
+        (_inherited, _firstIncluded) = (last, new long[last.To.Length]);
         _areas = new AreaSet(rules, last.Areas);
         _changes = [.. last.To.Select(static _ => new PayloadWriter(0))];
         _lastCut = new Cut(last.To, []) { Number = last.LastCut, TimeMs = last.LastCutMs };
-        (_firstCut, _lastCutAtMs, _uncutSinceMs) = (last.LastCut + 1, nowMs - CutEveryMs, nowMs);
+        (_lastCutAtMs, _uncutSinceMs) = (nowMs - CutEveryMs, nowMs);
         Sources = new ChangeSources(self, last.To.Length);
     }
 
@@ -116,10 +117,14 @@ internal sealed class ChangeCollector
     public void Add(Cut cut, long beganMs, long nowMs, long calendarMs)
     {
         bool continues = _lastCut.Number > 0 && _lastCut.TimeMs <= calendarMs && !(nowMs - _uncutSinceMs > LongestDelayMs);
-        _lastCut = cut with { Number = _lastCut.Number + 1, TimeMs = calendarMs, SinceMs = continues ? _lastCut.TimeMs : calendarMs };
+        _lastCut = cut with
+        {
+            Number = _lastCut.Number + 1, TimeMs = calendarMs, SinceMs = continues ? _lastCut.TimeMs : calendarMs,
+            Starts = [.. cut.Starts.Select(start => start with { AgeMs = start.AgeMs + nowMs - beganMs })],
+        };
         _waiting.Enqueue((_lastCut, nowMs));
         _lastCutAtMs = beganMs;
-        _uncutSinceMs = _lastIncluded.Zip(cut.Revisions).Any(static pair => pair.First > pair.Second) ? nowMs : null;
+        _uncutSinceMs = HasChangesAfter(cut) ? nowMs : null;
     }
 
     /// <summary>Returns the changes so far, if a cut is complete or they are many; otherwise null.</summary>
@@ -130,9 +135,7 @@ internal sealed class ChangeCollector
             && first.Cut.Revisions.Zip(_positions).All(static pair => pair.First <= pair.Second))
             cuts.Add(_waiting.Dequeue().Cut);
 
-        // Nobody knows the times of the changes since the previous writer's last cut. The archive may have been turned off.
-        if (cuts is [var next, ..] && next.Number == _firstCut && next.TimeMs - next.SinceMs > LongestDelayMs && _lastIncluded.Max() > 0)
-            cuts[0] = next with { SinceMs = next.TimeMs };
+        if (cuts is [{ Number: > 1 } next, ..] && next.Number == _inherited.LastCut + 1) cuts[0] = Bridge(next);
         if (cuts.Count == 0 && _bytes < BatchBytes) return null;
 
         BlockBuilder builder = new();
@@ -147,7 +150,8 @@ internal sealed class ChangeCollector
         _sealed = _sealed with
         {
             From = _sealed.To, To = [.. _positions], Areas = _areas.All,
-            Times = TimeRange.Join(cuts.Select(static cut => new TimeRange(cut.SinceMs, cut.TimeMs))),
+            Times = TimeRange.Join(cuts.SelectMany(static cut => (TimeRange[])[cut.Before, new(cut.TimeMs, cut.TimeMs)])),
+            HasLaterChanges = cuts.Count == 0 || HasChangesAfter(cuts[^1]),
         };
         if (cuts is [.., var last])
         {
@@ -158,10 +162,31 @@ internal sealed class ChangeCollector
         return new Batch(_sealed, blocks);
     }
 
+    private bool HasChangesAfter(Cut cut) => _lastIncluded.Zip(cut.Revisions).Any(static pair => pair.First > pair.Second);
+
+    // The previous writer's last cut stands until the next change. Only a group's leader may know when that was: the store may have been
+    // stopped, or have run without an archive.
+    private Cut Bridge(Cut first)
+    {
+        long fromMs = _inherited.LastCutMs, untilMs = _inherited.HasLaterChanges ? fromMs : first.TimeMs;
+        for (int shard = 0; shard < _firstIncluded.Length; shard++)
+        {
+            long change = _firstIncluded[shard];
+            if (change == 0 || change > first.Revisions[shard]) continue;
+            EarlierRevisions? start = Array.Find(first.Starts, start => start.Revisions[shard] is >= 0 and var then && then < change);
+            untilMs = Math.Min(untilMs, Math.Max(fromMs, first.TimeMs - start?.AgeMs ?? fromMs));
+        }
+
+        return fromMs <= first.TimeMs && first.TimeMs - untilMs <= LongestDelayMs
+            ? first with { SinceMs = fromMs }
+            : first with { SinceMs = first.TimeMs, Unchanged = fromMs < untilMs ? new TimeRange(fromMs, untilMs) : null };
+    }
+
     private void Add(int shard, in ShardChange change, long nowMs, long calendarMs)
     {
         _positions[shard] = change.Revision;
         if (!_rules.Includes(change.Key.Span)) return;
+        if (_firstIncluded[shard] == 0) _firstIncluded[shard] = change.Revision;
         _areas.Add(change.Key.Span);
         PayloadWriter writer = _changes[shard];
         _bytes -= writer.Length;

@@ -76,7 +76,10 @@ internal sealed class Cutter(IGroupCuts groups)
                where decided.Contains(prepared.Id)
                select new PendingOperations(prepared.Shard, prepared.Transaction),
         ];
-        return new Cut([.. shards.Select(static shard => shard.Revision)], pending);
+        return new Cut([.. shards.Select(static shard => shard.Revision)], pending)
+        {
+            Starts = [.. parts.Select(static part => part.Start).OfType<EarlierRevisions>()],
+        };
     }
 
     private Cut? Fail(string problem)

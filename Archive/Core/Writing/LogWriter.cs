@@ -7,7 +7,7 @@ internal interface IWriterRegistry
     /// <param name="number">The segment's number.</param>
     /// <param name="newest">Its header; null if it is missing or damaged.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>True if the segment is of this cluster's history; false if an operator has told it to adopt the archive.</returns>
+    /// <returns>Whether the segment's run goes on: not in an archive that is adopted, or that has lost its end.</returns>
     /// <exception cref="ArchiveException">The archive belongs to another cluster.</exception>
     Task<bool> CheckAsync(long number, ObjectHeader? newest, CancellationToken cancellationToken);
 
@@ -49,7 +49,7 @@ internal sealed class LogWriter
         {
             if (newest > 0) last = (await objects.OpenAsync(ObjectName.OfSegment(newest).Text, cancellationToken)).Header;
         }
-        catch (ArchiveException e) when (e.ObjectName is not null)
+        catch (ArchiveException e) when (e is { ObjectName: not null, IsLocked: false })
         {
             if (await FindNewestAsync(objects, cancellationToken) > newest) return null;
         }

@@ -2,6 +2,12 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Archive;
 
+/// <summary>The newest restore point, as a reader finds it.</summary>
+/// <param name="IsOwn">Whether the newest segment is this writer's; null if it cannot be read.</param>
+/// <param name="Base">The point's base; null if the writer's newest cut cannot be restored.</param>
+/// <param name="Damage">The sentence about an object that prevents it; null if there is merely no base.</param>
+internal sealed record ReadBack(bool? IsOwn, StoredObject? Base, string? Damage);
+
 /// <summary>
 /// Packs segments, deletes unneeded objects, and says when a base is due. It works from listings, so it is safe beside another
 /// writer. One call at a time.
@@ -24,18 +30,34 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
     /// <summary>Receives a sentence for each damaged object.</summary>
     public Action<string>? Warn { get; init; }
 
-    /// <summary>Finds the newest base from which a run's newest changes can be restored.</summary>
-    /// <returns>Null if there is none.</returns>
-    public async Task<StoredObject?> FindBaseAsync(ArchiveListing listing, LogWriter.Position last, CancellationToken cancellationToken)
+    /// <summary>Resolves the newest restore point as a restore does. It may run beside the other calls.</summary>
+    /// <param name="listing">The archive's names.</param>
+    /// <param name="last">A segment that the writer had stored before the listing.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    public async Task<ReadBack> ReadBackAsync(ArchiveListing listing, LogWriter.Position last, CancellationToken cancellationToken)
     {
-        if (listing.Bases is not [.., var name] || await TryOpenAsync(name, cancellationToken) is not { } basis) return null;
-        if (basis.Header.Run != last.Header.Run || listing.Newest < last.Number || listing.FindHoles(name.First).Any()) return null;
-        if (listing.Cover(name.First).Exists(one => _damaged.Contains(one.Text))) return null;
+        // Objects never change, so the listing vouches for cached headers. Both ends are read again, because they tell archives apart.
+        string newest = ObjectName.OfSegment(Math.Max(listing.Newest, last.Number)).Text;
+        objects.Forget(name => name == newest || name == listing.Bases.LastOrDefault()?.Text);
+        bool? isOwn = null;
+        try
+        {
+            isOwn = (await objects.OpenAsync(newest, cancellationToken)).Header.Writer == last.Header.Writer;
+            ArchiveReader reader = new(objects, listing);
+            (StoredObject? holder, Cut? cut) = await reader.FindCutsAsync(null, cancellationToken).FirstOrDefaultAsync(cancellationToken);
+            if (isOwn == false || holder?.Header.Run != last.Header.Run || cut.Number < last.Header.LastCut
+                || await reader.TryOpenAsync(holder, cut, null, cancellationToken) is not { BaseObject: var basis })
+                return new(isOwn, null, null);
 
-        // A rule of the bucket may have deleted parts.
-        HashSet<string> parts = [.. await objects.Storage.ListAsync(ObjectName.Data, cancellationToken)];
-        BaseInfo info = basis.Header.Base!;
-        return Enumerable.Range(0, info.Parts.Length).All(i => parts.Contains(ObjectName.OfPart(info, i))) ? basis : null;
+            if (listing.FindMissingPart(basis.Header.Base!) is { } part) throw ArchiveException.Missing(part);
+            if (listing.FindHoles(basis.Numbers.First).FirstOrDefault() is ( > 0, _) hole) throw ArchiveReader.DescribeHole(hole);
+            if (listing.Cover(basis.Numbers.First).Find(IsDamaged) is { } damaged) throw ArchiveException.Damaged(damaged.Text);
+            return new(isOwn, basis, null);
+        }
+        catch (ArchiveException e) when (e.InnerException is null)
+        {
+            return new(isOwn, null, e.Message);
+        }
     }
 
     /// <summary>Whether a base is old, or the changes after it have outgrown it.</summary>
@@ -43,11 +65,10 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
     {
         // A short retention can only delete what precedes a base.
         if (Math.Abs(nowMs - basis.Header.LastCutMs) >= Math.Min(BaseEvery.TotalMilliseconds, retention.TotalMilliseconds)) return true;
-        long bytes = await ArchiveObjects
-            .ReadAhead(listing.Cover(basis.Numbers.First), ArchiveObjects.ReadsAtOnce, name => TryOpenAsync(name, cancellationToken))
+        long bytes = await ArchiveObjects.ReadAhead(listing.Cover(basis.Numbers.First), TryOpenAsync, cancellationToken)
             .Where(stored => stored?.Header.LastCut > basis.Header.LastCut).Skip(1).Select(static stored => stored!.Length)
             .SumAsync(cancellationToken);
-        return bytes > Math.Max(LeastLogBytes, basis.Header.Base!.Parts.Sum(static part => (long)part.Length));
+        return bytes > Math.Max(LeastLogBytes, basis.Header.Base!.StoredBytes);
     }
 
     /// <summary>Packs the segments that are in no pack, except for the newest.</summary>
@@ -58,12 +79,10 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         long first = listing.Packs is [var oldest, ..] ? oldest.First : 0;
         IEnumerable<ObjectName> loose = listing.Cover(first).Where(name => name.IsSegment && name.Last < newest);
         List<StoredObject> group = [];
-        await foreach (StoredObject? segment in ArchiveObjects.ReadAhead(
-            loose, ArchiveObjects.ReadsAtOnce, name => TryOpenAsync(name, cancellationToken)))
+        await foreach (StoredObject? segment in ArchiveObjects.ReadAhead(loose, TryOpenAsync, cancellationToken))
         {
             if (segment is null) continue;
-            bool continues = group is [.., var last]
-                && last.Numbers.Last + 1 == segment.Numbers.First && last.Header.Run == segment.Header.Run
+            bool continues = group is [.., var last] && segment.Continues(last)
                 && group.Count < 2 * PackSegments && group.Sum(static one => one.Length) + segment.Length <= LogWriter.ObjectBytes;
             if (!continues) await WritePackAsync(group, cancellationToken);
             group.Add(segment);
@@ -82,30 +101,48 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         long newest = listing.Newest;
         foreach (ObjectName pack in listing.Packs)
         {
-            ObjectName[] segments =
-                [.. listing.Segments.Where(name => pack.First <= name.First && name.First <= pack.Last && name.First < newest)];
+            ObjectName[] segments = [.. listing.Segments.Where(name => pack.Contains(name.First) && name.First < newest)];
             if (segments.Length == 0 || await TryOpenAsync(pack, cancellationToken) is not { } stored) continue;
-            packed.AddRange(segments.Where(name => !stored.Header.Takeovers.Contains(name.First)).Select(static name => name.Text));
+
+            // A pack that was copied in from another archive has only the same numbers.
+            ObjectName[] plain = [.. segments.Where(name => !stored.Header.Takeovers.Contains(name.First))];
+            List<StoredObject?> found = await OpenAsync(plain, cancellationToken);
+            packed.AddRange(plain.Where((_, i) => (found[i] ?? stored).Header.Run == stored.Header.Run).Select(static name => name.Text));
         }
 
         await DeleteAsync(packed, cancellationToken);
+        if (nowMs is null || await FindFirstKeptAsync(listing, nowMs.Value, cancellationToken) is not { } first) return;
 
-        // The last base before the retention stays. One with a wrong date must not expire those before it.
-        int expired = 0;
-        while (expired < listing.Bases.Count
-            && (await TryOpenAsync(listing.Bases[expired], cancellationToken))?.Header.LastCutMs is var timeMs
-            && (timeMs ?? 0) < nowMs - (long)retention.TotalMilliseconds)
-            expired++;
-        int kept = Math.Min(expired - 1, listing.Bases.Count - LeastBases);
-        while (kept > 0 && _damaged.Contains(listing.Bases[kept].Text)) kept--;
-        if (kept < 0) return;
-        long first = listing.Bases[kept].First;
-        await DeleteAsync([.. listing.Bases.Where(name => name.First < first).Select(static name => name.Text)], cancellationToken);
-        List<string> leftovers = [];
-        List<ObjectName> parts = await ArchiveListing.ListAsync(objects.Storage, ObjectName.Data, leftovers, cancellationToken);
-        await DeleteAsync(
-            [.. listing.Packs.Concat(parts).Where(name => name.Last < first).Select(static name => name.Text), .. leftovers],
-            cancellationToken);
+        // A full archive has no room to pack its segments. The takeovers before the oldest base need not be read again.
+        IEnumerable<ObjectName> old = listing.Segments.Where(name => listing.Bases[0].First <= name.First && name.First < first);
+        IEnumerable<ObjectName> loose = (await OpenAsync(old.ExceptBy(packed, static name => name.Text), cancellationToken))
+            .Where(static segment => segment?.Header.Takeovers is []).Select(static segment => segment!.Numbers);
+        foreach (IEnumerable<ObjectName> names in new[] { listing.Bases, listing.Packs.Concat(listing.Parts).Concat(loose) })
+            await DeleteAsync([.. names.Where(name => name.Last < first).Select(static name => name.Text)], cancellationToken);
+    }
+
+    // The last base before the retention stays. Returns its segment; null if no base is that old.
+    private async Task<long?> FindFirstKeptAsync(ArchiveListing listing, long nowMs, CancellationToken cancellationToken)
+    {
+        Stack<(long First, long AgeMs)> bases = new();
+        (long ageMs, long laterMs) = (0, nowMs);
+        foreach (StoredObject? basis in await OpenAsync(Enumerable.Reverse(listing.Bases), cancellationToken))
+        {
+            // A base that restores nothing cannot replace the earlier ones.
+            if (basis is null || listing.FindMissingPart(basis.Header.Base!) is not null
+                || listing.Log.Find(name => name.Contains(basis.Numbers.First)) is not { } start
+                || (await TryOpenAsync(start, cancellationToken))?.Begins(basis) != true)
+                continue;
+
+            // The step to a wrong year, and the step back, count as no time.
+            if (Math.Abs(laterMs - basis.Header.LastCutMs) <= ClockReadings.LongestStopMs) ageMs += laterMs - basis.Header.LastCutMs;
+            laterMs = basis.Header.LastCutMs;
+            bases.Push((basis.Numbers.First, ageMs));
+        }
+
+        // One whose date is too early must not expire those before it.
+        return bases.SkipLast(LeastBases - 1).TakeWhile(one => one.AgeMs > retention.TotalMilliseconds)
+            .OrderByDescending(static one => one.AgeMs).Select(static one => (long?)one.First).LastOrDefault();
     }
 
     private async Task DeleteAsync(List<string> names, CancellationToken cancellationToken)
@@ -145,14 +182,21 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
             Note(e);
         }
 
-        objects.Forget(names.Contains);
+        objects.ForgetBlocks(names.Contains);
         segments.Clear();
     }
 
+    private bool IsDamaged(ObjectName name)
+    {
+        lock (_damaged) return _damaged.Contains(name.Text);
+    }
+
+    private ValueTask<List<StoredObject?>> OpenAsync(IEnumerable<ObjectName> names, CancellationToken cancellationToken) =>
+        ArchiveObjects.ReadAhead(names, TryOpenAsync, cancellationToken).ToListAsync(cancellationToken);
+
     private async Task<StoredObject?> TryOpenAsync(ObjectName name, CancellationToken cancellationToken)
     {
-        lock (_damaged)
-            if (_damaged.Contains(name.Text)) return null;
+        if (IsDamaged(name)) return null;
         try
         {
             return await objects.OpenAsync(name.Text, cancellationToken);
@@ -167,6 +211,6 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
     private void Note(ArchiveException damage)
     {
         lock (_damaged) _damaged.Add(damage.ObjectName!);
-        Warn?.Invoke(damage.Message);
+        if (!damage.IsLocked || damage.ObjectName!.StartsWith(ObjectName.Bases, StringComparison.Ordinal)) Warn?.Invoke(damage.Message);
     }
 }

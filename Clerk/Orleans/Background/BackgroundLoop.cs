@@ -38,6 +38,9 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
     /// <summary>Receives each step's error, or null after a success.</summary>
     public Action<Exception?>? Stepped { get; init; }
 
+    /// <summary>Whether the owner reports an error itself. The loop then only backs off, and has no <see cref="Problem"/>.</summary>
+    public Func<Exception, bool>? IsExpected { get; init; }
+
     /// <summary>Whether a step may take any time, as a backup does. Only failures are then a <see cref="Problem"/>.</summary>
     public bool HasLongSteps { get; init; }
 
@@ -120,9 +123,15 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
 
     private void Report(Exception error)
     {
+        Stepped?.Invoke(error);
+        if (IsExpected?.Invoke(error) == true)
+        {
+            _attempt = null;
+            return;
+        }
+
         string line = error.Message.Split('\r', '\n')[0].TrimEnd('.');
         _attempt = new Attempt(_attempt?.Since ?? time.GetTimestamp(), line);
-        Stepped?.Invoke(error);
         if (!_errors.IsDue(line)) return;
         if (LogError is { } log) log(error);
         else LogFailed(logger, error, name);

@@ -42,6 +42,8 @@ internal sealed class ArchiveStatusCommand : ClientCommand
         return summary is { Times.Length: > 0, Problems.Count: 0 } ? ExitCode.Ok : ExitCode.Error;
     }
 
+    private static string Encryption(ArchiveSummary summary) => summary.IsEncrypted switch { true => "yes", false => "no", _ => "partly" };
+
     private void Write(string name, ArchiveSummary summary)
     {
         Line("archive", name);
@@ -52,10 +54,11 @@ internal sealed class ArchiveStatusCommand : ClientCommand
         }
 
         long nowMs = Context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        Line("newest", summary.Times is [.., var last]
-            ? $"{BackupAlarms.Format(Math.Max(0, nowMs - last.ToMs))} ago"
-            : "none, until a base is complete");
+        Line("newest", summary.Times is not [.., var last] ? "none, until a base is complete"
+            : last.ToMs - nowMs > ArchiveAlarms.MostAgeMs ? $"{BackupAlarms.Format(last.ToMs - nowMs)} in the future; a clock is wrong"
+            : $"{BackupAlarms.Format(Math.Max(0, nowMs - last.ToMs))} ago");
         Line("size", $"{JobReports.Size(summary.Bytes)} with {GrainText.Count(summary.Bases.Count, "base")}");
+        Line("encrypted", Encryption(summary));
 
         void Line(string label, string text) => Output.Out.WriteLine($"{label,-9} {text}");
     }
@@ -75,6 +78,7 @@ internal sealed class ArchiveStatusCommand : ClientCommand
         line.WriteEndArray();
         line.WriteNumber("bases", summary.Bases.Count);
         line.WriteNumber("bytes", summary.Bytes);
+        line.WriteString("encrypted", Encryption(summary));
     });
 }
 
@@ -86,7 +90,8 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
     public ArchiveVerifyCommand(ClientContext context)
         : base(context, "verify", "Read the whole archive, and prove that it can be restored.",
             "It checks every block, replays the changes from each base to the next and compares the keys, and reads the newest restore "
-            + "point. It names each missing or damaged object; the exit status is then 1.",
+            + "point. It names each missing or damaged object; the exit status is then 1. Without --archive it also asks the cluster "
+            + "whether the newest objects are missing.",
             "archive verify", "archive verify --archive /mnt/archive") => _source = new ArchiveSource(this);
 
     /// <inheritdoc/>
@@ -96,7 +101,10 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
         ArchiveCheck check;
         using (ProgressLine progress = new(Output, Context.Time, "checked"))
         {
-            check = new(await archive.ReadAsync(cancellationToken), (keys, bytes) => progress.Report(keys, bytes));
+            check = new(await archive.ReadAsync(cancellationToken), (keys, bytes) => progress.Report(keys, bytes))
+            {
+                Writer = archive.Status,
+            };
             await check.RunAsync(cancellationToken);
         }
 

@@ -47,7 +47,8 @@ internal sealed class ArchiveSource
         string? key = parsed.GetValue(_keyFile) is { } path
             ? Encoding.UTF8.GetString(TextBytes.ToUtf8(await CommandFiles.ReadAsync(context, path, MostKeyBytes, cancellationToken)).Span)
             : ArchiveOptions.DefaultKey;
-        string location = parsed.GetValue(_location) ?? await AskAsync(context, parsed, cluster, cancellationToken);
+        ArchiveStatus? status = parsed.GetValue(_location) is null ? await AskAsync(context, parsed, cluster, cancellationToken) : null;
+        string location = parsed.GetValue(_location) ?? status!.Location;
         if ((ArchiveLocation.FindProblem(location) ?? ArchiveKeys.FindProblem(key)) is { } problem) throw ClientException.Usage(problem);
         if (ArchiveLocation.LacksSignature(location))
         {
@@ -56,10 +57,13 @@ internal sealed class ArchiveSource
         }
 
         return new OpenArchive(
-            new ArchiveOptions(location).Resolve(Environment.CurrentDirectory).Location, new ArchiveKeys(key), context.Time);
+            new ArchiveOptions(location).Resolve(Environment.CurrentDirectory).Location, new ArchiveKeys(key), context.Time)
+        {
+            Status = status, Warn = problem => context.Output.Error.WriteLine($"warning: {problem}"),
+        };
     }
 
-    private static async Task<string> AskAsync(
+    private static async Task<ArchiveStatus> AskAsync(
         ClientContext context, ParseResult parsed, ICluster? cluster, CancellationToken cancellationToken)
     {
         try
@@ -70,7 +74,7 @@ internal sealed class ArchiveSource
             ArchiveStatus status = ArchiveAlarms.StatusOf(reports.Nodes) ?? throw new ClientException("the cluster has no archive");
             if (status.IsForeign) context.Output.Error.WriteLine("warning: the archive is that of another cluster; see: doctor");
             else if (status.Problem is not null) context.Output.Error.WriteLine("warning: the archive is not being written; see: doctor");
-            return status.Location;
+            return status;
         }
         catch (ClientException e)
         {

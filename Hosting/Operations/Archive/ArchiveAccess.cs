@@ -74,7 +74,9 @@ internal sealed class ArchiveAccess(Func<IServiceProvider?> silo, CancellationTo
         lock (_lock)
         {
             if (_objects is not null || options is null) return _objects;
-            _objects = new ArchiveObjects(ArchiveLocation.Open(options.Location, TimeProvider.System), new ArchiveKeys(options.Key));
+            TimeProvider time = TimeProvider.System;
+            RetryingStorage storage = new(ArchiveLocation.Open(options.Location, time), TimeSpan.FromSeconds(1), time);
+            _objects = new ArchiveObjects(storage, new ArchiveKeys(options.Key)) { Time = time };
             stopped.Register(_objects.Storage.Dispose);
             return _objects;
         }

@@ -42,6 +42,9 @@ internal sealed partial class ArchiveFeed
     /// <summary>The reason why the last attempt gave no cut; null if it gave one.</summary>
     public string? CutProblem { get; private set; }
 
+    /// <summary>Whether the last upload has failed.</summary>
+    public bool IsStalled => _site.HasFailed(_uploading.Name);
+
     /// <summary>The newest stored segment.</summary>
     public LogWriter.Position Last => _log.Last;
 
@@ -57,6 +60,12 @@ internal sealed partial class ArchiveFeed
     private long NowMs => (long)_site.Time.GetElapsedTime(0).TotalMilliseconds;
 
     public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_collecting, _cutting, _uploading], stopping);
+
+    /// <summary>Ends the uploads, because the archive is no longer this writer's.</summary>
+    public void Fence() => IsFenced = true;
+
+    /// <summary>Repeats a failed upload at once.</summary>
+    public void Retry() => _uploading.Retry();
 
     /// <summary>Waits until a cut is stored that begins after this call.</summary>
     /// <returns>The segment that has it, or a later one; null if the run has ended.</returns>
@@ -133,7 +142,7 @@ internal sealed partial class ArchiveFeed
         lock (_lock) batches = [.. _spool];
         if (batches.Length == 0 || IsFenced) return Never;
         int stored = await _log.AppendAsync(batches, stopping);
-        IsFenced = stored == 0;
+        if (stored == 0) Fence();
         lock (_lock)
             for (int i = 0; i < stored; i++) _spoolBytes -= _spool.Dequeue().Bytes;
         Stored?.Invoke();

@@ -3,147 +3,134 @@ using Quorleans.Archive;
 
 namespace Quorleans.Hosting;
 
-/// <summary>Writes bases when they are due, and runs the <see cref="Upkeep"/> of the archive.</summary>
+/// <summary>
+/// Reads the newest restore point back, heals what it finds, and runs the <see cref="Upkeep"/>. Bases have a loop of their own, because
+/// one may wait for the room that the upkeep frees.
+/// </summary>
 internal sealed partial class ArchiveKeeper
 {
-    private const int MostFailures = 20, SegmentsBetweenPaidProbes = 30;
-    private static readonly TimeSpan IdleRound = TimeSpan.FromHours(1), RetryPause = TimeSpan.FromSeconds(5);
+    /// <summary>The longest time between two rounds.</summary>
+    public static readonly TimeSpan Round = TimeSpan.FromMinutes(15);
+
+    private const string Reading = "the archive's newest point";
+    private const int SegmentsBetweenPaidProbes = 30, MostFutileBases = 3;
     private readonly ArchiveSite _site;
     private readonly ArchiveFeed _feed;
+    private readonly ArchiveRetention _retention;
     private readonly Upkeep _upkeep;
     private readonly ILogger _logger;
-    private readonly BackgroundLoop _loop;
-    private volatile LogWriter.Position _seen;
-    private volatile WrittenBase? _base;
+    private readonly BackgroundLoop _rounds, _bases;
+    private volatile LogWriter.Position _seen, _packed;
+    private volatile StoredObject? _base;
+    private volatile bool _wantsBase;
     private Task _probe = Task.CompletedTask;
+    private long? _packedAt;
+    private int _futileBases;
 
-    public ArchiveKeeper(ArchiveSite site, ArchiveFeed feed)
+    public ArchiveKeeper(ArchiveSite site, ArchiveFeed feed, ArchiveRetention retention)
     {
-        (_site, _feed, _logger, _seen) = (site, feed, site.Logger, feed.Last);
+        (_site, _feed, _retention, _logger, _seen, _packed) = (site, feed, retention, site.Logger, feed.Last, feed.Last);
         _upkeep = new Upkeep(site.Objects, site.Options.Retention) { Warn = LogDamage };
-        _loop = site.CreateLoop("the archive's upkeep", StepAsync);
+        (_rounds, _bases) = (site.CreateLoop("the archive's upkeep", KeepAsync), site.CreateLoop(BaseCopier.Work, WriteBaseAsync));
         int probeEvery = ArchiveLocation.IsFolder(site.Options.Location) ? 1 : SegmentsBetweenPaidProbes;
         feed.Stored = () =>
         {
-            (LogWriter.Position last, LogWriter.Position seen) = (feed.Last, _seen);
-            if (last.Header.Run != seen.Header.Run || last.Number - seen.Number >= Upkeep.PackSegments
-                || last.Bytes - seen.Bytes >= LogWriter.ObjectBytes)
-                _loop.Wake();
+            LogWriter.Position last = feed.Last;
+            if (last.Header.Run != _seen.Header.Run || (FillsPack(last) && !FillsPack(_seen))) _rounds.Wake();
             else if (last.Number % probeEvery == 0 && _probe.IsCompleted && _base is { } known) _probe = ProbeAsync(known);
         };
     }
 
-    /// <summary>Whether the newest stored cut can be restored.</summary>
-    public bool HasBase => _feed.Last.Header.Run == _base?.Run;
+    /// <summary>Whether the newest stored cut can be restored, by the last reading.</summary>
+    public bool HasBase => _feed.Last.Header.Run == _base?.Header.Run;
 
-    private static TaskScheduler Here =>
-        SynchronizationContext.Current is null ? TaskScheduler.Default : TaskScheduler.FromCurrentSynchronizationContext();
+    private TimeSpan UntilPacking => _packedAt is { } at ? Round - _site.Time.GetElapsedTime(at) : TimeSpan.Zero;
 
-    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_loop], stopping);
+    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_rounds, _bases], stopping);
 
-    private async Task<TimeSpan> StepAsync(CancellationToken stopping)
+    /// <summary>Resolves the newest point. If another writer's segment is the newest, this one must take over again.</summary>
+    public async Task<(ArchiveListing Listing, ReadBack Found)> ReadBackAsync(LogWriter.Position last, CancellationToken stopping)
     {
-        LogWriter.Position last = _seen = _feed.Last;
-        if (last.Header.Run == Guid.Empty || _feed.IsFenced) return IdleRound;
         ArchiveListing listing = await ArchiveListing.ReadAsync(_site.Objects.Storage, stopping);
-        StoredObject? basis = await _upkeep.FindBaseAsync(listing, last, stopping);
-        _base = basis is null ? null : new(basis.Header.Run, basis.Name);
-
-        // A full archive gets its room first.
-        await _upkeep.DeleteAsync(listing, _site.Time.GetAgreedNow()?.ToUnixTimeMilliseconds(), stopping).ContinueWith(
-            deletion => _site.Report("the archive's deletions", deletion.Exception?.InnerException), CancellationToken.None,
-            TaskContinuationOptions.None, Here);
-        if (basis is null || await _upkeep.IsOutdatedAsync(listing, basis, _site.CalendarMs, stopping))
+        ReadBack found = await _upkeep.ReadBackAsync(listing, last, stopping);
+        // One upload may be under way.
+        if (found.IsOwn == false || listing.Newest > _feed.Last.Number + 1)
         {
-            // After a takeover, the first cut shows whether the run goes on.
-            if (await _feed.AwaitCutAsync(last.Header.Run, stopping) is not null) await WriteBaseAsync(last.Header.Run, stopping);
+            LogReplaced(_site.Store.Node, last.Number, listing.Newest);
+            _feed.Fence();
         }
 
+        return (listing, found);
+    }
+
+    private bool FillsPack(LogWriter.Position last) =>
+        last.Number - _packed.Number >= Upkeep.PackSegments || last.Bytes - _packed.Bytes >= LogWriter.ObjectBytes;
+
+    private async Task<TimeSpan> KeepAsync(CancellationToken stopping)
+    {
+        if (_feed.IsFenced) return Round;
+        (bool wasWriting, LogWriter.Position last) = (_wantsBase, _seen = _feed.Last);
+        (ArchiveListing listing, ReadBack found) = await ReadBackAsync(last, stopping);
+        if (_feed.IsFenced) return Round;
+        Note(found, last);
+
+        // A full archive gets its room first.
+        bool packs = UntilPacking < TimeSpan.FromSeconds(1) || FillsPack(last);
+        if (packs) await _retention.DeleteAsync(_upkeep, listing, stopping);
+        // A storage that loses every base must not get one after the other.
+        if (!wasWriting && _feed.Current?.Run == last.Header.Run && (found.Base is { } basis
+            ? await _upkeep.IsOutdatedAsync(listing, basis, _site.CalendarMs, stopping)
+            : ++_futileBases <= MostFutileBases || packs))
+        {
+            _wantsBase = true;
+            _bases.Wake();
+        }
+
+        if (!packs) return TimeSpan.FromTicks(Math.Max(0, UntilPacking.Ticks));
         await _upkeep.PackAsync(listing, stopping);
-        return IdleRound;
+        (_packed, _packedAt) = (last, _site.Time.GetTimestamp());
+        return Round;
+    }
+
+    private void Note(ReadBack found, LogWriter.Position last)
+    {
+        StoredObject? before = Interlocked.Exchange(ref _base, found.Base);
+        if (found.Base is not null)
+        {
+            _futileBases = 0;
+            _site.Report(Reading, null);
+        }
+        else if (before?.Header.Run == last.Header.Run || _futileBases >= MostFutileBases)
+        {
+            string damage = found.Damage ?? "The archive has lost its newest base, or the changes after it.";
+            LogDamage(damage);
+            _site.Report(Reading, new ArchiveException($"The newest point cannot be restored until a new base is complete. {damage}"));
+            // The place may have another archive, with the same names.
+            _site.Objects.Forget(static _ => true);
+        }
+    }
+
+    private async Task<TimeSpan> WriteBaseAsync(CancellationToken stopping)
+    {
+        if (!_wantsBase) return Timeout.InfiniteTimeSpan;
+        await new BaseCopier(_site, _feed).WriteAsync(_feed.Last.Header.Run, stopping);
+        _wantsBase = false;
+        _rounds.Wake();
+        return Timeout.InfiniteTimeSpan;
     }
 
     // The mount point of an absent share, or an emptied bucket, still accepts segments.
-    private async Task ProbeAsync(WrittenBase known)
+    private async Task ProbeAsync(StoredObject basis)
     {
-        Task<byte[]?> read = _site.Objects.Storage.ReadAsync(known.Name, 0, 1, CancellationToken.None);
-        // The uploads report a storage that fails.
+        Task<byte[]?> read = _site.Objects.Storage.ReadAsync(basis.Name, 0, 1, CancellationToken.None);
         await read.IgnoreError();
-        if (read is not { IsCompletedSuccessfully: true } || await read is not null) return;
-        if (!ReferenceEquals(Interlocked.CompareExchange(ref _base, null, known), known)) return;
-        LogDamage(ArchiveException.Missing(known.Name).Message);
-        _loop.Wake();
+        if (!read.IsCompletedSuccessfully || await read is null) _rounds.Wake();
     }
-
-    private async Task WriteBaseAsync(Guid run, CancellationToken stopping)
-    {
-        long segment = _feed.Last.Number + 1;
-        if (_feed.Current is not { } start || start.Run != run) return;
-        BaseWriter writer = new(_site.Objects, segment, _site.Store.Cluster.Shards, _site.Store.Cluster.Limits, ArchiveContent.Rules);
-        Progress progress = new();
-        try
-        {
-            for (int failures = 0; _feed.Current?.Run == run;)
-            {
-                int before = progress.Last.Shard;
-                try
-                {
-                    await CopyAsync(writer, progress, run, stopping);
-                    break;
-                }
-                catch (Exception e) when (e is not OutOfMemoryException && !stopping.IsCancellationRequested
-                    && (failures = progress.Last.Shard > before ? 0 : failures + 1) < MostFailures)
-                {
-                    // A node has restarted, or the archive is away. Another capture continues at the same key.
-                    _site.Report(_loop.Name, e);
-                    await Task.Delay(RetryPause, _site.Time, stopping);
-                }
-            }
-
-            await writer.FlushAsync(stopping);
-            if (await _feed.AwaitCutAsync(run, stopping) is not { } stored) return;
-            progress.MayExist = true;
-            BaseInfo info = await writer.CompleteAsync(start.Revisions, stored, stopping);
-            _base = new(run, writer.Name.Text);
-            LogBase(_site.Store.Node, info.Keys, info.Bytes, TimeRange.Format(stored.LastCutMs));
-        }
-        finally
-        {
-            if (!progress.MayExist && !stopping.IsCancellationRequested) await writer.AbandonAsync(stopping);
-        }
-    }
-
-    private async Task CopyAsync(BaseWriter writer, Progress progress, Guid run, CancellationToken stopping)
-    {
-        if (writer.IsFull) await writer.FlushAsync(stopping);
-        long workingSince = _site.Time.GetTimestamp();
-        await foreach (Change item in _site.Store.ReadItemsAsync(progress.Last, stopping))
-        {
-            writer.Add(progress.Last = item);
-            if (!writer.IsFull) continue;
-
-            // The application keeps at least half of the time.
-            TimeSpan rested = _site.Time.GetElapsedTime(workingSince);
-            await Task.WhenAll(writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, _site.Time, stopping));
-            if (_feed.Current?.Run != run) return;
-            workingSince = _site.Time.GetTimestamp();
-        }
-    }
-
-    [LoggerMessage(9402, LogLevel.Information, "Node {Node} has written a base of {Keys} keys with {Bytes} bytes to the archive, "
-        + "for restore points from {Time} on.")]
-    private partial void LogBase(string node, long keys, long bytes, string time);
 
     [LoggerMessage(9404, LogLevel.Error, "{Problem} Restore points that need it are lost; `archive verify` shows the damage.")]
     private partial void LogDamage(string problem);
 
-    private sealed record WrittenBase(Guid Run, string Name);
-
-    private sealed class Progress
-    {
-        public Change Last { get; set; }
-
-        /// <summary>Whether the object that names the parts may be stored.</summary>
-        public bool MayExist { get; set; }
-    }
+    [LoggerMessage(9641, LogLevel.Warning, "Node {Node} has stored segment {Own} of the archive, but finds segment {Newest} of another "
+        + "writer, as after a failover or a late mount. It takes the archive over again if it still leads.")]
+    private partial void LogReplaced(string node, long own, long newest);
 }

@@ -8,8 +8,8 @@ namespace Quorleans.Hosting;
 /// <summary>Holds the archive, the store, the clock and the current problems for all parts of a node's writer. Thread-safe.</summary>
 internal sealed partial class ArchiveSite : IDisposable
 {
-    private const long LongestRetrySeconds = 15;
-    private readonly ConcurrentDictionary<string, long> _attempts = new();
+    // Each attempt may cost money, so they become rare.
+    private static readonly TimeSpan LongestRetryPause = TimeSpan.FromSeconds(15);
     private readonly ConcurrentDictionary<string, string> _problems = new();
     private readonly RepeatedProblem _logged;
     private readonly TimedStorage _storage;
@@ -20,7 +20,7 @@ internal sealed partial class ArchiveSite : IDisposable
     {
         (Store, Options, _storage, Time, _logger) = (store, options, storage, time, logger);
         _logged = new RepeatedProblem(TimeSpan.FromMinutes(1), time);
-        Objects = new ArchiveObjects(storage, new ArchiveKeys(options.Key));
+        Objects = new ArchiveObjects(new RetryingStorage(storage, TimeSpan.Zero, time), new ArchiveKeys(options.Key));
     }
 
     /// <summary>The host's loops; null in a simulation, whose loops stay on its thread.</summary>
@@ -46,6 +46,8 @@ internal sealed partial class ArchiveSite : IDisposable
     public (long Requests, long WrittenBytes, long Failures, long Gaps) Counts =>
         (_storage.Requests, _storage.WrittenBytes, Volatile.Read(ref _failures), Volatile.Read(ref _gaps));
 
+    public bool HasFailed(string work) => _problems.ContainsKey(work);
+
     public void CountGap() => Interlocked.Increment(ref _gaps);
 
     /// <summary>Runs some loops until they are stopped.</summary>
@@ -53,28 +55,11 @@ internal sealed partial class ArchiveSite : IDisposable
         Task.WhenAll(loops.Select(loop => Loops is null ? loop.RepeatAsync(stopping) : loop.RunAsync(Loops, stopping)));
 
     /// <summary>Creates a loop whose errors are the archive's <see cref="Problem"/>.</summary>
-    public BackgroundLoop CreateLoop(string name, Func<CancellationToken, Task<TimeSpan>> step)
+    public BackgroundLoop CreateLoop(string name, Func<CancellationToken, Task<TimeSpan>> step) => new(name, step, Time, _logger)
     {
-        return new BackgroundLoop(name, StepAsync, Time, _logger) { HasLongSteps = true };
-
-        async Task<TimeSpan> StepAsync(CancellationToken stopping)
-        {
-            try
-            {
-                TimeSpan pause = await step(stopping);
-                Report(name, null);
-                return pause;
-            }
-            catch (Exception e) when (e is ArchiveException or ClerkException or TimeoutException or InvalidOperationException)
-            {
-                // Each attempt may cost money, so they become rare. Loops are woken often, and must rest nevertheless.
-                Report(name, e);
-                long failures = _attempts.AddOrUpdate(name, 1, static (_, count) => count + 1);
-                await Task.Delay(TimeSpan.FromSeconds(Math.Min(1 + (failures / 4), LongestRetrySeconds)), Time, stopping);
-                return TimeSpan.Zero;
-            }
-        }
-    }
+        HasLongSteps = true, LongestRetryPause = LongestRetryPause, Stepped = error => Report(name, error),
+        IsExpected = static e => e is ArchiveException or ClerkException or TimeoutException or InvalidOperationException,
+    };
 
     /// <summary>Notes the outcome of some work.</summary>
     /// <param name="work">Names the work.</param>
@@ -86,7 +71,6 @@ internal sealed partial class ArchiveSite : IDisposable
         {
             if (error is null)
             {
-                _attempts.TryRemove(work, out _);
                 if (_problems.TryRemove(work, out _) && _problems.IsEmpty && _logged.End()) LogWorking();
                 return;
             }
@@ -101,7 +85,6 @@ internal sealed partial class ArchiveSite : IDisposable
     public void Reset()
     {
         _problems.Clear();
-        _attempts.Clear();
         Objects.Forget(static _ => true);
     }
 

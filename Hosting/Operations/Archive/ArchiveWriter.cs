@@ -10,9 +10,13 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal sealed partial class ArchiveWriter(ArchiveSite site)
 {
+    private const int MostFailuresOfAStop = 8;
     private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(250), LastCutTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AfterFence = TimeSpan.FromSeconds(2);
     private volatile Tenure? _tenure;
+
+    // The times since which the node leads, and of the newest restore point that it has seen since; 0 for none.
+    private long _leadsSinceMs, _newestMs;
 
     public ArchiveSite Site => site;
 
@@ -24,100 +28,153 @@ internal sealed partial class ArchiveWriter(ArchiveSite site)
         ArchiveStatus status = new(site.Options.ToString());
         if (_tenure is not { } tenure) return status;
         bool hasBase = tenure.Keeper?.HasBase == true;
-        if (hasBase && tenure.Feed is { } feed) tenure.NewestMs = feed.Last.Header.LastCutMs;
-        long ageMs = Math.Max(0, site.CalendarMs - tenure.NewestMs);
+        LogWriter.Position? last = tenure.Feed?.Last;
+        if (hasBase && last is not null) _newestMs = last.Header.LastCutMs;
+        // A point with a date in the future must not hide a lag.
+        long ageMs = Math.Abs(site.CalendarMs - (_newestMs > 0 ? _newestMs : _leadsSinceMs));
         string? cutProblem = tenure.Feed?.CutProblem is { } cause && ageMs > ArchiveAlarms.MostAgeMs
             ? $"No restore point arises: {cause}."
             : null;
         return status with
         {
             IsWriter = true, AgeMs = ageMs, HasBase = hasBase, Problem = site.Problem ?? cutProblem, IsForeign = tenure.Registry.IsForeign,
-            HasTakenOver = tenure.Feed is { IsFenced: false },
+            HasTakenOver = tenure.Feed is { IsFenced: false }, Segment = last?.Number ?? 0, Run = last?.Header.Run ?? default,
+            IsStalled = tenure.Feed?.IsStalled == true,
         };
     }
 
-    /// <summary>Stores a last restore point, before the node stops.</summary>
+    /// <summary>Stores a last restore point before the node stops, or logs what the archive lacks.</summary>
     public async Task FinishAsync(CancellationToken limit)
     {
         using CancellationTokenSource timeout = new(LastCutTimeout, site.Time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(limit, timeout.Token);
-        try
+        Task<string?> storing = StoreLastCutAsync(either.Token);
+        // An archive that keeps failing must not use up the host's time to stop.
+        for (long before = site.Counts.Failures; !storing.IsCompleted && site.Counts.Failures - before < MostFailuresOfAStop;)
         {
-            await StoreLastCutAsync(either.Token);
+            _tenure?.Takeover?.Retry();
+            _tenure?.Feed?.Retry();
+            await storing.WaitAsync(Glance, site.Time, either.Token).IgnoreError();
+            if (either.IsCancellationRequested) break;
+            if (site.Store.HasStoppingSilos) before = site.Counts.Failures;
         }
-        catch (OperationCanceledException) when (either.IsCancellationRequested)
-        {
-            if (_tenure is not null) LogNoLastCut(site.Logger, site.Store.Node);
-        }
+
+        string? problem = storing.IsCompletedSuccessfully ? await storing
+            : Describe().Problem ?? $"No restore point was stored in time: {_tenure?.Feed?.CutProblem ?? "the archive or a silo is slow"}.";
+        string writes = storing.IsCompletedSuccessfully || _newestMs == 0
+            ? "the latest writes"
+            : $"the writes after {TimeRange.Format(_newestMs)}";
+        if (problem is not null && _leadsSinceMs > 0) LogNoLastCut(site.Logger, site.Store.Node, writes, problem);
+        either.Cancel();
     }
 
     private async Task<TimeSpan> WriteWhileLeadingAsync(CancellationToken stopping)
     {
-        if (!await site.Store.LeadsAsync()) return Glance;
-        Tenure tenure = _tenure = new Tenure(
-            new WriterRegistry(site.Store.Clerk, site.Store.Cluster.Id), site.CalendarMs);
+        if (!await site.Store.LeadsAsync())
+        {
+            (_leadsSinceMs, _newestMs) = (0, 0);
+            return Glance;
+        }
+
+        if (_leadsSinceMs == 0) _leadsSinceMs = site.CalendarMs;
+        WriterRegistry registry = new(site.Store.Clerk, site.Store.Cluster.Id);
+        Tenure tenure = _tenure = new Tenure(registry, new ArchiveRetention(site, registry));
         using CancellationTokenSource leading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        Task writing = site.RunAsync([site.CreateLoop("the archive's takeover", stop => WriteAsync(tenure, stop))], leading.Token);
+        tenure.Takeover = site.CreateLoop("the archive's takeover", stop => WriteAsync(tenure, stop));
+        Task writing = site.RunAsync([tenure.Takeover], leading.Token);
         try
         {
             while (tenure.Feed is not { IsFenced: true } && await site.Store.LeadsAsync()) await Task.Delay(Glance, site.Time, stopping);
+
+            // A node that has lost its leadership without knowing must not take the archive back at once.
+            return tenure.Feed is { IsFenced: true } ? AfterFence : TimeSpan.Zero;
         }
         finally
         {
             leading.Cancel();
             await writing;
+            tenure.Feed?.Fence();
             _tenure = null;
             site.Reset();
         }
-
-        // A node that has lost its leadership without knowing must not take the archive back at once.
-        return tenure.Feed is { IsFenced: true } ? AfterFence : TimeSpan.Zero;
     }
 
     private async Task<TimeSpan> WriteAsync(Tenure tenure, CancellationToken stopping)
     {
-        LogWriter? log = await LogWriter.TryTakeOverAsync(
-            site.Objects, tenure.Registry, site.Store.Cluster.Id, tenure.Writer, stopping);
-        if (log is null) return TimeSpan.FromMilliseconds(Random.Shared.Next(1, 100));
+        if (await TryTakeOverAsync(tenure, stopping) is not { } log) return TimeSpan.FromMilliseconds(Random.Shared.Next(1, 100));
         await tenure.Registry.EndAdoptionAsync(stopping);
-        site.Report("the archive's takeover", null);
+        site.Report(tenure.Takeover!.Name, null);
+        if (tenure.Registry.Reached is { } reached && log.Last.Number <= reached) LogLostEnd(site.Logger, site.Options, reached);
         LogWriting(site.Logger, site.Store.Node, site.Options);
         ArchiveFeed feed = new(site, log);
-        ArchiveKeeper keeper = new(site, feed);
+        ArchiveKeeper keeper = new(site, feed, tenure.Retention);
         (tenure.Keeper, tenure.Feed) = (keeper, feed);
         await Task.WhenAll(feed.RunAsync(stopping), keeper.RunAsync(stopping));
         return Timeout.InfiniteTimeSpan;
     }
 
-    // Without a successor, this node archives what the stopping silos have written.
-    private async Task StoreLastCutAsync(CancellationToken limit)
+    private async Task<LogWriter?> TryTakeOverAsync(Tenure tenure, CancellationToken stopping)
     {
-        for (; await site.Store.LeadsAsync() && site.Problem is null; await Task.Delay(Glance / 10, site.Time, limit))
+        await tenure.Registry.BeginAsync(stopping);
+        try
         {
-            if (site.Store.HasStoppingSilos || _tenure?.Feed is not { Current.Run: var run } feed) continue;
-            if (await feed.AwaitCutAsync(run, limit) is not null) return;
+            return await LogWriter.TryTakeOverAsync(site.Objects, tenure.Registry, site.Store.Cluster.Id, tenure.Writer, stopping);
         }
+        catch (ArchiveException) when (tenure.Registry.Accepted is not null
+            && (tenure.FreedAt is not { } at || site.Time.GetElapsedTime(at) >= ArchiveKeeper.Round))
+        {
+            // The archive is this cluster's, and may be too full even for a takeover segment.
+            tenure.FreedAt = site.Time.GetTimestamp();
+            ArchiveListing listing = await ArchiveListing.ReadAsync(site.Objects.Storage, stopping);
+            await tenure.Retention.DeleteAsync(new Upkeep(site.Objects, site.Options.Retention), listing, stopping);
+            throw;
+        }
+    }
+
+    // Without a successor, this node archives what the stopping silos have written. Returns the reason why that cannot be restored.
+    private async Task<string?> StoreLastCutAsync(CancellationToken limit)
+    {
+        for (; await site.Store.LeadsAsync() && _tenure?.Registry.IsForeign != true; await Task.Delay(Glance / 10, site.Time, limit))
+        {
+            if (site.Store.HasStoppingSilos || _tenure is not { Feed: { Current.Run: var run } feed, Keeper: { } keeper }) continue;
+            if (await feed.AwaitCutAsync(run, limit) is null) continue;
+            try
+            {
+                (_, ReadBack found) = await keeper.ReadBackAsync(feed.Last, limit);
+                if (!feed.IsFenced) return found.Base is null ? found.Damage ?? "They are stored, but their base is not complete." : null;
+            }
+            catch (ArchiveException e)
+            {
+                return keeper.HasBase ? null : e.Message;
+            }
+        }
+
+        return null;
     }
 
     [LoggerMessage(9401, LogLevel.Information, "Node {Node} writes the archive {Location}.")]
     private static partial void LogWriting(ILogger logger, string node, ArchiveOptions location);
 
-    [LoggerMessage(9407, LogLevel.Warning, "Node {Node} stops without a last restore point. The latest writes reach the archive when a "
-        + "node continues it.")]
-    private static partial void LogNoLastCut(ILogger logger, string node);
+    [LoggerMessage(9407, LogLevel.Warning, "Node {Node} stops without a last restore point, so the archive cannot restore {Writes}. "
+        + "{Problem} Keep the data until a node has continued the archive.")]
+    private static partial void LogNoLastCut(ILogger logger, string node, string writes, string problem);
 
-    /// <summary>The time for which the node leads.</summary>
-    private sealed class Tenure(WriterRegistry registry, long beganMs)
+    [LoggerMessage(9640, LogLevel.Warning, "The archive {Location} ends before segment {Segment}, which this cluster has stored. It gets a "
+        + "new base. Unless the place is new, check that its share is mounted, and that nothing deletes its objects.")]
+    private static partial void LogLostEnd(ILogger logger, ArchiveOptions location, long segment);
+
+    /// <summary>The time from the attempt to take over until the node is fenced or no longer leads.</summary>
+    private sealed record Tenure(WriterRegistry Registry, ArchiveRetention Retention)
     {
         public Guid Writer { get; } = Guid.NewGuid();
 
-        public WriterRegistry Registry => registry;
+        public BackgroundLoop? Takeover { get; set; }
+
+        /// <summary>The timestamp of the last deletions before the takeover.</summary>
+        public long? FreedAt { get; set; }
 
         public ArchiveFeed? Feed { get; set; }
 
         public ArchiveKeeper? Keeper { get; set; }
-
-        /// <summary>The time of the newest restore point that was seen; at first that of the beginning.</summary>
-        public long NewestMs { get; set; } = beganMs;
     }
 }

@@ -44,7 +44,7 @@ internal sealed class RestoredNode(string folder, string node)
     {
         RequireEmpty();
         string draft = Path.Combine(folder, DataFolder.Draft), target = Path.Combine(folder, node);
-        long[] highest = await archive.FindHighestAsync(point.Cut, cancellationToken);
+        long[] highest = await archive.FindHighestAsync(point, cancellationToken);
         try
         {
             DataFolder.Create(folder);

@@ -28,9 +28,24 @@ internal sealed class WriterRegistry(IClerk store, Guid cluster) : IWriterRegist
     /// <summary>Whether the last check has found another cluster's archive.</summary>
     public bool IsForeign { get; private set; }
 
+    /// <summary>The newest segment by the last check, if the cluster may continue after it.</summary>
+    public ObjectHeader? Accepted { get; private set; }
+
+    /// <summary>A segment that the previous writer has stored for certain; null before <see cref="BeginAsync"/>.</summary>
+    public long? Reached { get; private set; }
+
     /// <summary>Lets the next writer continue an archive of another cluster.</summary>
     public static Task AdoptAsync(IClerk store, CancellationToken cancellationToken) =>
         UpdateAsync(store, static record => record with { Adopts = true }, cancellationToken);
+
+    /// <summary>Prepares an attempt to take over.</summary>
+    public async Task BeginAsync(CancellationToken cancellationToken)
+    {
+        Accepted = null;
+        Reached ??= Record.Decode((await store.GetAsync(Key, cancellationToken)).Value.Span).Writers is [var last, ..]
+            ? last.UpTo - ReservedSegments - 1
+            : 0;
+    }
 
     /// <inheritdoc/>
     public async Task<bool> CheckAsync(long number, ObjectHeader? newest, CancellationToken cancellationToken)
@@ -38,7 +53,9 @@ internal sealed class WriterRegistry(IClerk store, Guid cluster) : IWriterRegist
         Record record = Record.Decode((await store.GetAsync(Key, cancellationToken)).Value.Span);
         bool isOwn = newest?.Cluster == cluster && record.Writers.Any(grant => grant.Writer == newest.Writer && number <= grant.UpTo);
         (_predecessor, IsForeign) = (newest?.Writer ?? default, !isOwn && !record.Adopts);
-        return !IsForeign ? isOwn : throw new ArchiveException(
+        Accepted = IsForeign ? null : newest;
+        // A lost end may come back. A run that went on before it would then have two cuts of one number.
+        return !IsForeign ? isOwn && !(number < Reached) : throw new ArchiveException(
             newest is null ? $"The archive's newest segment, {ObjectName.OfSegment(number)}, is missing or damaged."
             : newest.Cluster == cluster ? "Another copy of this cluster's disks has written the archive."
             : "Another cluster has written the archive.");

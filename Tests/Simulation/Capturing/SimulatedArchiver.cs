@@ -132,7 +132,7 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
         LogWriter.Position last = tenure.Log.Last;
         ArchiveListing listing = await ArchiveListing.ReadAsync(Storage, default).ConfigureAwait(false);
         await upkeep.DeleteAsync(listing, nowMs: null, default).ConfigureAwait(false);
-        if (await upkeep.FindBaseAsync(listing, last, default).ConfigureAwait(false) is null || random.OneIn(8))
+        if (await upkeep.ReadBackAsync(listing, last, default).ConfigureAwait(false) is { Base: null } || random.OneIn(8))
             await WriteBaseAsync(tenure).ConfigureAwait(false);
         await upkeep.PackAsync(listing, default).ConfigureAwait(false);
     }

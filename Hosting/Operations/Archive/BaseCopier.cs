@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Logging;
+using Quorleans.Archive;
+
+namespace Quorleans.Hosting;
+
+/// <summary>Copies all keys of the running store into a base.</summary>
+internal sealed partial class BaseCopier(ArchiveSite site, ArchiveFeed feed)
+{
+    /// <summary>Its work in messages.</summary>
+    public const string Work = "the archive's bases";
+
+    private const int MostFailures = 20;
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
+
+    /// <summary>Writes a base, unless the run ends first.</summary>
+    public async Task WriteAsync(Guid run, CancellationToken stopping)
+    {
+        // After a takeover, the first cut shows whether the run goes on.
+        if (await feed.AwaitCutAsync(run, stopping) is null) return;
+        long segment = feed.Last.Number + 1;
+        if (feed.Current is not { } start || start.Run != run) return;
+        BaseWriter writer = new(site.Objects, segment, site.Store.Cluster.Shards, site.Store.Cluster.Limits, ArchiveContent.Rules);
+        Progress progress = new();
+        try
+        {
+            for (int failures = 0; feed.Current?.Run == run;)
+            {
+                int before = progress.Last.Shard;
+                try
+                {
+                    await CopyAsync(writer, progress, run, stopping);
+                    break;
+                }
+                catch (Exception e) when (e is not OutOfMemoryException && !stopping.IsCancellationRequested
+                    && (failures = progress.Last.Shard > before ? 0 : failures + 1) < MostFailures)
+                {
+                    // A node has restarted, or the archive is away. Another capture continues at the same key.
+                    site.Report(Work, e);
+                    await Task.Delay(RetryPause, site.Time, stopping);
+                }
+            }
+
+            await writer.FlushAsync(stopping);
+            if (await feed.AwaitCutAsync(run, stopping) is not { } stored) return;
+            progress.MayExist = true;
+            BaseInfo info = await writer.CompleteAsync(start.Revisions, stored, stopping);
+            LogBase(site.Logger, site.Store.Node, info.Keys, info.Bytes, TimeRange.Format(stored.LastCutMs));
+        }
+        finally
+        {
+            if (!progress.MayExist && !stopping.IsCancellationRequested) await writer.AbandonAsync(stopping);
+        }
+    }
+
+    private async Task CopyAsync(BaseWriter writer, Progress progress, Guid run, CancellationToken stopping)
+    {
+        if (writer.IsFull) await writer.FlushAsync(stopping);
+        long workingSince = site.Time.GetTimestamp();
+        await foreach (Change item in site.Store.ReadItemsAsync(progress.Last, stopping))
+        {
+            writer.Add(progress.Last = item);
+            if (!writer.IsFull) continue;
+
+            // The application keeps at least half of the time.
+            TimeSpan rested = site.Time.GetElapsedTime(workingSince);
+            await Task.WhenAll(writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, site.Time, stopping));
+            if (feed.Current?.Run != run) return;
+            workingSince = site.Time.GetTimestamp();
+        }
+    }
+
+    [LoggerMessage(9402, LogLevel.Information, "Node {Node} has written a base of {Keys} keys with {Bytes} bytes to the archive, "
+        + "for restore points from {Time} on.")]
+    private static partial void LogBase(ILogger logger, string node, long keys, long bytes, string time);
+
+    private sealed class Progress
+    {
+        public Change Last { get; set; }
+
+        /// <summary>Whether the object that names the parts may be stored.</summary>
+        public bool MayExist { get; set; }
+    }
+}

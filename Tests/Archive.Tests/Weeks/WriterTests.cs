@@ -1,0 +1,193 @@
+using System.Globalization;
+using Quorleans.Client;
+using Quorleans.Hosting;
+using static Quorleans.Archive.Tests.World;
+
+namespace Quorleans.Archive.Tests;
+
+/// <summary>Single situations of the real writer and reader, in virtual time.</summary>
+public sealed class WriterTests
+{
+    [Theory]
+    [InlineData(0, 10 * Second)]
+    [InlineData(1, Minute)]
+    public void LateMount_IsReported_AndTheShareGetsTheNewWrites(int seed, long healedMs) => Run(seed, async (world, user) =>
+    {
+        await world.RestAsync(Day / 2);
+        await world.StopAsync();
+        (Dictionary<string, byte[]> share, world.Objects) = (world.Objects, []);
+        world.Start();
+        await world.WorkAsync(3 * Second);
+        Assert.Contains(world.Trace, static line => line.Contains("[9640]", StringComparison.Ordinal));
+        world.Objects = share;
+        Assert.Contains("lacks its end", Assert.Single(await VerifyAsync(world)));
+        await world.WorkAsync(healedMs);
+        await world.WaitAsync(2 * Second);
+        await user.Rules.RequireNewestAsync("the share has the writes");
+        Assert.Empty(await VerifyAsync(world));
+    });
+
+    [Fact]
+    public void Verify_NoticesALostEnd_AndAFailedUpload() => Run(1, static async (world, _) =>
+    {
+        string newest = ObjectName.OfSegment(world.Writer.Describe().Segment).Text;
+        world.Objects.Remove(newest, out byte[]? bytes);
+        Assert.Contains($"has stored {newest}", Assert.Single(await VerifyAsync(world)));
+        (world.Objects[newest], world.Trouble) = (bytes!, Trouble.NoWrites);
+        await world.WorkAsync(3 * Second);
+        Assert.Contains("cannot write it", Assert.Single(await VerifyAsync(world)));
+    });
+
+    [Fact]
+    public void Stop_AfterAnOutage_UploadsTheLastWrites() => Run(1, static (_, user) => user.StopAfterOutageAsync());
+
+    [Fact]
+    public void Stop_InAnOutage_NamesTheMissingWritesAndTheCause() => Run(1, static async (world, user) =>
+    {
+        world.Trouble = Trouble.Away;
+        await world.WorkAsync(Minute);
+        string end = TimeRange.Format((await user.Rules.SummarizeAsync()).Times[^1].ToMs);
+        Assert.Matches($"the writes after {end}.*SlowDown", await world.StopAsync());
+    });
+
+    [Fact]
+    public void FullArchive_FreesItsExpiredRoom_BeforeItsTakeover() => Run(1, static (_, user) => user.ShortenRetentionAsync());
+
+    [Fact]
+    public void FullArchive_FreesItsExpiredRoom_WhileABaseWaits() => Run(1, static async (world, _) =>
+    {
+        await world.RestAsync(5 * Day);
+        string[] bases = BasesOf(world);
+        world.Quota = 0;
+        await world.RestAsync(4 * Day);
+        Assert.ProperSubset(bases.ToHashSet(), BasesOf(world).ToHashSet());
+    });
+
+    [Theory]
+    [InlineData(365)]
+    [InlineData(20)]
+    [InlineData(-3)]
+    [InlineData(-365)]
+    public void StartWithAWrongDate_DeletesNothing_AndClaimsNoOtherTime(int days) => Run(1, async (world, user) =>
+    {
+        await world.RestAsync(5 * Day / 2);
+        string[] bases = BasesOf(world);
+        foreach (long errorMs in (long[])[days * Day, 0])
+        {
+            await world.StopAsync();
+            await world.WaitAsync(Minute);
+            Assert.Contains("does not cover", await user.Rules.RestoreAsync(world.NowMs - Second));
+            world.Start(errorMs);
+            await world.WaitAsync(Minute);
+            await world.WorkAsync(5 * Second);
+        }
+
+        Assert.Empty(bases.Except(BasesOf(world)));
+        Assert.InRange((await user.Rules.SummarizeAsync()).Times.Sum(static range => range.ToMs - range.FromMs), 5 * Day / 2, 62 * Hour);
+        Assert.Contains("does not cover", await user.Rules.RestoreAsync(days > 0 ? world.NowMs + Hour : ModelStore.StartMs - Hour));
+        bases = BasesOf(world);
+        await world.RestAsync((days == 20 ? 30 : 10) * Day);
+        Assert.Empty(bases.Intersect(BasesOf(world)));
+    });
+
+    [Fact]
+    public void Restore_NeedsOnlyTheKeyOfItsPoint_AndStatusShowsTheEncryption() => Run(1, static async (world, user) =>
+    {
+        Assert.False((await user.Rules.SummarizeAsync()).IsEncrypted);
+        await user.ChangeKeyAsync();
+        await world.RestAsync(2 * Day);
+        Assert.Null((await user.Rules.SummarizeAsync()).IsEncrypted);
+        await user.DropOldKeysAsync();
+        Assert.Contains("with another key", Assert.Single((await user.Rules.SummarizeAsync()).Problems));
+        await world.RestAsync(10 * Day);
+        Assert.True(await user.Rules.SummarizeAsync() is { IsEncrypted: true, Problems: [] });
+    });
+
+    [Fact]
+    public void Restore_RepeatsOnlyTheRequestsThatFail_AndGivesUpInTheEnd() => Run(1, static async (world, _) =>
+    {
+        world.Kill();
+        (string content, int requests) = await RestoreAsync(static _ => Trouble.None);
+        Assert.Equal(world.Cluster.Content, content);
+        for (int first = 0; first < requests; first++)
+            Assert.Equal((content, requests + 3), await RestoreAsync(call => call - first is >= 0 and < 3 ? Trouble.Away : Trouble.None));
+        long backMs = world.NowMs + (10 * Minute);
+        Assert.Equal(content, (await RestoreAsync(call => call > 8 && world.NowMs < backMs ? Trouble.Away : Trouble.None)).Content);
+        Assert.Contains("SlowDown", (await RestoreAsync(static call => call > 8 ? Trouble.Away : Trouble.None)).Content);
+        Assert.InRange((await RestoreAsync(static _ => Trouble.NoLists)).Requests, 2, 10);
+
+        async Task<(string Content, int Requests)> RestoreAsync(Func<int, Trouble> trouble)
+        {
+            int calls = 0;
+            using OpenArchive archive = world.Open(trouble: () => trouble(calls++));
+            return (await Rules.RestoreAsync(archive, null), calls);
+        }
+    });
+
+    [Fact]
+    public void Archive_OfVersion06_IsRestoredAndContinued() => Operator.Run(1, static async user =>
+    {
+        (World world, string folder) = (user.World, Path.Combine(AppContext.BaseDirectory, "Fixtures", "version-0.6"));
+        world.Objects = Directory.GetDirectories(folder).SelectMany(Directory.GetFiles)
+            .ToDictionary(file => Path.GetRelativePath(folder, file).Replace('\\', '/'), File.ReadAllBytes);
+        world.History.AddRange(File.ReadLines(Path.Combine(folder, "history.txt")).Select(static line => line.Split(':'))
+            .Select(static fields => (long.Parse(fields[0], CultureInfo.InvariantCulture), fields[1])));
+        TimeRange offered = new(1_767_225_600_439, 1_767_315_631_530);
+        (world.Time.NowMs, world.Options) = (offered.ToMs + Hour, world.Options with { Key = "the-key-of-the-fixture-0123456789" });
+        Assert.Equal([offered], (await user.Rules.SummarizeAsync()).Times);
+
+        using OpenArchive archive = world.Open();
+        RestorePoint end = await (await archive.ReadAsync(default)).FindAsync(null, default);
+        world.Cluster = new(end.BaseObject.Header.Cluster, world.Time);
+        world.Cluster.Load(await Rules.ReadAsync(archive, null), end.Cut.Revisions);
+        Assert.Equal(world.History[^1].Content, world.Cluster.Content);
+        await world.Cluster.Clerk.PutAsync(WriterRegistry.Key, File.ReadAllBytes(Path.Combine(folder, "writers.json")));
+        world.Start();
+        for (int i = 0; i < 4; i++) await user.TakeAsync(user.RepairAsync);
+        Assert.Equal((offered.FromMs, 2), (Assert.Single((await user.Rules.SummarizeAsync()).Times).FromMs, BasesOf(world).Length));
+        Assert.Empty(await VerifyAsync(world));
+    });
+
+    // The numbers are those of a writer that does not read back.
+    [Theory]
+    [InlineData(false, 1_740)]
+    [InlineData(true, 91_690)]
+    public void ReadingBack_AddsAtMostAThousandRequestsADay(bool isBusy, int without) => Operator.Run(1, async user =>
+    {
+        World world = user.World;
+        world.Options = world.Options with { Retention = TimeSpan.FromDays(1) };
+        world.Start();
+        await world.RestAsync(3 * Day);
+        await PassAsync(Hour);
+        long before = world.Writer.Site.Counts.Requests;
+        await PassAsync(2 * Hour);
+        long requests = (world.Writer.Site.Counts.Requests - before) * 12;
+        TestContext.Current.TestOutputHelper!.WriteLine($"{requests} requests a day");
+        Assert.InRange(requests, isBusy ? Day / Second : Day / Minute, without + 1_000);
+
+        async Task PassAsync(long timeMs)
+        {
+            for (long endMs = world.NowMs + timeMs; world.NowMs < endMs; await world.WaitAsync(Second / 2))
+                if (isBusy) world.Write();
+        }
+    });
+
+    private static void Run(int seed, Func<World, Operator, Task> test) => Operator.Run(seed, async user =>
+    {
+        user.World.Start();
+        await user.World.WorkAsync(40 * Second);
+        await user.World.WaitAsync(5 * Second);
+        await test(user.World, user);
+    });
+
+    private static string[] BasesOf(World world) =>
+        [.. world.Objects.Keys.Where(static name => name.StartsWith(ObjectName.Bases, StringComparison.Ordinal))];
+
+    private static async Task<IEnumerable<string>> VerifyAsync(World world)
+    {
+        using OpenArchive archive = world.Open();
+        ArchiveCheck check = new(await archive.ReadAsync(default), static (_, _) => { }) { Writer = world.Writer.Describe() };
+        await check.RunAsync(default);
+        return check.Problems;
+    }
+}
