@@ -44,21 +44,33 @@ internal sealed partial class ArchiveServer(ChaosWorld world, Log log) : IAsyncD
         foreach (string problem in check.Problems) log.Violate($"archive: {problem}");
 
         TimeRange[] times = (await reader.SummarizeAsync(CancellationToken.None)).Times;
-        (long firstMs, long lastMs) =
-            (api.Requests.Values.Min(static one => one.SentMs), api.Requests.Values.Max(static one => one.SentMs));
-        long[] covered = [.. Enumerable.Range(0, (int)((lastMs - firstMs) / 100)).Select(i => firstMs + (100L * i))
-            .Where(timeMs => times.Any(range => range.FromMs <= timeMs && timeMs <= range.ToMs))];
-        if (covered.Length == 0)
+        long[] acknowledged = [.. api.Requests.Values.Select(static one => one.AcknowledgedMs).OfType<long>().Order()];
+        if (!acknowledged.Any(IsOffered))
         {
-            log.Violate("archive: it covers no moment of the run");
+            log.Violate("archive: it covers no moment at which a write was acknowledged");
             return;
         }
 
-        long[] moments = new Random(seed).GetItems(covered, Moments);
-        foreach (long timeMs in moments) await CheckAsync(api, await reader.FindAsync(timeMs, CancellationToken.None));
-        foreach (long timeMs in moments.Take(StartedMoments)) await CheckDeliveriesAsync(timeMs);
-        log.Say($"archive: {times.Length - 1} gaps, {covered.Length * 10_000L / (lastMs - firstMs)} % of the time covered");
-        log.Say($"archive: {Moments} moments checked, {StartedMoments} of them in a restored application");
+        List<long> restored = [];
+        foreach (long timeMs in new Random(seed).GetItems(acknowledged, Moments))
+        {
+            try
+            {
+                await CheckAsync(api, await reader.FindAsync(timeMs, CancellationToken.None));
+                restored.Add(timeMs);
+            }
+            catch (ArchiveException e)
+            {
+                if (IsOffered(timeMs)) log.Violate($"archive at {TimeRange.FormatExactly(timeMs)}: it is offered, but fails: {e.Message}");
+            }
+        }
+
+        foreach (long timeMs in restored.Take(StartedMoments)) await CheckDeliveriesAsync(timeMs);
+        double offered = 100.0 * acknowledged.Count(IsOffered) / acknowledged.Length;
+        log.Say($"archive: {times.Length - 1} gaps; it offers the moments of {offered:F1} % of {acknowledged.Length} acknowledged writes");
+        log.Say($"archive: {restored.Count} of {Moments} such moments restore ({100 * restored.Count / Moments} %)");
+
+        bool IsOffered(long timeMs) => times.Any(range => range.FromMs <= timeMs && timeMs <= range.ToMs);
     }
 
     public ValueTask DisposeAsync() => _minio.DisposeAsync();
