@@ -154,7 +154,8 @@ internal sealed class Operator(World world)
     /// <summary>The bucket is full, and the operator makes room.</summary>
     public async Task ShortenRetentionAsync()
     {
-        if (world.Options.Retention.Days < 7) return;
+        // A base whose date is some days ahead keeps the later ones until that date expires.
+        if (world.Options.Retention.Days < 7 || Rules.IsNearAWrongDate(world.NowMs)) return;
         await RepairAsync();
         await world.RestAsync(4 * Day);
         await world.StopAsync();

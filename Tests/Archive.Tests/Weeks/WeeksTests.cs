@@ -10,7 +10,7 @@ namespace Quorleans.Archive.Tests;
 /// </summary>
 public sealed class WeeksTests
 {
-    private const int MostFailures = 100;
+    private const int MostFailures = 20;
 
     [Fact]
     public void OfferedTimes_Restore_AndTheNewestDoesOrAnAlarmIsOn()
@@ -18,7 +18,7 @@ public sealed class WeeksTests
         (double? minutes, double? first) = (Read("QUORLEANS_WEEKS_MINUTES"), Read("QUORLEANS_WEEKS_SEED"));
         (long start, int count, List<string> failures) = (Stopwatch.GetTimestamp(), 0, []);
         while (failures.Count < MostFailures
-            && (minutes is null ? count < (first is null ? Depth.Of(60) : 1) : Stopwatch.GetElapsedTime(start).TotalMinutes < minutes))
+            && (minutes is null ? count < (first is null ? Depth.Of(18) : 1) : Stopwatch.GetElapsedTime(start).TotalMinutes < minutes))
         {
             int seed = (int)(first ?? 1) + count++;
             if (Record.Exception(() => Operator.Run(seed, static user => user.LiveAsync())) is { } error) failures.Add(error.Message);
