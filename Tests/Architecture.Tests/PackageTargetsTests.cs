@@ -9,7 +9,7 @@ public sealed class PackageTargetsTests
 {
     /// <summary>Otherwise a deployment would start with the identity of the developer's node, whose log is not published.</summary>
     [Fact]
-    public async Task DataOfADevelopersNode_IsNotPublished()
+    public async Task DataOfADevelopersNode_IsNeitherPublishedNorWatched()
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-");
         try
@@ -21,18 +21,25 @@ public sealed class PackageTargetsTests
                   <Import Project="{targets}" />
                 </Project>
                 """, TestContext.Current.CancellationToken);
-            foreach (string file in (string[])["appsettings.json", "quorleans/settings.json", "quorleans/n1/node.json", "quorleans/n1/cluster.json"])
+            string[] data = ["quorleans/n1/node.json", "quorleans/n1/cluster.json", "quorleans/n12/wal-000001.log", "quorleans/.n1.lock"];
+            foreach (string file in (string[])["appsettings.json", "quorleans/settings.json", "quorleans/notes/a.txt", .. data])
             {
                 string path = Path.Combine(folder.FullName, file);
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);
                 await File.WriteAllTextAsync(path, "{}", TestContext.Current.CancellationToken);
             }
 
-            using Process evaluation = Process.Start(new ProcessStartInfo("dotnet", ["msbuild", project, "-getItem:Content", "-nodeReuse:false"]) { RedirectStandardOutput = true, WorkingDirectory = folder.FullName })!;
+            ProcessStartInfo start = new("dotnet", ["msbuild", project, "-getItem:Content,None", "-nodeReuse:false"])
+            {
+                RedirectStandardOutput = true, WorkingDirectory = folder.FullName,
+            };
+            using Process evaluation = Process.Start(start)!;
             string output = await evaluation.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
             using JsonDocument items = JsonDocument.Parse(output);
             string?[] published = [.. items.RootElement.GetProperty("Items").GetProperty("Content").EnumerateArray().Select(static item => item.GetProperty("Identity").GetString()?.Replace('\\', '/')).Order()];
             Assert.Equal(["appsettings.json", "quorleans/settings.json"], published);
+            JsonElement other = Assert.Single(items.RootElement.GetProperty("Items").GetProperty("None").EnumerateArray());
+            Assert.Equal("a", other.GetProperty("Filename").GetString());
         }
         finally
         {
