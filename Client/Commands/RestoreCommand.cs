@@ -4,6 +4,7 @@ using Quorleans.Client.Backup;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -139,10 +140,14 @@ internal sealed class RestoreCommand : ClusterCommand
         {
             ScanPage page = await clerk.ScanAsync(request, cancellationToken);
             if (page.Items is [{ Key: var key }, ..])
-                request = request with { From = BackupContent.Skip(key.Span) ?? throw NotEmpty(prefix, key.Span), Continuation = null };
+                request = request with { From = SkipOwn(key.Span) ?? throw NotEmpty(prefix, key.Span), Continuation = null };
             else if (page.Continuation is { } token) request = request with { Continuation = token };
             else return;
         }
+
+        // A silo records its classes when it starts.
+        static byte[]? SkipOwn(ReadOnlySpan<byte> key) =>
+            key.StartsWith(ShapeCatalog.Root) ? KeyRange.OfPrefix(ShapeCatalog.Root).To.ToArray() : BackupContent.Skip(key);
     }
 
     private static ClientException NotEmpty(byte[] prefix, ReadOnlySpan<byte> first)

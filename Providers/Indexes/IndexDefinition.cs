@@ -1,7 +1,9 @@
 using System.Text;
 using System.Text.Json.Serialization;
+using Orleans.Storage;
 using Quorleans.Providers.Keys;
 using Quorleans.Providers.Storage;
+using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Indexes;
 
@@ -12,7 +14,10 @@ namespace Quorleans.Providers.Indexes;
 /// <param name="ValueType">The result of <see cref="IndexValue.NameOf"/>, or <see cref="WriteTime"/>.</param>
 /// <param name="Version">The version of its function.</param>
 /// <param name="IsUnique">Whether a value belongs to one state.</param>
-/// <param name="Except">The escaped grain types that it omits, separated by spaces.</param>
+/// <param name="Except">
+/// The escaped grain types that it omits, separated by spaces. Words with <c>#</c> name the conversions of its states instead: earlier
+/// versions would lose a further member when they rewrite the catalog.
+/// </param>
 internal sealed record IndexDefinition(
     string Prefix, string Suffix, string Name, string ValueType, int Version, bool IsUnique, string Except)
 {
@@ -24,11 +29,12 @@ internal sealed record IndexDefinition(
     public bool IsExpiry => ValueType == WriteTime;
 
     /// <summary>The definition of an application's index.</summary>
-    public static IndexDefinition Of(StateKeys keys, GrainIndex index)
+    public static IndexDefinition Of(StateKeys keys, GrainIndex index, IGrainStorageSerializer? serializer = null)
     {
         string key = IndexKeys.FullKey(keys.Of(GrainId.Create(index.GrainType, "k"), index.StateName));
         int end = key.IndexOf('}', StringComparison.Ordinal);
-        return new(key[..(end - 1)], key[end..], index.Name, index.ValueType, index.Version, index.IsUnique, "");
+        string conversions = (index as StoredIndex)?.Conversions ?? serializer?.ConversionsOf(index.StateType) ?? "";
+        return new(key[..(end - 1)], key[end..], index.Name, index.ValueType, index.Version, index.IsUnique, conversions);
     }
 
     /// <summary>The definition of an index of write times.</summary>
@@ -52,7 +58,7 @@ internal sealed record IndexDefinition(
         ReadOnlySpan<byte> full = key.Identity ?? key.Record;
         return full.Length >= Prefix.Length + Suffix.Length
             && Ascii.Equals(full[..Prefix.Length], Prefix) && Ascii.Equals(full[^Suffix.Length..], Suffix)
-            && (Except.Length == 0 || !Except.Split(' ').Contains(IndexKeys.TypeOf(key)));
+            && (Except is [] or ['#', ..] || !Except.Split(' ').Contains(IndexKeys.TypeOf(key)));
     }
 
     /// <inheritdoc/>

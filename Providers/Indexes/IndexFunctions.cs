@@ -2,6 +2,7 @@ using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Storage;
+using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Indexes;
 
@@ -46,6 +47,16 @@ internal sealed class IndexFunctions(
 
         return values;
     }
+
+    /// <summary>The definition of an index. That of a declared one stays the same after a Hot Reload.</summary>
+    public IndexDefinition DefinitionOf(StateKeys keys, GrainIndex index) =>
+        declared.FirstOrDefault(one => one.Value == index).Key ?? IndexDefinition.Of(keys, index, serializer);
+
+    /// <summary>Prepares <see cref="TryEvaluate"/> for a state that a newer build may have written.</summary>
+    public ValueTask LearnAsync(StateKey key, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        serializer is StateJsonSerializer own && declared.FirstOrDefault(one => one.Key.Covers(key)).Value is { } index
+            ? own.LearnAsync(BinaryData.FromBytes(content), index.StateType, cancellationToken)
+            : default;
 
     /// <summary>Computes the values of a stored state.</summary>
     /// <param name="key">The state's key.</param>

@@ -69,7 +69,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
     }
 
     private IndexDefinition DefinitionOf(GrainIndex index) =>
-        _definitions.GetOrAdd(index, static (index, keys) => IndexDefinition.Of(keys, index), indexes.Keys);
+        _definitions.GetOrAdd(index, static (index, all) => all.Functions.DefinitionOf(all.Keys, index), indexes);
 
     private async Task<GrainPage<GrainId>> FindAsync(
         GrainIndex index, string from, string to, int limit, CancellationToken cancellationToken)

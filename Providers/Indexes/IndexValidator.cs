@@ -1,10 +1,9 @@
-using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
-using Orleans.Providers;
+using Quorleans.Providers.Shapes;
 
 namespace Quorleans.Providers.Indexes;
 
@@ -45,7 +44,7 @@ internal sealed class IndexValidator(IServiceProvider services, ILogger<IndexVal
     private static void CheckState(IndexRegistration registration, Type grain)
     {
         GrainIndex index = registration.Index;
-        (string Name, string Provider, Type Class)[] states = [.. StatesOf(grain)];
+        (string Name, string Provider, Type Class)[] states = [.. GrainClasses.StatesOf(grain)];
         (string Name, string Provider, Type Class)[] named =
             [.. states.Where(state => state.Name == index.StateName && state.Provider == registration.Provider)];
         if (named is [var found, ..] && found.Class != index.StateType)
@@ -54,25 +53,6 @@ internal sealed class IndexValidator(IServiceProvider services, ILogger<IndexVal
         {
             throw Wrong(index, $"is registered with the provider '{registration.Provider}', but {grain.Name} calls that state "
                 + $"'{other.Name}' and keeps it in the provider '{other.Provider}'. Use these names.");
-        }
-    }
-
-    private static IEnumerable<(string Name, string Provider, Type Class)> StatesOf(Type grain)
-    {
-        const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
-        foreach (ParameterInfo parameter in grain.GetConstructors().SelectMany(static constructor => constructor.GetParameters()))
-        {
-            if (parameter.GetCustomAttribute<PersistentStateAttribute>() is not { } state) continue;
-            if (parameter.ParameterType.GenericTypeArguments is not [{ } type]) continue;
-            string name = string.IsNullOrEmpty(state.StateName) ? parameter.Name! : state.StateName;
-            yield return (name, string.IsNullOrWhiteSpace(state.StorageName) ? Default : state.StorageName, type);
-        }
-
-        for (Type? type = grain; type is not null; type = type.BaseType)
-        {
-            if (!type.IsGenericType || type.GetGenericTypeDefinition() != typeof(Grain<>)) continue;
-            string provider = grain.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName ?? Default;
-            yield return ("state", provider, type.GenericTypeArguments[0]);
         }
     }
 

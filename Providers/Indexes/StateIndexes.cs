@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.States;
@@ -18,7 +19,8 @@ internal sealed class StateIndexes
         IEnumerable<GrainIndex> declared)
     {
         (Clerk, Store, Scope, Keys) = (clerk, store, scope, new StateKeys(scope.ServiceId, scope.KeyPrefix));
-        Functions = new(declared.Distinct().ToDictionary(index => IndexDefinition.Of(Keys, index)), options.GrainStorageSerializer, limits);
+        IGrainStorageSerializer serializer = options.GrainStorageSerializer;
+        Functions = new(declared.Distinct().ToDictionary(index => IndexDefinition.Of(Keys, index, serializer)), serializer, limits);
         Expiry = new ExpiryRules(options, Keys);
         Rewriter = new StateRewriter(clerk, store, Functions);
         Queries = new IndexQueries(this);

@@ -193,9 +193,15 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
     /// <returns>Null if parts are missing. They are lost, unless another writer has replaced the state.</returns>
     private async Task<ReadOnlyMemory<byte>?> ContentAsync(Loaded state, CancellationToken cancellationToken)
     {
-        if (!state.Record.IsInParts) return state.Record.Content;
-        byte[]? content = await store.Parts.ReadAsync(state.Key, state.Record, cancellationToken).ConfigureAwait(false);
-        return content is null ? default(ReadOnlyMemory<byte>?) : content;
+        ReadOnlyMemory<byte> content = state.Record.Content;
+        if (state.Record.IsInParts)
+        {
+            if (await store.Parts.ReadAsync(state.Key, state.Record, cancellationToken).ConfigureAwait(false) is not { } whole) return null;
+            content = whole;
+        }
+
+        await functions.LearnAsync(state.Key, content, cancellationToken).ConfigureAwait(false);
+        return content;
     }
 
     private async Task<bool> IsReplacedAsync(Loaded state, CancellationToken cancellationToken) =>

@@ -19,6 +19,9 @@ internal sealed class StoredIndex : GrainIndex
         (_definition, _scope, Version, IsUnique) = (definition, scope, definition.Version, definition.IsUnique);
     }
 
+    /// <summary>See <see cref="IndexDefinition.Except"/>.</summary>
+    public string Conversions => _definition.Except;
+
     internal override Type StateType => typeof(object);
 
     internal override string ValueType => _definition.ValueType;

@@ -273,7 +273,7 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         ThrowIfInvalid();
         if (batch is [{ IsOptional: true }] && await TryIgnoreAsync(handler!)) return;
 
-        PreparedWrite write = isClear ? new PreparedWrite() : _storage.Prepare(_key, _memory.Value);
+        PreparedWrite write = isClear ? new PreparedWrite() : _storage.Prepare(_key, _memory.Value, _inner.Etag);
         StateImage? content = isClear ? null : write.Error is null ? new(write.Content) : null;
         StateImage? before = isClear && (_mailbox.Count > 0 || handler is not null) ? _memory.Image() : content;
 

@@ -81,7 +81,7 @@ internal sealed class StateMemory<T>(IStorage<T> inner, QuorleansGrainStorage st
     {
         try
         {
-            return new StateImage(storage.Serialize(key, retired is null ? Value : retired.Value));
+            return new StateImage(storage.Serialize(key, retired is null ? Value : retired.Value, inner.Etag));
         }
         catch (Exception)
         {

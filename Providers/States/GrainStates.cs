@@ -9,6 +9,7 @@ using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
+using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers;
 
@@ -66,7 +67,7 @@ public sealed partial class GrainStates
         ArgumentNullException.ThrowIfNull(stateName);
         StateKey key = _keys.Of(grainId, stateName);
         (StateETag etag, ReadOnlyMemory<byte>? content) = await _store.ReadAsync(key, cancellationToken).ConfigureAwait(false);
-        return content is { } bytes ? Deserialize<T>(grainId, key, bytes, etag) : null;
+        return content is { } bytes ? await ParseAsync<T>(grainId, key, bytes, etag, cancellationToken).ConfigureAwait(false) : null;
     }
 
     /// <summary>Lists one page of the grains of a type that have at least one state. No state is deserialized.</summary>
@@ -110,7 +111,7 @@ public sealed partial class GrainStates
             bytes += entry.Bytes;
             StoredState<T>? state = entry.Record.IsInParts
                 ? await ReadAsync<T>(entry.Grain, stateName, cancellationToken).ConfigureAwait(false)
-                : Deserialize<T>(entry.Grain, entry.Key, entry.Record.Content, entry.ETag);
+                : await ParseAsync<T>(entry.Grain, entry.Key, entry.Record.Content, entry.ETag, cancellationToken).ConfigureAwait(false);
             if (state is not null) states.Add(state);
         }
 
@@ -143,14 +144,15 @@ public sealed partial class GrainStates
         return _catalog.ListAsync(_scope, type, from, limit + 1, cancellationToken);
     }
 
-    private StoredState<T> Deserialize<T>(GrainId grainId, StateKey key, ReadOnlyMemory<byte> content, StateETag etag)
+    private async ValueTask<StoredState<T>> ParseAsync<T>(
+        GrainId grainId, StateKey key, ReadOnlyMemory<byte> content, StateETag etag, CancellationToken cancellationToken)
     {
         T? state;
         try
         {
-            state = _serializer.Deserialize<T>(BinaryData.FromBytes(content));
+            (state, _) = await _serializer.ReadAsync<T>(content, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is not (OutOfMemoryException or OperationCanceledException or QuorleansStorageException))
         {
             // The serializer's own exception does not say which of many states it is about.
             throw new QuorleansStorageException(

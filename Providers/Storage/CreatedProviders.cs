@@ -3,6 +3,8 @@ using Microsoft.Extensions.Options;
 using Orleans.Providers;
 using Orleans.Storage;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Shapes;
+using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Storage;
 
@@ -22,7 +24,10 @@ internal sealed class CreatedProviders(IServiceProvider services, SerializerChoi
         var all = services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>();
         string[] neighbours = [.. services.GetServices<IndexedProvider>().Select(static one => one.Name)
             .Where(other => other != ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME && options.SharesStatesWith(all.Get(other)))];
-        StateIndexes indexes = QuorleansGrainStorageExtensions.CreateIndexes(services, name, options, neighbours);
+        StateIndexes indexes = null!;
+        if (options.GrainStorageSerializer is StateJsonSerializer own)
+            options.GrainStorageSerializer = own.With(() => ShapeService.CreateRecorder(services, "", options, indexes));
+        indexes = QuorleansGrainStorageExtensions.CreateIndexes(services, name, options, neighbours);
         IGrainStorage storage = QuorleansGrainStorageExtensions.Create(services, options, indexes);
         Entry entry = new(name, options, _running);
         foreach (string other in neighbours) entry.RequireSameExpiry(other, all.Get(other));

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Outbox;
+using Quorleans.Providers.Storage.Json.Changes;
 
 namespace Quorleans.Providers.Storage;
 
@@ -18,6 +19,9 @@ internal sealed class PreparedWrite
 
     /// <summary>The serialized state.</summary>
     public ReadOnlyMemory<byte> Content { get; init; }
+
+    /// <summary>Its members that only newer builds know; null for none.</summary>
+    public RecordTree? Record { get; init; }
 
     /// <summary>Its values in indexes.</summary>
     public Dictionary<IndexDefinition, string[]>? Values { get; init; }

@@ -5,6 +5,7 @@ using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Storage.Json;
+using Quorleans.Providers.Storage.Json.Changes;
 
 namespace Quorleans.Providers.Storage;
 
@@ -21,6 +22,8 @@ internal sealed class QuorleansGrainStorage(
 
     /// <summary>The store.</summary>
     public IClerk Clerk => indexes.Clerk;
+
+    private StateJsonSerializer? Own => serializer as StateJsonSerializer;
 
     /// <summary>The key of a state.</summary>
     public StateKey KeyOf(GrainId grain, string stateName) => keys.Of(grain, stateName);
@@ -44,9 +47,11 @@ internal sealed class QuorleansGrainStorage(
         StateKey key = keys.Of(grainId, stateName);
         (StateETag etag, ReadOnlyMemory<byte>? content, _) =
             await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
-        grainState.State = content is { } bytes ? Deserialize<T>(bytes) : EmptyState.Create<T>(activators);
+        (T? state, RecordTree? record) = content is not { } bytes ? (EmptyState.Create<T>(activators), null)
+            : await serializer.ReadAsync<T>(bytes, cancellationToken).ConfigureAwait(false);
+        grainState.State = state ?? EmptyState.Create<T>(activators);
         grainState.RecordExists = content is not null;
-        grainState.ETag = etag.Text;
+        grainState.ETag = Own?.Attach(etag.Text, record) ?? etag.Text;
     }
 
     /// <inheritdoc/>
@@ -54,10 +59,12 @@ internal sealed class QuorleansGrainStorage(
     {
         ArgumentNullException.ThrowIfNull(grainState);
         StateKey key = keys.Of(grainId, stateName);
-        PreparedWrite write = PreparedWrite.Take() ?? Prepare(key, grainState.State);
+        PreparedWrite write = PreparedWrite.Take() ?? Prepare(key, grainState.State, grainState.ETag);
         try
         {
             write.Error?.Throw();
+            if (Own?.Recorder is { } shapes)
+                await shapes.BeforeWriteAsync(grainId.Type, typeof(T), cancellationToken).ConfigureAwait(false);
             StateETag etag;
             try
             {
@@ -74,7 +81,7 @@ internal sealed class QuorleansGrainStorage(
 
             write.IsStored = true;
             grainState.RecordExists = true;
-            grainState.ETag = etag.Text;
+            grainState.ETag = Own?.Attach(etag.Text, write.Record) ?? etag.Text;
         }
         catch (Exception e) when (JournalRefusals.WouldSpin(typeof(T), e))
         {
@@ -114,11 +121,13 @@ internal sealed class QuorleansGrainStorage(
     }
 
     /// <summary>Serializes a state, and computes its values in indexes.</summary>
-    public PreparedWrite Prepare<T>(StateKey key, T? state)
+    /// <remarks>The predecessor is its ETag, or the state that it replaces. It leads to the members of newer builds.</remarks>
+    public PreparedWrite Prepare<T>(StateKey key, T? state, object? predecessor = null)
     {
         try
         {
-            return new PreparedWrite { Content = Serialize(key, state), Values = indexes.Functions.Evaluate(key, state) };
+            ReadOnlyMemory<byte> content = Serialize(key, state, predecessor, out RecordTree? record);
+            return new PreparedWrite { Content = content, Record = record, Values = indexes.Functions.Evaluate(key, state) };
         }
         catch (Exception e)
         {
@@ -132,11 +141,15 @@ internal sealed class QuorleansGrainStorage(
 
     /// <summary>Serializes a state.</summary>
     /// <exception cref="QuorleansStorageException">It would not be read back.</exception>
-    public ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state)
+    public ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state, object? predecessor = null) =>
+        Serialize(key, state, predecessor, out _);
+
+    private ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state, object? predecessor, out RecordTree? record)
     {
+        record = null;
         try
         {
-            return serializer is StateJsonSerializer own ? own.Serialize(state, store.MaxStateBytes) : serializer.Serialize(state);
+            return Own?.Serialize(state, store.MaxStateBytes, predecessor, out record) ?? serializer.Serialize(state);
         }
         catch (StateTooLargeException)
         {

@@ -15,6 +15,7 @@ using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Migration;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
@@ -80,6 +81,7 @@ public static class QuorleansGrainStorageExtensions
             services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
         services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name, OptionsOf(provider), [name]));
         services.AddIndexServices(name);
+        ShapeService.Add(services, name);
         services.TryAddSingleton(provider => new CreatedProviders(provider, new SerializerChoice(provider, services)));
         services.TryAddKeyedSingleton(name, (provider, _) =>
             new RegisteredStorage(() => Create(provider, OptionsOf(provider), provider.GetRequiredKeyedService<StateIndexes>(name))));

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Storage;
@@ -26,7 +27,8 @@ internal sealed partial class SerializerChoice(IServiceProvider services, IServi
             return common;
         JsonSerializerSettings settings =
             services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings;
-        if (FindChange(settings) is not { } change) return services.GetRequiredService<StateJsonSerializer>();
+        if (FindChange(settings) is not { } change)
+            return services.GetRequiredService<StateJsonSerializer>().With(() => services.GetKeyedService<ShapeRecorder>(name));
 
         // One added converter is enough to get here, and its author may not know what the other settings lose.
         if (settings.DefaultValueHandling == DefaultValueHandling.Ignore)

@@ -1,3 +1,4 @@
+using System.Collections;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
 using Newtonsoft.Json.Serialization;
@@ -53,17 +54,31 @@ internal sealed class CollectionReader(StateModel model, bool mayFill) : Reading
         bool fills = mayFill && initial?.GetType() == type && Equals(comparer, initialComparer) && shape.TryRefill(initial, null);
         object target = fills ? initial! : shape.Begin(comparer);
         if (id is not null && shape.IsFilledLater) serializer.ReferenceResolver!.AddReference(serializer, id, target);
-        if (isList) serializer.Populate(reader, target);
-        else ReadEntries(reader, shape, target, serializer);
+        bool counts = ((ReadTypes)serializer.SerializationBinder).IsAdapted;
+        int count = 0;
+        if (!isList) count = ReadEntries(reader, shape, target, serializer);
+        else if (counts) count = ReadItems(reader, shape, target, serializer);
+        else serializer.Populate(reader, target);
         target = shape.Finish(target, comparer);
+        if (counts && ((IEnumerable)target).Cast<object>().Count() < count)
+            throw new StateRefusedException("It has equal items, of which only one would remain.");
         if (id is not null && !shape.IsFilledLater) serializer.ReferenceResolver!.AddReference(serializer, id, target);
         return target;
     }
 
-    private static void ReadEntries(JsonReader reader, CollectionShape shape, object target, JsonSerializer serializer)
+    private static int ReadItems(JsonReader reader, CollectionShape shape, object target, JsonSerializer serializer)
+    {
+        IList items = (IList)Activator.CreateInstance(typeof(List<>).MakeGenericType(shape.ItemType))!;
+        serializer.Populate(reader, items);
+        foreach (object? item in items) shape.Add(target, item);
+        return items.Count;
+    }
+
+    private static int ReadEntries(JsonReader reader, CollectionShape shape, object target, JsonSerializer serializer)
     {
         Type value = Nullable.GetUnderlyingType(shape.ItemType) ?? shape.ItemType;
-        for (; reader.TokenType == JsonToken.PropertyName; Advance(reader))
+        int count = 0;
+        for (; reader.TokenType == JsonToken.PropertyName; Advance(reader), count++)
         {
             object key = ReadKey((string)reader.Value!, shape, serializer) ?? throw Unexpected(reader, shape.KeyType!);
             // Read() would turn a text into a date, drop an offset, and round a decimal.
@@ -74,6 +89,8 @@ internal sealed class CollectionReader(StateModel model, bool mayFill) : Reading
             else Advance(reader);
             shape.Put(target, key, serializer.Deserialize(reader, shape.ItemType));
         }
+
+        return count;
     }
 
     private static object? ReadKey(string name, CollectionShape shape, JsonSerializer serializer)

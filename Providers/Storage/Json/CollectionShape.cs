@@ -120,7 +120,8 @@ internal abstract class CollectionShape<TItem, TKey> : CollectionShape
 
     /// <inheritdoc/>
     public override object Begin(object? comparer) =>
-        _createEmpty is null ? new List<TItem>() : comparer is null ? _createEmpty() : Activator.CreateInstance(_type, comparer)!;
+        _createEmpty is null ? new List<TItem>()
+        : comparer is null || _comparer is null ? _createEmpty() : Activator.CreateInstance(_type, comparer)!;
 
     /// <inheritdoc/>
     public override void Add(object target, object? item) => ((ICollection<TItem>)target).Add((TItem)item!);

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections;
 using System.Globalization;
 using System.Text.Json;
+using Quorleans.Providers.Storage.Json.Changes;
 
 namespace Quorleans.Providers.Storage.Json;
 
@@ -60,8 +61,8 @@ internal ref struct PlainReader(PlainTypes types, ReadOnlySpan<byte> record)
         TypeCode.SByte when _json.TryGetSByte(out sbyte number) => number,
         TypeCode.Decimal when _json.ValueSpan is { Length: <= PlainWriter.MaxDecimalLength } digits && !digits.ContainsAny("eE"u8)
             && _json.TryGetDecimal(out decimal number) => number,
-        TypeCode.Double when _json.ValueSpan.ContainsAny(".E"u8) && _json.TryGetDouble(out double number) && double.IsFinite(number) =>
-            number,
+        TypeCode.Double when _json.ValueSpan.ContainsAny(".E"u8) && _json.TryGetDouble(out double number) && double.IsFinite(number)
+            && ExactNumbers.Fits(_json.ValueSpan, number) => number,
         _ => null,
     };
 
@@ -89,7 +90,7 @@ internal ref struct PlainReader(PlainTypes types, ReadOnlySpan<byte> record)
         if (!TryReadText("$type"u8) || !_json.ValueSpan.SequenceEqual(plain.Utf8Name)) return null;
         if (type == typeof(byte[]))
             return TryReadText("$value"u8) && _json.TryGetBytesFromBase64(out byte[]? all) && Next(JsonTokenType.EndObject) ? all : null;
-        if (plain.Collection is not { } shape) return ReadMembers(initial ?? plain.Create!(), plain.Members);
+        if (plain.Collection is not { } shape) return ReadMembers(initial ?? plain.Create!(), plain.Members, plain.Required);
 
         object items = !type.IsArray && shape.TryRefill(initial, null) ? initial! : shape.Begin(comparer: null);
         if (!(shape.KeyType is null ? TryReadItems(items, shape) : TryReadEntries(items, shape))) return null;
@@ -99,7 +100,7 @@ internal ref struct PlainReader(PlainTypes types, ReadOnlySpan<byte> record)
         return array;
     }
 
-    private object? ReadMembers(object target, PlainMember[] members)
+    private object? ReadMembers(object target, PlainMember[] members, int required)
     {
         for (int next = 0; Next(JsonTokenType.PropertyName);)
         {
@@ -120,9 +121,10 @@ internal ref struct PlainReader(PlainTypes types, ReadOnlySpan<byte> record)
 
             if (!TryReadNullable(member.Declared, member.MayFill ? setter.GetValue(target) : null, out object? value)) return null;
             setter.SetValue(target, value);
+            required--;
         }
 
-        return target;
+        return required > 0 ? null : target;
     }
 
     private bool TryReadItems(object items, CollectionShape shape)

@@ -20,6 +20,9 @@ internal sealed record PlainType(string Name, bool HasAliases, PlainMember[] Mem
 
     /// <summary>Creates an object of a class, with the values that its members have before a read.</summary>
     public Func<object>? Create { get; init; }
+
+    /// <summary>The number of members that a record must have, because the others would get the defaults of parameters.</summary>
+    public int Required { get; init; }
 }
 
 /// <summary>A member of a <see cref="PlainType"/>.</summary>
@@ -106,7 +109,12 @@ internal sealed class PlainTypes(
             Members = [.. written.Select(one => Describe(one, read[one.PropertyName!]))], Create = contract.DefaultCreator,
         };
         if (StateModel.HasParameters(contract))
-            return OnlyAssigns(type) ? plain with { Create = () => RuntimeHelpers.GetUninitializedObject(type) } : null;
+        {
+            if (!OnlyAssigns(type)) return null;
+            bool hasDefaults = type.GetConstructors()[0].GetParameters().Any(static parameter => parameter.HasDefaultValue);
+            int required = hasDefaults ? MemberReflection.Fields(type).Length : 0;
+            return plain with { Create = () => RuntimeHelpers.GetUninitializedObject(type), Required = required };
+        }
 
         // A read fills the initial values. So they must be plain themselves, and belong to one member of one object.
         using JsonOutput unused = new(long.MaxValue);
@@ -127,6 +135,7 @@ internal sealed class PlainTypes(
     {
         Type[] levels = [.. MemberReflection.Hierarchy(type).Skip(1)];
         if (levels.Length == 0 || levels.Any(StateModel.IsFramework) || ProtobufMessages.IsMessage(type)) return false;
+        if (ConvertStoredAttribute.MethodsOf(type).Any()) return false;
         if (levels.Concat(type.GetInterfaces()).SelectMany(static level => level.GetMembers(MemberReflection.Declared).Append(level))
             .SelectMany(static member => member.CustomAttributes).Any(ChangesJson)) return false;
         StateMember[] members = model.MembersOf(type);

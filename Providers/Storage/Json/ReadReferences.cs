@@ -31,11 +31,15 @@ internal sealed class ReadReferences : IReferenceResolver
     /// <summary>The serializer that uses these references.</summary>
     public JsonSerializer Serializer { get; }
 
-    /// <summary>Whether Orleans' serializer has written the record: its first id is 1.</summary>
-    public bool IsOfOrleans => _json.Span.IndexOf(Definition) is >= 0 and int first && IdAt(_json.Span[first..]) is [(byte)'1'];
+    /// <summary>The objects that were read, by their ids.</summary>
+    public IReadOnlyDictionary<string, object> Objects => _objects;
 
     // Within a text, quotes are escaped. So these bytes always begin an object.
     private static ReadOnlySpan<byte> Definition => "{\"$id\":\""u8;
+
+    /// <summary>Whether Orleans' serializer has written a record: its first id is 1.</summary>
+    public static bool IsOfOrleans(ReadOnlySpan<byte> json) =>
+        json.IndexOf(Definition) is >= 0 and int first && IdAt(json[first..]) is [(byte)'1'];
 
     /// <summary>Opens the record, or the object at an offset.</summary>
     public StateJsonReader Open(int offset = 0) => new(new StreamReader(BinaryData.FromBytes(_json[offset..]).ToStream(), Encoding.UTF8))

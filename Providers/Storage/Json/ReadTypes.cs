@@ -36,6 +36,25 @@ internal sealed class ReadTypes : ISerializationBinder
     /// <summary>The full name of a stored type that the application lacks; null if all were found so far.</summary>
     public string? Missing { get; private set; }
 
+    /// <summary>Whether the record is that of another build, so a set may have been a list.</summary>
+    public bool IsAdapted { get; set; }
+
+    /// <summary>The type of a text, without <see cref="Nullable{T}"/>; null if the application lacks it or does not allow it.</summary>
+    public Type? TryParse(string name)
+    {
+        try
+        {
+            Type type = Parse(name);
+            return Nullable.GetUnderlyingType(type) ?? type;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The read may never need it.
+            Missing = null;
+            return null;
+        }
+    }
+
     /// <summary>The type of a text.</summary>
     public Type Parse(string name)
     {

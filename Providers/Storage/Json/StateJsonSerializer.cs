@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
@@ -5,6 +6,8 @@ using Orleans.Serialization;
 using Orleans.Serialization.Configuration;
 using Orleans.Serialization.TypeSystem;
 using Orleans.Storage;
+using Quorleans.Providers.Shapes;
+using Quorleans.Providers.Storage.Json.Changes;
 
 namespace Quorleans.Providers.Storage.Json;
 
@@ -13,17 +16,19 @@ namespace Quorleans.Providers.Storage.Json;
 /// The JSON is that of Orleans' default serializer, with additions that do not disturb it: default values, members whose names begin
 /// with <c>#</c>, and suffixes of <c>$id</c>. So each of the two reads the other's records. <c>docs/grain-storage.md</c> has the format.
 /// </remarks>
-internal sealed class StateJsonSerializer : IGrainStorageSerializer
+internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
 {
     /// <summary>Nested JSON objects and lists, at most. Each level takes stack space, and a stack overflow ends the process.</summary>
     public const int MaxDepth = 256;
 
-    private readonly StateModel _model;
-    private readonly StateTypeNames _names;
-    private readonly TypeAliases _aliases;
-    private readonly PlainTypes _plain;
     private readonly bool _mayReadPlain;
-    private readonly JsonSerializerSettings _writing, _reading, _readingWithoutCallbacks, _orleans;
+    private readonly JsonSerializerSettings _orleans;
+    private readonly Lazy<ShapeRecorder?>? _recorder;
+
+    // The records with members of newer builds, by their states and their ETags. Null until there is one.
+    private ConditionalWeakTable<object, RecordTree>? _records;
+    private StateContracts _contracts;
+    private BuildHistory? _ownHistory;
 
     /// <summary>Creates the serializer with its own copies of Orleans' settings.</summary>
     /// <param name="options">The settings, with the converters that Orleans' packages have added.</param>
@@ -34,21 +39,31 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
         IOptions<OrleansJsonSerializerOptions> options, Serializer binary, IOptions<TypeManifestOptions> manifest, TypeResolver resolver)
     {
         _orleans = options.Value.JsonSerializerSettings;
-        _writing = new JsonSerializerSettings(_orleans);
-        _model = new StateModel([.. _writing.Converters.Select(static converter => new OrleansConverter(converter))], binary);
-        _names = new StateTypeNames(_orleans.SerializationBinder!);
-        _aliases = new TypeAliases(manifest.Value, resolver);
-        // The contracts name the converters. Json.NET would search this list for each value.
-        _writing.Converters = [];
-        _writing.MaxDepth = MaxDepth;
-        // The search for loops takes equal records for the same one. References resolve cycles, and MaxDepth ends the remaining ones.
-        _writing.ReferenceLoopHandling = ReferenceLoopHandling.Serialize;
-        _writing.EqualityComparer = ReferenceEqualityComparer.Instance;
-        _reading = new(_writing) { ContractResolver = new ReadingContracts(_model, runsCallbacks: true) };
-        _readingWithoutCallbacks = new(_writing) { ContractResolver = new ReadingContracts(_model, runsCallbacks: false) };
-        _writing.ContractResolver = new WritingContracts(_model);
-        _plain = new PlainTypes(_model, _writing.ContractResolver, _reading.ContractResolver, _names, _aliases);
+        _contracts = new StateContracts(_orleans, binary, manifest.Value, resolver);
         _mayReadPlain = ReadingOf(_orleans) == ReadingOf(new JsonSerializerSettings { TypeNameHandling = TypeNameHandling.All });
+    }
+
+    private StateJsonSerializer(StateJsonSerializer shared, Func<ShapeRecorder?> recorder) =>
+        (_orleans, _contracts, _mayReadPlain, _recorder) = (shared._orleans, shared._contracts, shared._mayReadPlain, new(recorder));
+
+    /// <summary>The knowledge about the application's types.</summary>
+    public StateContracts Contracts => _contracts.Current is var current && current == _contracts ? current : _contracts = current;
+
+    /// <summary>The provider's catalog; null if there is none.</summary>
+    public ShapeRecorder? Recorder => _recorder?.Value;
+
+    private BuildHistory History => Recorder?.History
+        ?? (_ownHistory?.Shapes == Contracts.Shapes ? _ownHistory : _ownHistory = new(Contracts.Shapes, ShapeCatalog.Empty, []));
+
+    /// <summary>Creates the serializer of one provider, whose catalog exists only after its options.</summary>
+    public StateJsonSerializer With(Func<ShapeRecorder?> recorder) => new(this, recorder);
+
+    /// <summary>Returns an equal ETag that a later write can name as its predecessor.</summary>
+    /// <remarks>The instance is the only thing that all of Orleans' callers pass from a read to the next write.</remarks>
+    public string? Attach(string? etag, RecordTree? record)
+    {
+        if (etag is not null && record is not null) Remember(etag = new string(etag), record);
+        return etag;
     }
 
     /// <inheritdoc/>
@@ -57,57 +72,75 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
 
     /// <summary>Converts a state, and uses no memory for JSON beyond a limit.</summary>
     /// <exception cref="StateTooLargeException">The JSON has more bytes.</exception>
-    public BinaryData Serialize<T>(T? input, long mostBytes) => TryWritePlain(input, mostBytes) ?? WriteAndCheck(input, mostBytes);
+    public BinaryData Serialize<T>(T? input, long mostBytes) => Serialize(input, mostBytes, predecessor: null, out _);
+
+    /// <summary>Converts a state, with the members of its previous record that only newer builds know.</summary>
+    /// <param name="input">The state.</param>
+    /// <param name="mostBytes">The limit.</param>
+    /// <param name="predecessor">For a state that was not read itself: the one that it replaces, or the ETag. May be null.</param>
+    /// <param name="record">The result for <see cref="Attach"/>.</param>
+    public BinaryData Serialize<T>(T? input, long mostBytes, object? predecessor, out RecordTree? record)
+    {
+        record = _records is null || input is null ? null : PreviousOf(input, predecessor);
+        if (record is not { Newer.Count: > 0 } before) return TryWritePlain(input, mostBytes) ?? WriteAndCheck(input, mostBytes);
+        record = RecordTree.TryParse(WriteAndCheck(input, mostBytes, out WrittenReferences references))
+            ?? throw new StateRefusedException("A converter has written invalid JSON, so the members of a newer build cannot be kept.");
+        record.Link(references.Objects);
+        IEnumerable<ClassChange> doubts = new NewerMembers(before, record).Copy(input!);
+        Recorder?.Log(doubts);
+        return record.Write(isForStore: true);
+    }
 
     /// <summary>Writes a state that needs no check; returns null for any other.</summary>
     internal BinaryData? TryWritePlain<T>(T? input, long mostBytes = long.MaxValue)
     {
         using JsonOutput json = new(mostBytes);
-        return new PlainWriter(_plain, json).TryWrite(input, typeof(T));
+        return new PlainWriter(Contracts.Plain, json).TryWrite(input, typeof(T));
     }
 
     /// <summary>Writes any state, reads it back, and compares the two.</summary>
     /// <exception cref="StateRefusedException">They differ.</exception>
-    internal BinaryData WriteAndCheck<T>(T? input, long mostBytes = long.MaxValue)
+    internal BinaryData WriteAndCheck<T>(T? input, long mostBytes = long.MaxValue) => WriteAndCheck(input, mostBytes, out _);
+
+    private BinaryData WriteAndCheck<T>(T? input, long mostBytes, out WrittenReferences references)
     {
         using JsonOutput output = new(mostBytes);
-        (BinaryData json, HashSet<string>? texts) = Write(input, typeof(T), output);
-        StateComparison comparison = new(_model);
-        if (Check(input, json, texts, _reading, comparison) is not { } problem) return json;
+        (BinaryData json, HashSet<string>? texts, references, List<Type> types) = Write(input, typeof(T), output);
+        StateComparison comparison = new(Contracts.Model);
 
         // [OnDeserialized] may change a value on purpose, as in a migration. The record is right if the value was equal before.
-        if (comparison.MetCallback && Check(input, json, texts, _readingWithoutCallbacks, new(_model)) is null) return json;
-        throw new StateRefusedException(problem);
+        if (Check(input, json, texts, Contracts.Reading, comparison) is { } problem
+            && !(comparison.MetCallback && Check(input, json, texts, Contracts.ReadingWithoutCallbacks, new(Contracts.Model)) is null))
+        {
+            throw new StateRefusedException(problem);
+        }
+
+        if (types.Exists(type => Contracts.PlanOf(type).Conversions.Length > 0)) CheckConversions(json, typeof(T));
+        Recorder?.Meet(types);
+        return json;
     }
 
-    /// <inheritdoc/>
-    public T? Deserialize<T>(BinaryData input)
+    private void CheckConversions(BinaryData json, Type type)
     {
-        if (IsBinary(input.ToMemory().Span)) return _model.Binary.Deserialize<T>(input.ToMemory());
-        return TryReadPlain<T>(input) is T state ? state : ReadAny<T>(input);
-    }
-
-    /// <summary>Reads the record of a plain state; returns null for any other.</summary>
-    /// <remarks>The long texts of a large record would stay in the shared pool of buffers.</remarks>
-    internal object? TryReadPlain<T>(BinaryData input) =>
-        _mayReadPlain && input.Length < LongTexts.LeastBytes && new PlainReader(_plain, input).TryRead(typeof(T)) is { } state
-        && !new ReadTypes(_names, _aliases, _model, input, typeof(T)).HasMoves
-            ? state
-            : null;
-
-    /// <summary>Reads any record in JSON.</summary>
-    internal T? ReadAny<T>(BinaryData input)
-    {
-        ReadTypes types = new(_names, _aliases, _model, input.ToMemory(), typeof(T));
         try
         {
-            return Read<T>(input, types);
+            if (RecordTree.TryParse(json) is not { } tree) return;
+            new RecordAdapter(Contracts, History, Contracts.TypesOf(json, type), tree) { IsOwn = true }.Adapt(Contracts.PlanOf(type));
         }
-        catch (Exception e) when (e is not OutOfMemoryException && types.Missing is { } name)
+        catch (JsonSerializationException e)
         {
-            throw new JsonSerializationException($"The stored {NameOf(typeof(T))} has a value of the type {name}, which this application "
-                + $"lacks. If the type was moved or renamed, add [Alias(\"{name}\")] to it, after any alias that it has.", e);
+            throw new StateRefusedException(e.Message);
         }
+    }
+
+    // A written object is never a key: it may be a static default that other grains write, too.
+    private void Remember(object owner, RecordTree record) => LazyInitializer.EnsureInitialized(ref _records).AddOrUpdate(owner, record);
+
+    private RecordTree? PreviousOf(object state, object? predecessor)
+    {
+        _records!.TryGetValue(state, out RecordTree? read);
+        if (predecessor is null || !_records.TryGetValue(predecessor, out RecordTree? last)) return read;
+        return read is null || last.Objects.Values.Contains(state, ReferenceEqualityComparer.Instance) ? last : read;
     }
 
     // An application may change Orleans' settings. These ones change the result of a read.
@@ -115,26 +148,11 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
         ' ', settings.TypeNameHandling, settings.MetadataPropertyHandling, settings.MissingMemberHandling, settings.ObjectCreationHandling,
         settings.DateTimeZoneHandling, settings.DateFormatString, settings.FloatParseHandling, settings.Culture);
 
-    private T? Read<T>(BinaryData json, ReadTypes types)
-    {
-        ReadReferences references = Prepare(json, _reading, types);
-        using StateJsonReader reader = references.Open();
-        try
-        {
-            return references.Serializer.Deserialize<T>(reader);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException && references.IsOfOrleans)
-        {
-            // Nobody has checked this record. It may have unreadable content in a member that Orleans' serializer skips.
-            return JsonConvert.DeserializeObject<T>(json.ToString(), new JsonSerializerSettings(_orleans) { SerializationBinder = types });
-        }
-    }
-
     /// <returns>Null if the JSON is read as the state; otherwise the member and the reason.</returns>
     private string? Check<T>(
         T? state, BinaryData json, HashSet<string>? texts, JsonSerializerSettings settings, StateComparison comparison)
     {
-        ReadReferences references = Prepare(json, settings, new(_names, _aliases, _model, json.ToMemory(), typeof(T)));
+        ReadReferences references = Prepare(json, settings, Contracts.TypesOf(json, typeof(T)));
         using StateJsonReader reader = references.Open();
         reader.Known = texts;
         try
@@ -155,16 +173,11 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
         return new(json.ToMemory(), serializer);
     }
 
-    // Orleans' binary format begins with the header of field 0, whose lowest three bits are zero. Only a space, 0 and 8 begin both
-    // formats. They open an object there, which ends with a byte that cannot end a text in UTF-8.
-    private static bool IsBinary(ReadOnlySpan<byte> content) =>
-        content is [var header, .., var last] && (header & 7) == 0 && (header >> 5 != 1 || last == 0xE0);
-
-    private (BinaryData Json, HashSet<string>? Texts) Write(object? state, Type type, JsonOutput output)
+    private (BinaryData, HashSet<string>?, WrittenReferences, List<Type>) Write(object? state, Type type, JsonOutput output)
     {
-        JsonSerializer serializer = JsonSerializer.Create(_writing);
-        WrittenTypes types = new(_names, _aliases, _model);
-        (serializer.ReferenceResolver, serializer.SerializationBinder) = (new WrittenReferences(_model), types);
+        JsonSerializer serializer = JsonSerializer.Create(Contracts.Writing);
+        (WrittenReferences references, WrittenTypes types) = (new(Contracts.Model), Contracts.Plain.NewList());
+        (serializer.ReferenceResolver, serializer.SerializationBinder) = (references, types);
 #pragma warning disable SYSLIB0050 // Json.NET passes nothing else to the callbacks of a contract.
         serializer.Context = new StreamingContext(default, serializer.ReferenceResolver);
 #pragma warning restore SYSLIB0050
@@ -182,13 +195,11 @@ internal sealed class StateJsonSerializer : IGrainStorageSerializer
 
         if (!output.TryFinish()) return Write(state, type, output);
         types.AddAliases(output);
-        return (new BinaryData(output.Bytes), writer.Texts);
+        return (new BinaryData(output.Bytes), writer.Texts, references, types.All);
     }
 
-    private static string NameOf(Type state) => state.Name.Split('`')[0];
-
     private static string NameOf(Type state, string path) =>
-        $"The {(path.Length == 0 ? "state" : "member")} {NameOf(state)}{(path.Length > 200 ? path[..200] + "…" : path)}";
+        $"The {(path.Length == 0 ? "state" : "member")} {ClassChange.NameOf(state)}{(path.Length > 200 ? path[..200] + "…" : path)}";
 
     // "#items.$values[2].$type" becomes ".items[2]".
     private static string MembersOf(string path) => path.Length == 0 ? "" : ("." + path)

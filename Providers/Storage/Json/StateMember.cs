@@ -64,6 +64,9 @@ internal sealed class StateMember(MemberInfo info, JsonProperty original)
     /// </summary>
     public List<string> HiddenNames { get; } = [];
 
+    /// <summary>The name under which its value is written.</summary>
+    public string JsonName => IsHidden ? HiddenNames[0] : original.PropertyName!;
+
     /// <summary>How it gets its value.</summary>
     public MemberRole Role { get; set; }
 

@@ -58,6 +58,7 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
                 (property.NullValueHandling, property.DefaultValueHandling) = (NullValueHandling.Include, DefaultValueHandling.Include);
             if (member is { IsKept: true, Original: not { ShouldSerialize: null, GetIsSpecified: null } })
                 hidden.Add(Hidden(member, target => !member.IsWritten(target) || (!writesDefault && HasDefault(member, target))));
+            else if (ShowsDefault(member)) hidden.Add(Hidden(member, target => member.IsWritten(target) && HasDefault(member, target)));
             else if (!writesDefault) hidden.Add(DefaultMark(member));
         }
 
@@ -86,6 +87,29 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
         return member.Default is null ? !StateModel.HasParameters(contract) : model.ResolveContract(member.Type) is JsonPrimitiveContract;
     }
 
+    // A mark would stand for other values in another version of a struct, and has no place for the members of a newer one. So the default
+    // of a struct is written out, unless code of the application might fail on it.
+    private bool ShowsDefault(StateMember member) =>
+        member is { Default: { } value, Original: { Converter: null, DefaultValueHandling: null } }
+        && !StateModel.IsFramework(member.Type) && !model.HasConverter(member.Type)
+        && model.ResolveContract(member.Type) is JsonObjectContract { OnSerializingCallbacks: [], OnDeserializedCallbacks: [] } contract
+        && !StateModel.HasParameters(contract) && OrleansMembers.HasSerializer(member.Type) && member.Type.GetConstructor([]) is null
+        && Array.TrueForAll(model.MembersOf(member.Type), inner => IsHarmless(inner, value));
+
+    private static bool IsHarmless(StateMember member, object target)
+    {
+        try
+        {
+            return member.Original.Required == Required.Default && (member.Role == MemberRole.Stored
+                ? MemberReflection.FieldOf(member.Info) is not null
+                : member.Get(target) is null or IConvertible);
+        }
+        catch (JsonSerializationException)
+        {
+            return false;
+        }
+    }
+
     private static JsonProperty DefaultMark(StateMember member)
     {
         JsonProperty mark = NewProperty(member, typeof(object), static _ => null);
@@ -97,7 +121,8 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
 
     private JsonProperty Hidden(StateMember member, Predicate<object>? isWritten)
     {
-        bool isStruct = member.Default is not null && model.ResolveContract(member.Type) is not JsonPrimitiveContract;
+        bool isStruct = member.Default is not null && model.ResolveContract(member.Type) is not JsonPrimitiveContract
+            && !ShowsDefault(member);
         JsonProperty property = NewProperty(
             member, member.Type, target => member.Get(target) is { } value && !(isStruct && value.Equals(member.Default)) ? value : null);
         property.ShouldSerialize = isWritten;

@@ -21,6 +21,9 @@ internal sealed class WrittenReferences(StateModel model) : IReferenceResolver
     private readonly List<Definition> _hidden = [];
     private int _count, _hiddenDepth;
 
+    /// <summary>The written objects, by their ids.</summary>
+    public IEnumerable<KeyValuePair<string, object>> Objects => _known.Select(static one => KeyValuePair.Create(one.Value.First, one.Key));
+
     /// <summary>Begins a value that Orleans' serializer skips. Disposing the result ends it.</summary>
     public HiddenScope Hide()
     {

@@ -15,6 +15,9 @@ internal sealed class WrittenTypes(StateTypeNames names, TypeAliases aliases, St
 {
     private readonly List<Type> _types = [];
 
+    /// <summary>The types so far.</summary>
+    public List<Type> All => _types;
+
     /// <summary>The text of <c>$type</c>.</summary>
     public string Format(Type type)
     {

@@ -134,7 +134,8 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     /// <inheritdoc/>
     public override string ToString() => FormattableString.Invariant($"queue {number} of {store.Name}");
 
-    private static OutboxEntry Decode(ScanItem item)
+    /// <summary>Reads a stored entry.</summary>
+    public static OutboxEntry Decode(ScanItem item)
     {
         List<StreamRecord> records = [];
         ReadOnlySpan<byte> rest = item.Value.Span;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Shapes;
 
 namespace Quorleans.Providers.Tests.Clusters;
 
@@ -48,9 +49,12 @@ public sealed class LossyClerk(IClerk inner) : IClerk
 
     public ShardFunction Shards => inner.Shards;
 
-    public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) => ReadAsync(() => inner.GetAsync(key, cancellationToken));
+    public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
+        IsOfShapes(key) ? inner.GetAsync(key, cancellationToken) : ReadAsync(() => inner.GetAsync(key, cancellationToken));
 
-    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken = default) => ReadAsync(() => inner.ScanAsync(request, cancellationToken));
+    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken = default) =>
+        IsOfShapes(request.From) ? inner.ScanAsync(request, cancellationToken)
+        : ReadAsync(() => inner.ScanAsync(request, cancellationToken));
 
     public Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         WriteAsync(() => inner.PutAsync(key, value, cancellationToken));
@@ -69,6 +73,7 @@ public sealed class LossyClerk(IClerk inner) : IClerk
         TransactionStep[] steps = [.. transaction.ThenSteps, .. transaction.ElseSteps];
         return IsFull && !transaction.IsReadOnly && Array.Exists(steps, static step => step.Kind != OperationKind.Delete)
             ? Task.FromException<TxnResult>(new ClerkException(ClerkError.DiskFull, OperationOutcome.DidNotHappen, "The disk is full."))
+            : Array.Exists(steps, static step => IsOfShapes(step.Key)) ? inner.TransactAsync(transaction, cancellationToken)
             : WriteAsync(() => inner.TransactAsync(transaction, cancellationToken));
     }
 
@@ -79,6 +84,9 @@ public sealed class LossyClerk(IClerk inner) : IClerk
     }
 
     public IWatch Watch(WatchRequest request) => inner.Watch(request);
+
+    // A provider records a class before its first write, whichever test makes that.
+    private static bool IsOfShapes(ReadOnlyMemory<byte> key) => key.Span.StartsWith(ShapeCatalog.Root);
 
     private async Task<T> ReadAsync<T>(Func<Task<T>> read)
     {

@@ -1,0 +1,131 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Reflection;
+using Orleans.Serialization.Codecs;
+using Orleans.Serialization.Configuration;
+using Quorleans.Providers.Storage.Json;
+using Quorleans.Providers.Storage.Json.Changes;
+
+namespace Quorleans.Providers.Shapes;
+
+/// <summary>Describes the classes of the running build for the catalog.</summary>
+internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions manifest)
+{
+    // A generic class can contain ever larger types, and a collection its own type.
+    private const int MostTypes = 10_000, LongestName = 1000, DeepestItem = 8;
+    private readonly ConcurrentDictionary<Type, ClassShape?> _shapes = [];
+
+    private Type[] Serializable => field ??=
+    [
+        .. manifest.Serializers.SelectMany(static codec => codec.GetInterfaces())
+            .Where(static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IFieldCodec<>))
+            .Select(static one => one.GenericTypeArguments[0]),
+    ];
+
+    /// <summary>The shape of an enum or of an application's class; null for other types.</summary>
+    public ClassShape? Of(Type type) => _shapes.GetOrAdd(type, static (type, self) => self.Describe(type), this);
+
+    /// <summary>The types with a shape that some states can contain, as far as their declarations show. Derived classes count.</summary>
+    public HashSet<Type> Within(params IEnumerable<Type> states)
+    {
+        (HashSet<Type> seen, Queue<Type> open) = ([], new(states));
+        while (seen.Count < MostTypes && open.TryDequeue(out Type? type))
+        {
+            if (type.ContainsGenericParameters || type.ToString().Length > LongestName || !seen.Add(type)) continue;
+            IEnumerable<Type> parts = PlanOf(type) switch
+            {
+                { } plan when plan.Type != type => [plan.Type],
+                { Form: JsonForm.Items or JsonForm.Entries } when contracts.Model.CollectionOf(type) is { } shape =>
+                    [shape.ItemType, shape.KeyType ?? shape.ItemType],
+                { Form: JsonForm.Members } when StateModel.IsFramework(type) => type.GenericTypeArguments,
+                { Form: JsonForm.Members } => StoredOf(type).Where(static member => member.Original.Converter is null)
+                    .Select(static member => member.Type).Concat(type.IsSealed ? [] : Serializable.Where(type.IsAssignableFrom)),
+                _ => [],
+            };
+            foreach (Type part in parts) open.Enqueue(part);
+        }
+
+        seen.RemoveWhere(type => Of(type) is null);
+        return seen;
+    }
+
+    /// <summary>Describes a declared type.</summary>
+    public TypeShape TypeOf(Type declared, int depth = 0)
+    {
+        Type type = Nullable.GetUnderlyingType(declared) ?? declared;
+        bool hasItems = depth < DeepestItem && PlanOf(type)?.Form is JsonForm.Items or JsonForm.Entries;
+        CollectionShape? collection = hasItems ? contracts.Model.CollectionOf(type) : null;
+        return new(type.ToString())
+        {
+            IsNullable = type != declared,
+            Key = collection?.KeyType is { } key ? TypeOf(key, depth + 1) : null,
+            Item = collection is null ? null : TypeOf(collection.ItemType, depth + 1),
+        };
+    }
+
+    private static string[]? Sorted(IEnumerable<string> names) =>
+        names.Distinct().Order(StringComparer.Ordinal).ToArray() is [_, ..] all ? all : null;
+
+    private ReadPlan? PlanOf(Type type)
+    {
+        try
+        {
+            return contracts.PlanOf(type);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A write of such a value reports the error.
+            return null;
+        }
+    }
+
+    private IEnumerable<StateMember> StoredOf(Type type) =>
+        contracts.Model.MembersOf(type).Where(static member => member.Role != MemberRole.Derived);
+
+    private ClassShape? Describe(Type type)
+    {
+        if (PlanOf(type) is not { Form: not JsonForm.Unknown } plan || plan.Type != type || GrainClasses.IsOfOrleans(type)) return null;
+        string name = type.ToString(), arguments = type.IsGenericType ? name[name.IndexOf('[', StringComparison.Ordinal)..] : "";
+        ClassShape shape = new(name)
+        {
+            Aliases = Sorted(type.GetCustomAttributes<AliasAttribute>(inherit: false).Select(alias => alias.Alias + arguments)),
+        };
+        if (type.IsEnum)
+        {
+            return shape with
+            {
+                IsFlags = type.IsDefined(typeof(FlagsAttribute)),
+                Values = Enum.GetNames(type).Order(StringComparer.Ordinal)
+                    .ToDictionary(static one => one, one => Convert.ToDecimal(Enum.Parse(type, one), CultureInfo.InvariantCulture)),
+            };
+        }
+
+        return plan.Form != JsonForm.Members || plan.IsOpen || StateModel.IsFramework(type) ? null : shape with
+        {
+            // The order of the source must not make a new version.
+            Members = [.. StoredOf(type).Select(Describe).OrderBy(static member => member.Name, StringComparer.Ordinal)],
+            Computed = Sorted(contracts.Model.MembersOf(type).Except(StoredOf(type)).Select(static member => member.JsonName)),
+        };
+    }
+
+    private MemberShape Describe(StateMember member)
+    {
+        Type owner = member.Info.DeclaringType!;
+        Attribute[] attributes =
+        [
+            .. member.Info.GetCustomAttributes(), .. MemberReflection.FieldOf(member.Info)?.GetCustomAttributes() ?? [],
+            .. owner.GetConstructors().SelectMany(static constructor => constructor.GetParameters())
+                .Where(parameter => member.Info.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
+                .SelectMany(static parameter => parameter.GetCustomAttributes()),
+        ];
+        string name = member.JsonName.TrimStart('#');
+        return new(name, TypeOf(member.Type))
+        {
+            Source = member.HiddenNames is [[_, .. var source], ..] && source != name ? source : null,
+            Id = attributes.OfType<IdAttribute>().FirstOrDefault()?.Id,
+            Level = MemberReflection.Hierarchy(owner).Count(static level => level != typeof(object) && level != typeof(ValueType)) - 1,
+            Former = Sorted(attributes.OfType<FormerNameAttribute>().Select(static former => former.Name.TrimStart('#'))),
+            IsNew = attributes.OfType<NewMemberAttribute>().Any(),
+        };
+    }
+}

@@ -1,0 +1,11 @@
+namespace Quorleans.Providers;
+
+/// <summary>Gives a member of a state the value that is stored under another name.</summary>
+/// <remarks>A rename needs it only if the member has no <c>[Id]</c>, changes its type too, or is older than the store's catalog.</remarks>
+/// <param name="name">The name in the stored JSON.</param>
+[AttributeUsage(AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Parameter, AllowMultiple = true)]
+public sealed class FormerNameAttribute(string name) : Attribute
+{
+    /// <summary>The name in the stored JSON.</summary>
+    public string Name => name;
+}
