@@ -97,7 +97,7 @@ internal sealed class LaterCopies(IClerk clerk, ArchiveReader archive, RestorePo
             Change change = changes.Current.Change;
             ReadOnlyMemory<byte> key = change.Key[..StateEntry.RecordLength(change.Key.Span)];
             if (!open.TryGetValue(key, out Candidate? one) || one.Mark == ImportMark.Foreign) continue;
-            if (await one.TakeAsync(change, cancellationToken) is not { } copy) continue;
+            if (one.Take(change) is not { } copy) continue;
             open.Remove(key);
             yield return copy;
         }
@@ -108,7 +108,7 @@ internal sealed class LaterCopies(IClerk clerk, ArchiveReader archive, RestorePo
     private sealed record Candidate(LaterState State, byte[] Key, ImportMark Mark, List<ScanItem> Parts)
     {
         // Returns the state if this change is the record of its copy. Parts precede their record.
-        public async Task<LaterState?> TakeAsync(Change change, CancellationToken cancellationToken)
+        public LaterState? Take(Change change)
         {
             Parts.RemoveAll(part => part.Key.Span.SequenceEqual(change.Key.Span));
             if (change.Kind != ChangeKind.Put) return null;
@@ -124,7 +124,7 @@ internal sealed class LaterCopies(IClerk clerk, ArchiveReader archive, RestorePo
             byte[]? content;
             try
             {
-                content = await new StateCatalog(RangeReaders.Of(Parts)).ReadContentAsync(entry, cancellationToken);
+                content = StateSnapshot.ContentOf(entry, Parts);
             }
             catch (Providers.QuorleansStorageException)
             {

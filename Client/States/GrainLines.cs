@@ -31,8 +31,7 @@ internal sealed class GrainLines(bool isTerminal)
         {
             json.WriteBoolean("cleared", true);
         }
-        else if (StateText.IsJson(content) && content[0] != 'n' && StateText.Compact(content).Length == content.Length
-            && !StateText.HasLateMetadata(content))
+        else if (StateText.IsCanonical(content) && content[0] != 'n')
         {
             json.WritePropertyName("state");
             json.WriteRawValue(content, skipInputValidation: true);

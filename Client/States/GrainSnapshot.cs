@@ -37,12 +37,10 @@ internal static class GrainSnapshot
         StateCatalog catalog = new(read);
         await foreach (StateScope scope in catalog.ScopesAsync(scopes, cancellationToken))
         {
-            IAsyncEnumerable<StateEntry> entries = type is { } one
-                ? catalog.ListAsync(scope, one, [], RangeReaders.All, cancellationToken)
-                : catalog.ListAsync(scope, cancellationToken);
-            await foreach (StateEntry entry in entries)
+            await foreach ((StateEntry entry, ReadOnlyMemory<byte> stored, _) in
+                new StateSnapshot(read).ReadAsync(scope, type, cancellationToken))
             {
-                byte[]? content = await catalog.ReadContentAsync(entry, cancellationToken);
+                byte[]? content = entry.Record.Exists ? stored.ToArray() : null;
                 yield return (new StateItem(scope, entry.Grain, entry.Name, content), entry.ETag.Text);
             }
         }

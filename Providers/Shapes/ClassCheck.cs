@@ -63,21 +63,13 @@ internal sealed partial class ClassCheck(IServiceProvider services, Func<KeyRang
         StateInspector inspector = new(services, providers, shapes);
         foreach (RangeReader read in parts(KeyRange.OfPrefix(scope.Below(StateScope.StatesRoot))))
         {
-            StateCatalog states = new(read) { ShowsDamaged = true };
-            await foreach (StateEntry state in states.ListAsync(scope, cancellationToken).ConfigureAwait(false))
+            StateSnapshot states = new(read) { ShowsDamaged = true, IsOrdered = false };
+            await foreach ((StateEntry state, ReadOnlyMemory<byte> content, string? damage) in
+                states.ReadAsync(scope, type: null, cancellationToken).ConfigureAwait(false))
             {
                 if (!state.Record.Exists) continue;
-                IEnumerable<ClassChange>? changes;
-                try
-                {
-                    changes = state.Damage is { } damage ? [new(ClassProblemKind.Unreadable, damage)]
-                        : inspector.Inspect(state, (await states.ReadContentAsync(state, cancellationToken).ConfigureAwait(false))!);
-                }
-                catch (QuorleansStorageException e) when (e.Error == ClerkError.Invalid)
-                {
-                    changes = [new(ClassProblemKind.Unreadable, e.Message)];
-                }
-
+                IEnumerable<ClassChange>? changes =
+                    damage is null ? inspector.Inspect(state, content) : [new(ClassProblemKind.Unreadable, damage)];
                 _report.States++;
                 if (changes is null) _report.SkippedStates++;
                 foreach (ClassChange change in changes ?? []) Add(change, () => NameOf(state, shapes));

@@ -21,7 +21,7 @@ internal sealed class StateInspector(IServiceProvider services, string[] provide
     private delegate IEnumerable<ClassChange>? Reader(BinaryData content);
 
     /// <summary>The changes that a state meets; null if its class is unknown.</summary>
-    public IEnumerable<ClassChange>? Inspect(StateEntry state, byte[] content)
+    public IEnumerable<ClassChange>? Inspect(StateEntry state, ReadOnlyMemory<byte> content)
     {
         try
         {

@@ -50,23 +50,27 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
     /// </exception>
     /// <exception cref="QuorleansStorageException">A record cannot be read.</exception>
     public static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
-        StateCatalog snapshot, IEnumerable<string> inputs, [EnumeratorCancellation] CancellationToken cancellationToken)
+        RangeReader snapshot, IEnumerable<string> inputs, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         List<(StateScope Scope, GrainInput Input)> selected = [];
         foreach (GrainInput input in inputs.Select(Parse))
-            selected.Add((await input.FindScopeAsync(snapshot, cancellationToken).ConfigureAwait(false), input));
-        ArrayBufferWriter<byte> line = new();
+            selected.Add((await input.FindScopeAsync(new StateCatalog(snapshot), cancellationToken).ConfigureAwait(false), input));
+        ArrayBufferWriter<byte> line = new(), converted = new();
+        using Utf8JsonWriter json = new(line, Json);
+        StateSnapshot states = new(snapshot) { ShowsDamaged = true };
         foreach (var group in selected.GroupBy(static one => (one.Scope, one.Input.Type), static one => one.Input.Name))
         {
             HashSet<string?> names = [.. group], unseen = [.. names.Where(static name => name is not null)];
-            await foreach (StateEntry entry in
-                snapshot.ListAsync(group.Key.Scope, group.Key.Type, [], RangeReaders.All, cancellationToken).ConfigureAwait(false))
+            await foreach (WholeState state in states.ReadAsync(group.Key.Scope, group.Key.Type, cancellationToken).ConfigureAwait(false))
             {
+                (StateEntry entry, ReadOnlyMemory<byte> content, _) = state;
                 unseen.Remove(entry.Name);
-                if (!names.Contains(null) && !names.Contains(entry.Name)) continue;
-                if (await snapshot.ReadContentAsync(entry, cancellationToken).ConfigureAwait(false) is not { } content) continue;
-                line.ResetWrittenCount();
-                Write(line, entry, content);
+                if (!names.Contains(null) && !names.Contains(entry.Name) && entry.Damage is null) continue;
+                if (!state.Checked().Entry.Record.Exists) continue;
+                converted.ResetWrittenCount();
+                using (StateDocument? document = StateDocument.TryParse(content))
+                    if (document is not null) new PlainState(document, converted).Write(document.Root);
+                Write(line, json, entry, content.Span, converted.WrittenSpan);
                 yield return line.WrittenMemory;
             }
 
@@ -75,23 +79,22 @@ internal sealed record GrainInput(GrainType Type, string? Name, ScopeFilter Scop
     }
 
     // The state's members are at the top level, because fields of records and parameters of typed mappers are found only there.
-    private static void Write(ArrayBufferWriter<byte> line, StateEntry entry, byte[] content)
+    private static void Write(
+        ArrayBufferWriter<byte> line, Utf8JsonWriter json, StateEntry entry, ReadOnlySpan<byte> content, ReadOnlySpan<byte> plain)
     {
-        byte[]? plain = StateText.IsJson(content) ? PlainState.Of(content) : null;
-        using (Utf8JsonWriter json = new(line, Json))
-        {
-            json.WriteStartObject();
-            json.WriteString("$grain", entry.Grain.Type.ToString());
-            if (Utf8.IsValid(entry.Grain.Key.AsSpan())) json.WriteString("$key", entry.Grain.Key.AsSpan());
-            else json.WriteBase64String("$keyBase64", entry.Grain.Key.AsSpan());
-            json.WriteString("$name", entry.Name);
-            if (plain is null) json.WriteBase64String("$base64", content);
-        }
-
+        line.ResetWrittenCount();
+        json.Reset();
+        json.WriteStartObject();
+        json.WriteString("$grain"u8, entry.Grain.Type.ToString());
+        if (Utf8.IsValid(entry.Grain.Key.AsSpan())) json.WriteString("$key"u8, entry.Grain.Key.AsSpan());
+        else json.WriteBase64String("$keyBase64"u8, entry.Grain.Key.AsSpan());
+        json.WriteString("$name"u8, entry.Name);
+        if (plain.IsEmpty) json.WriteBase64String("$base64"u8, content);
+        json.Flush();
         if (plain is [(byte)'{', _, _, ..])
         {
             line.Write(","u8);
-            line.Write(plain.AsSpan(1..^1));
+            line.Write(plain[1..^1]);
         }
         else if (plain is [not (byte)'{', ..])
         {

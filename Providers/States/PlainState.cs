@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.States;
 
@@ -13,139 +12,84 @@ namespace Quorleans.Providers.States;
 /// application's classes keep their <c>$type</c> without the assembly, because it tells derived classes apart. A reference stays a
 /// <c>$ref</c> if it closes a cycle, or if copies would multiply the state's size.
 /// </remarks>
-internal sealed class PlainState
+internal readonly struct PlainState(StateDocument document, ArrayBufferWriter<byte> result)
 {
-    private const int Growth = 16, FreeBytes = 1 << 20, MaxCopyDepth = 256;
-    private static readonly byte[] AliasesName = Encoding.ASCII.GetBytes(TypeAliases.Member);
-    private readonly ArrayBufferWriter<byte> _result;
-    private readonly Dictionary<string, JsonElement> _objects = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _open = new(StringComparer.Ordinal);
-    private readonly List<string> _references = [];
-    private readonly long _mostBytes;
-
-    private PlainState(ReadOnlyMemory<byte> json, JsonElement root)
-    {
-        _result = new ArrayBufferWriter<byte>(json.Length + 1);
-        _mostBytes = Math.Min(int.MaxValue / 4, (long)json.Length * Growth + FreeBytes);
-        if (json.Span.IndexOf("\"$ref\""u8) >= 0) FindIds(root);
-    }
+    private const int MaxCopyDepth = 256;
 
     /// <summary>Converts a state for which <see cref="StateText.IsJson"/> holds. The result has no white space.</summary>
     /// <param name="json">The state.</param>
     /// <param name="shape">Its class, if enums should appear by their names.</param>
     public static byte[] Of(ReadOnlyMemory<byte> json, ValueShape shape = default)
     {
-        using JsonDocument document = Parse(json);
-        PlainState plain = new(json, document.RootElement);
-        plain.Write(document.RootElement, shape, 0);
-        return plain._result.WrittenSpan.ToArray();
+        using StateDocument document = new(json);
+        ArrayBufferWriter<byte> result = new(json.Length + 1);
+        new PlainState(document, result).Write(document.Root, shape);
+        return result.WrittenSpan.ToArray();
     }
 
-    /// <summary>Finds a <c>$ref</c> whose <c>$id</c> is missing. The serializers would read it as null.</summary>
-    /// <returns>The id, or null if all references have their objects.</returns>
+    /// <summary>See <see cref="StateDocument.BrokenReference"/>.</summary>
     public static string? FindBrokenReference(ReadOnlyMemory<byte> json)
     {
-        using JsonDocument document = Parse(json);
-        PlainState plain = new(json, document.RootElement);
-        return plain._references.Find(id => !plain._objects.ContainsKey(id));
+        using StateDocument document = new(json);
+        return document.BrokenReference;
     }
 
-    private static JsonDocument Parse(ReadOnlyMemory<byte> json) =>
-        JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = StateText.MaxDepth });
-
-    // The serializers put their own members first. A later member of the same name is an entry of a dictionary.
-    private static string? Take(ref JsonElement.ObjectEnumerator members, ReadOnlySpan<byte> name)
+    /// <summary>Converts a value of the document.</summary>
+    public void Write(JsonElement value, ValueShape shape = default, int depth = 0)
     {
-        JsonElement.ObjectEnumerator next = members;
-        if (!next.MoveNext() || !Is(next.Current, name) || next.Current.Value.ValueKind != JsonValueKind.String) return null;
-        members = next;
-        return Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(next.Current.Value)[1..^1]);
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.Array: WriteArray(value, shape.Item, depth); break;
+            case JsonValueKind.Object: WriteObject(value, shape, depth); break;
+            case JsonValueKind.Number when shape.NameOf(value) is { } name:
+                result.Add(Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(name, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\""));
+                break;
+            default: result.Add(JsonMarshal.GetRawUtf8Value(value)); break;
+        }
     }
-
-    private static bool Is(JsonProperty member, ReadOnlySpan<byte> name) => JsonMarshal.GetRawUtf8PropertyName(member).SequenceEqual(name);
-
-    // The value of a dictionary's entry of this name would begin with an id or a type.
-    private static bool IsAliases(JsonProperty member) =>
-        Is(member, AliasesName) && JsonMarshal.GetRawUtf8Value(member.Value) is [(byte)'{', (byte)'"', not (byte)'$', ..];
-
-    private static string? ReferenceOf(JsonElement value)
-    {
-        JsonElement.ObjectEnumerator members = value.EnumerateObject();
-        return value.GetPropertyCount() == 1 ? FirstId(Take(ref members, "$ref"u8)) : null;
-    }
-
-    private static string? FirstId(string? id) => id?.Split(WrittenReferences.Again)[0];
-
-    private void FindIds(JsonElement value)
-    {
-        if (value.ValueKind == JsonValueKind.Array)
-            foreach (JsonElement item in value.EnumerateArray()) FindIds(item);
-        if (value.ValueKind != JsonValueKind.Object) return;
-        JsonElement.ObjectEnumerator members = value.EnumerateObject();
-        if (ReferenceOf(value) is { } reference) _references.Add(reference);
-        if (FirstId(Take(ref members, "$id"u8)) is { } id) _objects.TryAdd(id, value);
-        while (members.MoveNext()) FindIds(members.Current.Value);
-    }
-
-    private void Write(JsonElement value, ValueShape shape, int depth)
-    {
-        if (value.ValueKind == JsonValueKind.Array) WriteArray(value, shape.Item, depth);
-        else if (value.ValueKind == JsonValueKind.Object) WriteObject(Resolve(value, depth), shape, depth);
-        else if (shape.NameOf(value) is { } name)
-            _result.Write(Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(name, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\""));
-        else _result.Write(JsonMarshal.GetRawUtf8Value(value));
-    }
-
-    private JsonElement Resolve(JsonElement value, int depth) =>
-        _references.Count > 0 && depth < MaxCopyDepth && _result.WrittenCount < _mostBytes && ReferenceOf(value) is { } id
-        && !_open.Contains(id) && _objects.TryGetValue(id, out JsonElement target) ? target : value;
 
     private void WriteArray(JsonElement array, ValueShape items, int depth)
     {
-        _result.Write("["u8);
-        int start = _result.WrittenCount;
+        result.Add("["u8);
+        int start = result.WrittenCount;
         foreach (JsonElement item in array.EnumerateArray())
         {
-            if (_result.WrittenCount > start) _result.Write(","u8);
+            if (result.WrittenCount > start) result.Add(","u8);
             Write(item, items, depth + 1);
         }
 
-        _result.Write("]"u8);
+        result.Add("]"u8);
     }
 
     private void WriteObject(JsonElement value, ValueShape shape, int depth)
     {
-        JsonElement.ObjectEnumerator members = value.EnumerateObject();
-        string? id = FirstId(Take(ref members, "$id"u8)), type = Take(ref members, "$type"u8);
-        bool isOpened = id is not null && _open.Add(id);
-        JsonElement.ObjectEnumerator rest = members;
-        JsonProperty? first = rest.MoveNext() ? rest.Current : null;
-        if ((id ?? type) is not null && first is { } only && !rest.MoveNext() && (Is(only, "$values"u8) || Is(only, "$value"u8)))
-            Write(only.Value, shape.As(type), depth + 1);
-        else
-            WriteMembers(members, type, shape.As(type), depth);
-        if (isOpened) _open.Remove(id!);
+        if (depth < MaxCopyDepth && result.WrittenCount < document.MostBytes) _ = document.TryResolve(ref value);
+        StateDocument.Node node = document.Enter(value);
+        if (node.IsWrapper) Write(node.Value, shape.As(node.Type), depth + 1);
+        else WriteMembers(ref node, shape.As(node.Type), depth);
+        document.Leave(node);
     }
 
-    private void WriteMembers(JsonElement.ObjectEnumerator members, string? type, ValueShape shape, int depth)
+    private void WriteMembers(ref StateDocument.Node node, ValueShape shape, int depth)
     {
-        _result.Write("{"u8);
-        int start = _result.WrittenCount;
-        if (type is not null && !type.StartsWith("System.", StringComparison.Ordinal))
+        result.Add("{"u8);
+        int start = result.WrittenCount;
+        if (node.Type is [_, .. var type, _] && !type.StartsWith("System."u8))
         {
-            int assembly = type.LastIndexOf(", ", StringComparison.Ordinal);
-            _result.Write(Encoding.UTF8.GetBytes($"\"$type\":\"{(assembly > type.LastIndexOf(']') ? type[..assembly] : type)}\""));
+            int assembly = type.LastIndexOf(", "u8);
+            result.Add("\"$type\":\""u8);
+            result.Add(assembly > type.LastIndexOf((byte)']') ? type[..assembly] : type);
+            result.Add("\""u8);
         }
 
-        while (members.MoveNext())
+        for (; node.HasMember; node.Next())
         {
-            if (type is not null && IsAliases(members.Current)) continue;
-            _result.Write(_result.WrittenCount > start ? ",\""u8 : "\""u8);
-            _result.Write(JsonMarshal.GetRawUtf8PropertyName(members.Current));
-            _result.Write("\":"u8);
-            Write(members.Current.Value, shape.Of(members.Current), depth + 1);
+            result.Add(result.WrittenCount > start ? ",\""u8 : "\""u8);
+            result.Add(node.Name);
+            result.Add("\":"u8);
+            Write(node.Value, shape.Of(node.Name), depth + 1);
         }
 
-        _result.Write("}"u8);
+        result.Add("}"u8);
     }
 }

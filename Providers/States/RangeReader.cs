@@ -16,7 +16,13 @@ internal static class RangeReaders
     /// <summary>The most keys of one page, and the expectation of a caller that reads everything.</summary>
     public const int All = 2_000;
 
+    /// <summary>The expectation of a caller that reads everything, and also accepts one shard after the other.</summary>
+    public const int AllByShard = int.MaxValue;
+
     private const int Growth = 8;
+
+    public static Comparer<ScanItem> KeyOrder { get; } =
+        Comparer<ScanItem>.Create(static (one, other) => one.Key.Span.SequenceCompareTo(other.Key.Span));
 
     /// <summary>Reads the store as it is when each page is requested.</summary>
     public static RangeReader Of(IClerk clerk) =>
@@ -25,11 +31,12 @@ internal static class RangeReaders
     /// <summary>Reads a snapshot of the store.</summary>
     /// <param name="scan">The snapshot's <see cref="StoreCapture.ScanAsync"/>.</param>
     public static RangeReader Of(Func<CaptureScan, CancellationToken, IAsyncEnumerable<ScanItem>> scan) =>
-        (range, _, cancellationToken) => scan(new CaptureScan { From = range.From, To = range.To }, cancellationToken);
+        (range, expected, cancellationToken) =>
+            scan(new CaptureScan { From = range.From, To = range.To, MayGoByShard = expected == AllByShard }, cancellationToken);
 
     /// <summary>Reads from a few items in memory, which may be in any order.</summary>
     public static RangeReader Of(IEnumerable<ScanItem> items) => (range, _, _) => items.Where(item => range.Contains(item.Key.Span))
-        .Order(Comparer<ScanItem>.Create(static (one, other) => one.Key.Span.SequenceCompareTo(other.Key.Span))).ToAsyncEnumerable();
+        .Order(KeyOrder).ToAsyncEnumerable();
 
     /// <summary>Finds the scopes that have keys below a root, with one short read for each.</summary>
     /// <exception cref="QuorleansStorageException">The store failed, or a key has no scope.</exception>

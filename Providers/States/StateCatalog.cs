@@ -84,26 +84,6 @@ internal sealed class StateCatalog(RangeReader read)
         }
     }
 
-    /// <summary>The serialized state of an entry. Only for a snapshot or a backup: in the store, a writer may replace the parts.</summary>
-    /// <returns>Null if the state is cleared.</returns>
-    public async ValueTask<byte[]?> ReadContentAsync(StateEntry entry, CancellationToken cancellationToken)
-    {
-        if (!entry.Record.Exists) return null;
-        if (!entry.Record.IsInParts) return entry.Record.Content.ToArray();
-        byte[] content = GC.AllocateUninitializedArray<byte>(checked((int)entry.Bytes));
-        KeyRange parts = new(entry.Key.Part(entry.Record.Write, 0), entry.Key.Part(entry.Record.Write, entry.Record.PartCount));
-        long length = 0;
-        await foreach (ScanItem part in read(parts, entry.Record.PartCount, cancellationToken).ConfigureAwait(false))
-        {
-            if (length + part.Value.Length <= content.Length) part.Value.CopyTo(content.AsMemory((int)length));
-            length += part.Value.Length;
-        }
-
-        if (length == content.Length) return content;
-        throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen,
-            $"Cannot read {entry.Key}: its parts have {length} bytes instead of {content.Length}.");
-    }
-
     /// <summary>The token with which a list continues at an entry.</summary>
     public static string TokenOf(StateEntry next) => Base64Url.EncodeToString(next.Key.Record);
 

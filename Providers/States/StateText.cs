@@ -33,14 +33,32 @@ internal static class StateText
     /// Whether an object of valid JSON has its first <c>$id</c> or <c>$type</c> after another member. The serializers would skip it there,
     /// or take it for an entry of a dictionary.
     /// </summary>
-    public static bool HasLateMetadata(ReadOnlySpan<byte> json)
+    public static bool HasLateMetadata(ReadOnlySpan<byte> json) => json.IndexOf("\"$"u8) >= 0 && HasFlaw(json, isSpaceAllowed: true);
+
+    /// <summary>Whether the bytes are JSON without white space and without late metadata. It takes one pass.</summary>
+    public static bool IsCanonical(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return Utf8.IsValid(bytes) && !HasFlaw(bytes, isSpaceAllowed: false) && bytes[^1] > ' ';
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    private static bool HasFlaw(ReadOnlySpan<byte> json, bool isSpaceAllowed)
     {
         const int id = 1, type = 2, other = 4;
-        if (json.IndexOf("\"$"u8) < 0) return false;
         Span<byte> seen = stackalloc byte[MaxDepth + 2];
         Utf8JsonReader reader = new(json, new JsonReaderOptions { MaxDepth = MaxDepth });
-        while (reader.Read())
+        for (int end = 0; reader.Read();)
         {
+            // Only a comma or a colon may lie between two tokens.
+            int start = (int)reader.TokenStartIndex;
+            if (!isSpaceAllowed && start > end && (start > end + 1 || json[end] <= ' ')) return true;
+            end = start + reader.ValueSpan.Length + (json[start] == '"' ? 2 : 0);
             if (reader.TokenType == JsonTokenType.StartObject) seen[reader.CurrentDepth + 1] = 0;
             if (reader.TokenType != JsonTokenType.PropertyName) continue;
             int kind = reader.ValueSpan.SequenceEqual("$id"u8) ? id : reader.ValueSpan.SequenceEqual("$type"u8) ? type : other;

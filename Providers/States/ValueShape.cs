@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Quorleans.Providers.Shapes;
@@ -14,15 +13,15 @@ internal readonly record struct ValueShape(ShapeCatalog? Catalog, TypeShape? Typ
     public ValueShape Item => this with { Type = Type is { Key: not null } ? Type with { Name = Pair } : Type?.Item };
 
     /// <summary>The shape of an object with a <c>$type</c>, which may be derived from the declared type.</summary>
-    public ValueShape As(string? stored) => Catalog is null || stored is null || Type is { Item: not null }
+    public ValueShape As(ReadOnlySpan<byte> quoted) => Catalog is null || quoted.IsEmpty || Type is { Item: not null }
         ? this
-        : this with { Type = new TypeShape(TypeShape.NameOf(stored)) };
+        : this with { Type = new TypeShape(TypeShape.NameOf(Encoding.UTF8.GetString(quoted[1..^1]))) };
 
     /// <summary>The shape of an object's member, or of a dictionary's value.</summary>
-    public ValueShape Of(JsonProperty member)
+    public ValueShape Of(ReadOnlySpan<byte> member)
     {
         if (Catalog is null || Type is null) return this;
-        string name = Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8PropertyName(member));
+        string name = Encoding.UTF8.GetString(member);
         if (Type.Item is null) return this with { Type = Catalog.FindMember(Type.Name, name)?.Type };
         if (name == "$values") return this;
         return this with { Type = Type.Key is null ? null : Type.Name == Pair && name == "Key" ? Type.Key : Type.Item };

@@ -20,6 +20,9 @@ public sealed record CaptureScan
     /// <summary>Whether values are left out. They are not transferred then.</summary>
     public bool KeysOnly { get; init; }
 
+    /// <summary>Whether only the keys of each shard must be in order, and those of one tag together.</summary>
+    internal bool MayGoByShard { get; init; }
+
     internal KeyRange Range => KeyRange.OfPrefix(Prefix.Span).Intersect(new KeyRange(From, To));
 
     internal bool ShowsSystemKeys => Prefix.Span is [(byte)'$', ..] || From.Span is [(byte)'$', ..];

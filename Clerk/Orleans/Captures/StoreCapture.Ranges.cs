@@ -26,7 +26,12 @@ public sealed partial class StoreCapture
     public async IAsyncEnumerable<ScanItem> ScanAsync(CaptureScan? scan = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         scan ??= new CaptureScan();
-        await foreach (ScanItem item in ReadAsync(scan.Range, scan.IsReverse, scan.KeysOnly ? CaptureContent.Keys : CaptureContent.Items, cancellationToken).ConfigureAwait(false))
+        CaptureContent content = scan.KeysOnly ? CaptureContent.Keys : CaptureContent.Items;
+        IAsyncEnumerable<ScanItem> items = scan.MayGoByShard
+            ? _parts.ToAsyncEnumerable()
+                .SelectMany(part => ReadAsync(part, scan.Range, scan.IsReverse, content, mayGoByShard: true, cancellationToken))
+            : ReadAsync(scan.Range, scan.IsReverse, content, cancellationToken);
+        await foreach (ScanItem item in items.ConfigureAwait(false))
             if (scan.ShowsSystemKeys || !SystemKeys.Contains(item.Key.Span)) yield return item;
     }
 
@@ -57,7 +62,7 @@ public sealed partial class StoreCapture
     {
         Part part = _parts.First(part => part.Shards.Any(report => report.Shard == shard));
         part = part with { Shards = [.. part.Shards.Where(report => report.Shard == shard)] };
-        return ReadAsync(part, range, isReverse: false, CaptureContent.Items, cancellationToken);
+        return ReadAsync(part, range, isReverse: false, CaptureContent.Items, mayGoByShard: false, cancellationToken);
     }
 
     private async Task<KeyRange?> FindReservedAsync(KeyRange range, CancellationToken cancellationToken)
@@ -94,7 +99,9 @@ public sealed partial class StoreCapture
         {
             foreach (Part part in _parts)
             {
-                IAsyncEnumerator<ScanItem> items = ReadAsync(part, range, isReverse, content, cancellationToken).GetAsyncEnumerator(cancellationToken);
+                IAsyncEnumerator<ScanItem> items =
+                    ReadAsync(part, range, isReverse, content, mayGoByShard: false, cancellationToken)
+                        .GetAsyncEnumerator(cancellationToken);
                 if (await items.MoveNextAsync().ConfigureAwait(false)) next.Enqueue(items, items.Current.Key);
                 else await items.DisposeAsync().ConfigureAwait(false);
             }
@@ -112,20 +119,41 @@ public sealed partial class StoreCapture
         }
     }
 
-    private async IAsyncEnumerable<ScanItem> ReadAsync(Part part, KeyRange range, bool isReverse, CaptureContent content, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ScanItem> ReadAsync(
+        Part part, KeyRange range, bool isReverse, CaptureContent content, bool mayGoByShard,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        while (!range.IsEmpty)
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<CaptureRangePage>? ahead = null;
+        (List<ScanItem> items, Queue<ShardReport> shards, KeyRange whole) = ([], [], range);
+        try
         {
-            CaptureRangePage page = await AskAsync(part, range, isReverse, content, cancellationToken).ConfigureAwait(false);
-            byte[] items = page.Items!;
-            for (int at = 0; at < items.Length;)
+            for (bool isFirst = true, isEnd = range.IsEmpty; !isEnd; isFirst = false)
             {
-                (ScanItem item, at) = ReadScanItem(items, at);
-                yield return item;
-                if (at == items.Length) range = isReverse ? new KeyRange(range.From, item.Key) : new KeyRange((byte[])[.. item.Key.Span, 0], range.To);
-            }
+                CaptureRangePage page = await (ahead ?? AskAsync(part, range, isReverse, content, cancellationToken)).ConfigureAwait(false);
+                items.Clear();
+                for (int at = 0; at < page.Items!.Length;)
+                {
+                    (ScanItem item, at) = ReadScanItem(page.Items, at);
+                    items.Add(item);
+                }
 
-            if (page.IsEnd) yield break;
+                if (items is [.., var last]) range = isReverse ? new(range.From, last.Key) : new((byte[])[.. last.Key.Span, 0], range.To);
+                isEnd = page.IsEnd || range.IsEmpty;
+
+                // For each merged page, the node decompresses blocks of all shards. So a long range begins again, shard by shard.
+                if (mayGoByShard && !isEnd && part.Shards.Count > 1) (items, shards, isEnd) = ([], new(part.Shards), true);
+                if (isEnd && shards.Count > 0) (part, range, isEnd) = (part with { Shards = [shards.Dequeue()] }, whole, false);
+
+                // The node reads the next page while the caller works on this one. Many callers stop within the first.
+                ahead = isFirst || isEnd ? null : AskAsync(part, range, isReverse, content, stop.Token);
+                foreach (ScanItem item in items) yield return item;
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            if (ahead is Task unread) await unread.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

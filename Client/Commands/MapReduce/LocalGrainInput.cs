@@ -49,7 +49,7 @@ internal sealed class LocalGrainInput : IDisposable
             using ProgressLine progress = new(context.Output, context.Time, "read", "states");
             await using FileStream file = File.Create(Path, 1 << 16);
             long states = 0, bytes = 0;
-            await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(new StateCatalog(read), inputs, interrupt))
+            await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(read, inputs, interrupt))
             {
                 file.Write(line.Span);
                 progress.Report(++states, bytes += line.Length);

@@ -22,8 +22,8 @@ internal sealed class ClerkStoreScanner(IClerk clerk) : IStoreScanner
         IReadOnlyList<string> inputs, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using StoreCapture snapshot = await clerk.CaptureAsync(cancellation).ConfigureAwait(false);
-        StateCatalog catalog = new(RangeReaders.Of(snapshot.ScanAsync));
-        await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(catalog, inputs, cancellation).ConfigureAwait(false))
+        RangeReader read = RangeReaders.Of(snapshot.ScanAsync);
+        await foreach (ReadOnlyMemory<byte> line in GrainInput.ReadAsync(read, inputs, cancellation).ConfigureAwait(false))
             yield return line;
     }
 }

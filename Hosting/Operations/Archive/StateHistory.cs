@@ -74,14 +74,14 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
             await foreach (Change item in point.ReadAsync(shard, range, cancellationToken)) Apply(item);
             foreach (ReadOnlyMemory<byte> key in _items.Keys.Union(_shown.Keys, KeyComparer.Instance).Where(IsRecord).ToArray())
             {
-                if (await ShowAsync(key, point.Cut.Revisions[shard], point.Cut.TimeMs, cancellationToken) is { } version)
+                if (Show(key, point.Cut.Revisions[shard], point.Cut.TimeMs) is { } version)
                     yield return version with { IsEarlier = true };
             }
 
             await foreach ((Change change, long timeMs) in archive.ReadLaterAsync(point, shard, range, cancellationToken))
             {
                 Apply(change);
-                if (IsRecord(change.Key) && await ShowAsync(change.Key, change.Revision, timeMs, cancellationToken) is { } version)
+                if (IsRecord(change.Key) && Show(change.Key, change.Revision, timeMs) is { } version)
                     yield return version;
             }
         }
@@ -97,7 +97,7 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
         else if (change.Kind == ChangeKind.Delete) _items.Remove(key);
     }
 
-    private async Task<StateVersion?> ShowAsync(ReadOnlyMemory<byte> key, long revision, long timeMs, CancellationToken cancellationToken)
+    private StateVersion? Show(ReadOnlyMemory<byte> key, long revision, long timeMs)
     {
         bool wasShown = _shown.TryGetValue(key, out (string Name, WriteId? Write) shown);
         StateEntry? entry = _items.TryGetValue(key, out ScanItem item)
@@ -111,7 +111,7 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
         _shown[key.ToArray()] = (name, write);
         byte[]? content = entry is null || (OnlyRecordOf is not null && entry.Record.IsInParts)
             ? null
-            : await new StateCatalog(RangeReaders.Of(_items.Values)).ReadContentAsync(entry, cancellationToken);
+            : StateSnapshot.ContentOf(entry, _items.Values);
         return new StateVersion(name, entry?.Version ?? revision, timeMs, content, IsEarlier: false)
         {
             Bytes = write is null ? null : entry!.Bytes, Scope = scope,

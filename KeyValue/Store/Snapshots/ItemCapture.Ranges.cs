@@ -22,7 +22,7 @@ public sealed partial class ItemCapture
         ExecuteCommitted();
         using var scope = new CursorScope();
         PriorityQueue<(Shard Shard, ItemCursor Cursor), Slice> next = Open(shards, range, isReverse, scope);
-        PayloadWriter writer = new(4096);
+        PayloadWriter writer = BeginPage();
         long work = 0;
         isEnd = true;
         while (next.TryDequeue(out (Shard Shard, ItemCursor Cursor) first, out Slice key) && range.Contains(key.Span))
@@ -48,7 +48,7 @@ public sealed partial class ItemCapture
             if (!cursor.IsEnd) next.Enqueue((shard, cursor), cursor.Key);
         }
 
-        return writer.ToArray();
+        return EndPage(writer);
     }
 
     /// <summary>Counts keys.</summary>

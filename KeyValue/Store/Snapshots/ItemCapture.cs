@@ -11,6 +11,9 @@ public sealed partial class ItemCapture
     private readonly StoreState _state;
     private readonly KeyValueLimits _limits;
 
+    // Growing a new buffer for each page would cause full collections in the application's process.
+    private PayloadWriter? _page;
+
     internal ItemCapture(StoreState live, ShardStatus[] shards, KeyValueLimits limits)
     {
         (_state, _limits) = (live.Clone(), limits);
@@ -43,12 +46,12 @@ public sealed partial class ItemCapture
     {
         if ((uint)shard >= (uint)_state.Shards.Length || !_state.Serves(shard)) throw new ArgumentException($"Shard {shard} was not served.", nameof(shard));
         ExecuteCommitted();
-        PayloadWriter writer = new(4096);
+        PayloadWriter writer = BeginPage();
         Shard source = _state.Shards[shard];
         isEnd = false;
         if (after.IsEmpty || after.StartsWith(TimesToLive.Prefix))
         {
-            if (!WriteTimes(writer, source, after, mostBytes)) return writer.ToArray();
+            if (!WriteTimes(writer, source, after, mostBytes)) return EndPage(writer);
             after = default;
         }
 
@@ -62,7 +65,17 @@ public sealed partial class ItemCapture
         }
 
         isEnd = cursor.IsEnd;
-        return writer.ToArray();
+        return EndPage(writer);
+    }
+
+    private PayloadWriter BeginPage() => Atomic.Take(ref _page) ?? new PayloadWriter(4096);
+
+    private byte[] EndPage(PayloadWriter writer)
+    {
+        byte[] page = writer.ToArray();
+        writer.Clear(keepAtMost: 2 << 20);
+        _page = writer;
+        return page;
     }
 
     private static bool WriteTimes(PayloadWriter writer, Shard shard, ReadOnlySpan<byte> after, int mostBytes)
