@@ -37,7 +37,7 @@ internal sealed class ClientApplication
             new AutopilotCommand(context), new ArchiveCommand(context),
             new BenchCommand(context), new SecretCommand(context), new MapReduceCommand(context),
             new GrainsCommand(context), new RemindersCommand(context),
-            new StreamsCommand(context),
+            new StreamsCommand(context), new SqlCommand(context),
         };
 
         foreach (OperationCommand command in OperationCommand.All(context)) _root.Add(command);
@@ -113,6 +113,7 @@ internal sealed class ClientApplication
             return ExitCode.Usage;
         }
 
+        _context.Interrupts = interrupts;
         using Interrupts.Scope scope = interrupts.Begin();
         int status = await parsed.InvokeAsync(
             new InvocationConfiguration

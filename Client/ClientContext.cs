@@ -27,6 +27,9 @@ internal sealed class ClientContext
     /// <summary>Makes the name of a written file durable.</summary>
     public Action<string> SyncName { get; set; } = FileSync.SyncName;
 
+    /// <summary>The interrupts of the running command. A prompt begins a scope for each of its queries.</summary>
+    public Interrupts? Interrupts { get; set; }
+
     /// <summary>The options that every command takes.</summary>
     public GlobalOptions Options { get; } = new();
 

@@ -12,9 +12,12 @@ internal static class ClerkServices
     /// <summary>The Clerk that an option names. States and reminders have system keys, which applications cannot write.</summary>
     /// <param name="services">The host's services.</param>
     /// <param name="key">Its key, or null.</param>
-    public static IClerk GetClerk(this IServiceProvider services, object? key) => (key is null
+    public static IClerk GetClerk(this IServiceProvider services, object? key) => services.GetPlainClerk(key).ForSystemKeys();
+
+    /// <summary>The same Clerk as the application has it. Only this one takes captures.</summary>
+    public static IClerk GetPlainClerk(this IServiceProvider services, object? key) => key is null
         ? services.GetService<IClerk>() ?? services.GetService<TestClientClerk>()?.Clerk ?? services.GetRequiredService<IClerk>()
-        : services.GetRequiredKeyedService<IClerk>(key)).ForSystemKeys();
+        : services.GetRequiredKeyedService<IClerk>(key);
 
     /// <summary>The limits of a Clerk's cluster for keys, values and transactions.</summary>
     /// <param name="services">The host's services.</param>

@@ -97,7 +97,8 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
         return ExitCode.Ok;
     }
 
-    private static ConsoleKeyInfo? ReadKey()
+    /// <summary>Reads a key without echo; null at the end of input.</summary>
+    public static ConsoleKeyInfo? ReadKey()
     {
         try
         {

@@ -22,17 +22,8 @@ internal sealed class BuildHistory(BuildShapes shapes, ShapeCatalog catalog, IEn
         _classes.GetOrAdd(type, static (type, self) => self.Shapes.Of(type) is { } own ? new(type, own, self) : null, this);
 
     /// <summary>Whether two types are the same, apart from renamed classes.</summary>
-    public bool AreSame(TypeShape? before, TypeShape? after)
-    {
-        if (before is null || after is null || before == after) return before == after;
-        if (before.IsNullable != after.IsNullable) return false;
-        if (before.Item is not null)
-            return CollectionOf(before) == CollectionOf(after) && AreSame(before.Item, after.Item) && AreSame(before.Key, after.Key);
-        return (catalog.Find(after.Name) ?? Declared.Select(shapes.Of).FirstOrDefault(shape => shape!.Name == after.Name)) is { } known
-            && catalog.VersionsOf(known).Any(version => version.Name == before.Name);
-
-        static string CollectionOf(TypeShape type) => type.Name.EndsWith("[]", StringComparison.Ordinal) ? "" : type.Name.Split('[')[0];
-    }
+    public bool AreSame(TypeShape? before, TypeShape? after) => catalog.AreSame(
+        before, after, name => catalog.Find(name) ?? Declared.Select(shapes.Of).FirstOrDefault(shape => shape!.Name == name));
 
     /// <summary>Whether each value of a type fits another one.</summary>
     public bool IsWidened(TypeShape? before, TypeShape? after)

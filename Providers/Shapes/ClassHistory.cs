@@ -8,7 +8,7 @@ internal sealed class ClassHistory
     private readonly Type _type;
     private readonly BuildHistory _build;
     private readonly ClassShape[] _versions, _newer;
-    private readonly List<(string Old, string New, bool IsCertain)> _renames = [];
+    private readonly MemberRenames _renames;
     private readonly (decimal Number, ClassChange Change)[] _renumbered;
 
     public ClassHistory(Type type, ClassShape own, BuildHistory build)
@@ -21,9 +21,7 @@ internal sealed class ClassHistory
 
         // An undeclared class is recorded at its first write, so an older build may come second.
         _newer = build.Declared.Contains(type) ? Array.FindAll(recorded, version => version.First >= Recorded?.First) : recorded;
-        for (int i = 0; i < _versions.Length; i++)
-            foreach (MemberShape member in _versions[i].Members) FindRenames(member, _versions[i], _versions[..i]);
-        _renames = [.. _renames.Distinct().OrderBy(static rename => !rename.IsCertain)];
+        _renames = new MemberRenames(_versions, IsCertain);
         _renumbered = [.. FindRenumbered()];
     }
 
@@ -44,27 +42,7 @@ internal sealed class ClassHistory
         && Array.TrueForAll(_versions, version => version.Find(stored) is null);
 
     /// <summary>This build's members that renames connect with a stored name, the nearest first.</summary>
-    public IEnumerable<(string Name, bool IsCertain)> SuccessorsOf(string stored)
-    {
-        string first = _versions.Select(version => version.Find(stored)?.Name).FirstOrDefault(static name => name is not null)
-            ?? stored.TrimStart('#');
-        List<(string Name, bool IsCertain)> found = [(first, true)];
-        for (int next = 0; next < found.Count; next++)
-        {
-            (string name, bool isCertain) = found[next];
-            if (Array.Exists(Own.Members, member => member.Name == name))
-            {
-                yield return found[next];
-                continue;
-            }
-
-            foreach ((string old, string renamed, bool isSure) in _renames)
-            {
-                string? other = old == name ? renamed : renamed == name ? old : null;
-                if (other is not null && !found.Exists(one => one.Name == other)) found.Add((other, isCertain && isSure));
-            }
-        }
-    }
+    public IEnumerable<(string Name, bool IsCertain)> SuccessorsOf(string stored) => _renames.SuccessorsOf(stored, Own);
 
     /// <summary>The change of a stored number's meaning since the deployed version, or null.</summary>
     public ClassChange? FindRenumbering(string stored)
@@ -96,24 +74,11 @@ internal sealed class ClassHistory
         }
     }
 
-    private void FindRenames(MemberShape member, ClassShape version, ClassShape[] earlier)
+    private bool? IsCertain(MemberShape old, MemberShape member)
     {
-        foreach (string former in member.Former ?? []) _renames.Add((former, member.Name, true));
-
-        // A matching name wins over an id. An attribute in a later version corrects an earlier one.
-        if (member.Id is null || earlier is [] || earlier[^1].Find(member.Name) is not null) return;
-        MemberShape[] all = [.. _versions.Select(one => one.Find(member.Name)).OfType<MemberShape>()];
-        if (Array.Exists(all, static one => one.IsNew) || Array.FindLast(earlier, one => one.Members.Any(HasId)) is not { } before) return;
-        MemberShape old = before.Members.First(HasId);
-        if (version.Members.Any(one => one.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && one != member)) return;
-        if (version.Members.Any(one => one.Former?.Contains(old.Name) == true)) return;
-        if (all.SelectMany(static one => one.Former ?? []).Append(member.Name).Any(name => before.Find(name) is not null)) return;
-
         // Without a certain order, the attribute of the other member may be meant for this one.
         bool isSame = _build.AreSame(old.Type, member.Type) && (!old.IsNew || _build.Declared.Contains(_type));
-        if (isSame || BuildHistory.AreSimilar(old.Type, member.Type)) _renames.Add((old.Name, member.Name, isSame));
-
-        bool HasId(MemberShape other) => other.Id == member.Id && other.Level == member.Level;
+        return isSame || BuildHistory.AreSimilar(old.Type, member.Type) ? isSame : null;
     }
 
     private IEnumerable<(decimal, ClassChange)> FindRenumbered()

@@ -85,6 +85,24 @@ internal sealed class ShapeCatalog(IReadOnlyList<GrainShape> grains, IReadOnlyLi
             .SelectMany(name => _classes[name]).Where(MayBe(shape)).Distinct().OrderBy(static version => version.First),
     ];
 
+    /// <summary>The member of a version that certainly gets the value of a stored name, also after renames; otherwise null.</summary>
+    public MemberShape? FindSuccessor(ClassShape current, string stored) => current.Find(stored)
+        ?? Array.Find(current.Members, member => member.Name.Equals(stored, StringComparison.OrdinalIgnoreCase))
+        ?? new MemberRenames(VersionsOf(current), (old, member) => AreSame(old.Type, member.Type, Find)).SuccessorsOf(stored, current)
+            .Where(static one => one.IsCertain).Select(one => current.Find(one.Name)).FirstOrDefault();
+
+    /// <summary>Whether two types are equal, except for renamed classes. The function finds the later type's classes.</summary>
+    public bool AreSame(TypeShape? before, TypeShape? after, Func<string, ClassShape?> find)
+    {
+        if (before is null || after is null || before == after) return before == after;
+        if (before.IsNullable != after.IsNullable) return false;
+        if (before.Item is null) return find(after.Name) is { } known && VersionsOf(known).Any(version => version.Name == before.Name);
+        return CollectionOf(before) == CollectionOf(after)
+            && AreSame(before.Item, after.Item, find) && AreSame(before.Key, after.Key, find);
+
+        static string CollectionOf(TypeShape type) => type.Name.EndsWith("[]", StringComparison.Ordinal) ? "" : type.Name.Split('[')[0];
+    }
+
     // An alias counts more than a name that another class has taken.
     private static Func<ClassShape, bool> MayBe(ClassShape shape) =>
         other => shape.Aliases is null || other.Aliases is null || shape.Aliases.Intersect(other.Aliases).Any();

@@ -43,11 +43,15 @@ public sealed partial class GrainStates
         _clerk = services.GetClerk(options.ClerkKey);
         _store = new StateStore(_clerk, services.GetLimits(options.ClerkKey), options.MaxStateBytes, services.GetCalendar());
         _scope = new StateScope(services.GetProviderClusterOptions(provider).Value.ServiceId, options.KeyPrefix);
+        Source = (services.GetPlainClerk(options.ClerkKey), _scope);
         _keys = new StateKeys(_scope.ServiceId, _scope.KeyPrefix);
         _catalog = new StateCatalog(RangeReaders.Of(_clerk));
         _serializer = options.GrainStorageSerializer;
         Indexes = services.GetRequiredKeyedService<StateIndexes>(provider);
     }
+
+    /// <summary>The store, and the place of this provider's states in it.</summary>
+    internal (IClerk Clerk, StateScope Scope) Source { get; }
 
     /// <summary>
     /// The type under which Orleans knows a grain class: <c>cart</c> for <c>CartGrain</c>, unless the class names another.

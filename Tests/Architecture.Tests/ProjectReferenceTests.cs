@@ -40,6 +40,7 @@ public sealed class ProjectReferenceTests
         ],
         ["Archive.Azure"] = ["Archive"],
         ["Archive.S3"] = ["Archive"],
+        ["Sql"] = ["Providers", "Clerk", "Clerk.Core", "KeyValue.Contracts"],
         ["Silo"] = ["Hosting", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "Raft.Core", "Raft.Storage", "Raft.Node"],
         ["Linearizability"] = [],
         ["MapReduce"] = [],
@@ -56,7 +57,7 @@ public sealed class ProjectReferenceTests
         ["Client"] =
         [
             "Hosting", "Providers", "Linearizability", "Clerk", "Clerk.Core", "GrainInterfaces", "KeyValue.Contracts", "KeyValue.Members",
-            "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "Archive",
+            "MapReduce", "MapReduce.Engine", "MapReduce.Applications", "MapReduce.Jobs", "MapReduce.Tasks", "Archive", "Sql",
         ],
     };
 

@@ -38,11 +38,12 @@ public sealed class VisibleApiTests
         where type.Namespace is null
         select type.AssemblyQualifiedName);
 
-    // Hosting references the projects of all packages that an application can use.
+    // Hosting references the projects of all other packages that an application can use.
     private static HashSet<string> PackagedProjects()
     {
         HashSet<string> projects = [];
         Add(Path.Combine(DocumentTests.Root, "Hosting", "Quorleans.Hosting.csproj"));
+        Add(Path.Combine(DocumentTests.Root, "Sql", "Core", "Quorleans.Sql.csproj"));
         return projects;
 
         void Add(string project)

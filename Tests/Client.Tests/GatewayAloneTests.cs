@@ -16,6 +16,7 @@ public sealed class GatewayAloneTests
 
     // These commands use no running cluster.
     private static readonly string[] Offline = ["recover", "demo", "check-history", "secret new", "secret issue"];
+    private static readonly string[] InSqlTests = ["sql"];
 
     // The rows run in order. DIR is a folder, and ID is the first group of the last pattern that has one.
     private static readonly Row[] Script =
@@ -119,7 +120,7 @@ public sealed class GatewayAloneTests
     public void EveryCommand_HasARow()
     {
         using ClientHarness client = new();
-        Assert.Empty(client.Application.Commands.SelectMany(Paths).Except(Offline)
+        Assert.Empty(client.Application.Commands.SelectMany(Paths).Except(Offline).Except(InSqlTests)
             .Where(static path => !Script.Any(row => $"{row.Line} ".StartsWith($"{path} ", StringComparison.Ordinal))).ToArray());
 
         static IEnumerable<string> Paths(Command command) => command.Subcommands.Count == 0

@@ -44,7 +44,7 @@ public sealed class CodeTests
     public void EveryBlock_HasAKnownLanguage() =>
         Assert.Empty(from page in Page.All
                      from example in Page.Examples(page)
-                     where example.Language is not ("csharp" or "console" or "json" or "text" or "xml")
+                     where example.Language is not ("csharp" or "console" or "json" or "sql" or "text" or "xml")
                      select $"{page}({example.Line}): '{example.Language}'");
 
     [Fact]

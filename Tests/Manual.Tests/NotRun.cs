@@ -16,6 +16,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new(@"dotnet run( --no-build| \| grep)|openssl rand|export Orleans__|dotnet Counter", "starts the README's application", Packages),
         new("quorleans .*doctor --production", "needs a secret, backups and lasting folders", "Tests/Packages/start.sh"),
         new("quorleans (archive|grains history)", "needs an S3 server and a past", "Tests/Packages/archive.sh"),
+        new("quorleans sql", "needs the engine's tool and the Shop", "Tests/Packages/sql.sh"),
         new("quorleans mr run .*--app bin/", "needs the template's build", Guides),
         new("Samples/cluster/cluster.sh|quorleans --config Samples/", "publishes the server, and uses fixed ports", Guides),
         new("dotnet test", "is this test", ".ci/run"),

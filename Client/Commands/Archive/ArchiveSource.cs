@@ -36,6 +36,9 @@ internal sealed class ArchiveSource
         where parsed.GetValue(option) is not null
         select ShellWord.Option(option.Name, ArchiveLocation.Describe(parsed.GetValue(option)!)));
 
+    /// <summary>Whether a command line names an archive.</summary>
+    public bool IsNamed(ParseResult parsed) => parsed.GetValue(_location) is not null;
+
     /// <summary>Opens the archive.</summary>
     /// <param name="context">The console.</param>
     /// <param name="parsed">The command line.</param>

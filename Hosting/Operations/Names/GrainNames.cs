@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorleans.Hosting.Browsing;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
@@ -19,19 +18,13 @@ internal sealed class GrainNames(IReadOnlyList<(StateScope Scope, ShapeCatalog S
     public static string Of(GrainType type) => Escape(type.AsSpan()).Replace("/", @"\x2f", StringComparison.Ordinal);
 
     /// <summary>Prints a key in a form; null if it is no key of that kind.</summary>
-    public static string? TryPrint(GrainId grain, KeyForm form)
+    public static string? TryPrint(GrainId grain, KeyForm form) => form switch
     {
-        string key = Escape(grain.Key.AsSpan()), head = key.Split('+', 2)[0];
-        return form switch
-        {
-            KeyForm.Stored => key,
-            KeyForm.Guid when Guid.TryParseExact(head, "N", out Guid guid) && guid.ToString("N") == head => $"{guid}{key[head.Length..]}",
-            KeyForm.Decimal when long.TryParse(head, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long number)
-                && number.ToString("X", CultureInfo.InvariantCulture) == head =>
-                number.ToString(CultureInfo.InvariantCulture) + key[head.Length..],
-            _ => null,
-        };
-    }
+        KeyForm.Stored => Escape(grain.Key.AsSpan()),
+        KeyForm.Guid => StoredKeys.AsGuid(Escape(grain.Key.AsSpan())),
+        KeyForm.Decimal => StoredKeys.AsInteger(Escape(grain.Key.AsSpan())),
+        _ => null,
+    };
 
     /// <summary>Adds the catalogs of a service, or for null those of all.</summary>
     public async Task<GrainNames> WithAsync(RangeReader read, string? service, CancellationToken cancellationToken) => await WithAsync(

@@ -11,6 +11,10 @@ internal static class Programs
     /// <summary>The client.</summary>
     public static string Client => Find("Quorleans.Client");
 
+    /// <summary>A <c>PATH</c> with the tool that has the SQL engine.</summary>
+    public static string PathWithSqlEngine =>
+        Path.GetDirectoryName(Find("quorleans-sql-engine")) + Path.PathSeparator + Environment.GetEnvironmentVariable("PATH");
+
     /// <summary>The chaos.</summary>
     public static string Chaos => Find("Quorleans.Chaos");
 

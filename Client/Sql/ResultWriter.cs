@@ -1,0 +1,127 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Quorleans.Client.Interactive;
+using Quorleans.Client.States;
+using Quorleans.Sql;
+
+namespace Quorleans.Client.Sql;
+
+/// <summary>Runs queries, and writes their results. The engine completes a file first, so a failing query prints no row.</summary>
+/// <param name="database">The database.</param>
+/// <param name="format">One of <see cref="Formats"/>.</param>
+/// <param name="isTerminal">Whether a terminal gets the result, which must not interpret stored text.</param>
+internal sealed partial class ResultWriter(GrainDatabase database, string format, bool isTerminal)
+{
+    public const string Table = "table", Json = "jsonl", Csv = "csv", Parquet = "parquet";
+    private const int WidestPadding = 60, BufferBytes = 1 << 16;
+
+    public static string[] Formats => [Table, Json, Csv, Parquet];
+
+    public async Task WriteAsync(Query query, Stream output, CancellationToken cancellationToken)
+    {
+        object? described = await database.Connection.RunAsync(
+            $"select to_json(list([column_name, column_type]))::varchar from (describe from {query.Source})", cancellationToken);
+        Heading[] columns =
+            [.. JsonElement.Parse((string)described!).EnumerateArray().Select(static one => new Heading($"{one[0]}", $"{one[1]}"))];
+        try
+        {
+            await database.Connection.RunAsync(
+                $"copy (select {string.Join(", ", columns.Select(Select))} from {query.Source}) to {Engine.Text(database.ResultFile)} "
+                + $"(format {(format == Parquet ? "parquet" : "json")}, use_tmp_file false)", cancellationToken);
+            if (format == Parquet)
+            {
+                await using FileStream file = File.OpenRead(database.ResultFile);
+                await file.CopyToAsync(output, cancellationToken);
+                return;
+            }
+
+            IEnumerable<string?[]> rows = ReadRows(cancellationToken);
+            await using StreamWriter text = new(output, bufferSize: BufferBytes, leaveOpen: true) { NewLine = "\n" };
+            foreach (string line in format switch { Json => AsJson(columns, rows), Csv => AsCsv(columns, rows), _ => Align(columns, rows) })
+                text.WriteLine(line);
+        }
+        finally
+        {
+            File.Delete(database.ResultFile);
+        }
+    }
+
+    private static IEnumerable<string> Align(Heading[] columns, IEnumerable<string?[]> rows)
+    {
+        IEnumerable<string[]> lines = rows.Prepend([.. columns.Select(static column => column.Name)])
+            .Select(static row => Array.ConvertAll(row, static cell => GrainText.Escape(cell ?? "NULL")));
+        int[] widths = new int[columns.Length];
+        foreach (string[] line in lines)
+            for (int i = 0; i < line.Length; i++) widths[i] = Math.Clamp(CellWidth.Of(line[i]), widths[i], WidestPadding);
+        return lines.Select(line => string.Join("  ", line.Select(Pad)));
+
+        string Pad(string cell, int i)
+        {
+            string space = new(' ', Math.Max(0, widths[i] - CellWidth.Of(cell)));
+            return columns[i].IsNumber ? space + cell : i == columns.Length - 1 ? cell : cell + space;
+        }
+    }
+
+    [GeneratedRegex("""("[^"]*"|'[^']*')|\bU?HUGEINT\b""")]
+    private static partial Regex HugeInteger();
+
+    [GeneratedRegex("""("(?>[^"\\]+|\\.)*")|-?(?:NaN|Infinity)""")]
+    private static partial Regex NotFinite();
+
+    [GeneratedRegex(@"^(U?(TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\([0-9, ]*\))$")]
+    private static partial Regex NumberType();
+
+    private string Select(Heading column, int index)
+    {
+        // A sum of integers is a HUGEINT, which the engine would write as floating point.
+        string exact = HugeInteger().Replace(column.Type, static match => match.Groups[1].Success ? match.Value : "DECIMAL(38,0)");
+        string value = exact != column.Type && format is Parquet or Json ? $"(#{index + 1})::{exact}" : $"(#{index + 1})";
+        if (format == Parquet) return $"{value} as {Engine.Name(column.Name)}";
+        bool isJson = column.Type != "JSON" && (format == Json || (format == Csv && column.IsNested));
+        return $"{(isJson ? $"to_json({value})" : value)}::varchar as c{index}";
+    }
+
+    private IEnumerable<string?[]> ReadRows(CancellationToken cancellationToken)
+    {
+        foreach (string line in File.ReadLines(database.ResultFile))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            using JsonDocument row = JsonDocument.Parse(line);
+            yield return [.. row.RootElement.EnumerateObject().Select(static cell => cell.Value.GetString())];
+        }
+    }
+
+    private IEnumerable<string> AsJson(Heading[] columns, IEnumerable<string?[]> rows)
+    {
+        string[] names = [.. columns.Select(static column => $"\"{JsonEncodedText.Encode(column.Name)}\":")];
+        foreach (string?[] row in rows)
+        {
+            string line = $"{{{string.Join(',', row.Select((cell, i) => names[i] + (cell ?? "null")))}}}".Replace('\n', ' ');
+            if (line.Contains("NaN", StringComparison.Ordinal) || line.Contains("Infinity", StringComparison.Ordinal))
+                line = NotFinite().Replace(line, static match => match.Groups[1].Success ? match.Value : $"\"{match.Value}\"");
+            yield return isTerminal ? Encoding.UTF8.GetString(TextEscaper.EscapeJson(Encoding.UTF8.GetBytes(line))) : line;
+        }
+    }
+
+    private IEnumerable<string> AsCsv(Heading[] columns, IEnumerable<string?[]> rows)
+    {
+        return rows.Select(row => string.Join(',', row.Select((cell, i) => cell is null || columns[i].IsNumber ? cell : Quote(cell))))
+            .Prepend(string.Join(',', columns.Select(column => Quote(column.Name))));
+
+        // A spreadsheet runs a formula also if it is in quotes.
+        string Quote(string text)
+        {
+            bool isFormula = text is ['\t' or '\r' or '\n', ..] || text.AsSpan().TrimStart() is ['=' or '+' or '-' or '@', ..];
+            if (isTerminal) text = GrainText.Escape(text);
+            return $"\"{(isFormula ? "'" : "")}{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+        }
+    }
+
+    private sealed record Heading(string Name, string Type)
+    {
+        public bool IsNumber { get; } = NumberType().IsMatch(Type);
+
+        public bool IsNested => Type.EndsWith(']') || Type.Split('(')[0] is "STRUCT" or "MAP";
+    }
+}

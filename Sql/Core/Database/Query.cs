@@ -1,0 +1,73 @@
+using System.Text.Json;
+using DuckDB.NET.Data;
+
+namespace Quorleans.Sql;
+
+/// <summary>One statement that only reads, as the engine's parser sees it.</summary>
+internal sealed class Query
+{
+    private const int MaxDepth = 4_000;
+    private readonly HashSet<string> _tables = [], _columns = new(StringComparer.OrdinalIgnoreCase);
+    private bool _needsAllTables, _hasStar;
+
+    private Query(string text) => Source = $"query({Engine.Text(text)})";
+
+    /// <summary>The query as a table of another statement.</summary>
+    public string Source { get; }
+
+    /// <summary>The names that may be grain types; null if the query lists tables, or computes their names.</summary>
+    public IReadOnlyCollection<string>? Tables => _needsAllTables ? null : _tables;
+
+    /// <summary>Returns null for a text without a statement.</summary>
+    /// <exception cref="FormatException">The text is not one query.</exception>
+    public static async Task<Query?> ParseAsync(string text, CancellationToken cancellationToken)
+    {
+        using DuckDBConnection parser = Engine.Open(":memory:", new GrainDatabaseOptions(), isReadOnly: false);
+        object? json = await parser.RunAsync($"select json_serialize_sql({Engine.Text(text)})::varchar", cancellationToken);
+        using JsonDocument tree = JsonDocument.Parse((string)json!, new JsonDocumentOptions { MaxDepth = MaxDepth });
+        if (tree.RootElement.TryGetProperty("error_message", out JsonElement error))
+        {
+            if (!tree.RootElement.GetProperty("error_type").ValueEquals("parser"))
+                throw new FormatException("only a query can run, such as SELECT, DESCRIBE, SUMMARIZE, or PIVOT with IN");
+            string word = error.GetString()!.Split('"') is [_, var near, _] ? near : "";
+            object? isKeyword = await parser.RunAsync(
+                $"select count(*) > 0 from duckdb_keywords() where keyword_name = lower({Engine.Text(word)})", cancellationToken);
+            throw new FormatException($"{error}{(isKeyword is true ? $"; as a name, this keyword needs double quotes: \"{word}\"" : "")}");
+        }
+
+        JsonElement statements = tree.RootElement.GetProperty("statements");
+        if (statements.GetArrayLength() > 1) throw new FormatException("give one query, or send several to standard input");
+        Query query = new(text);
+        query.Visit(statements);
+        return statements.GetArrayLength() == 0 ? null : query;
+    }
+
+    /// <summary>The warnings about the columns that it may use.</summary>
+    public IEnumerable<string> WarningsOf(GrainDatabase database) =>
+        from table in database.Tables
+        where _needsAllTables || _tables.Contains(table.Name, StringComparer.OrdinalIgnoreCase)
+        from warning in table.Warnings
+        where _hasStar || _columns.Contains(warning.Column)
+        select warning.Text;
+
+    private void Visit(JsonElement node)
+    {
+        if (node.ValueKind == JsonValueKind.String) _columns.Add(node.GetString()!);
+        if (node.ValueKind == JsonValueKind.Array)
+            foreach (JsonElement item in node.EnumerateArray()) Visit(item);
+        if (node.ValueKind != JsonValueKind.Object) return;
+        (string kind, string table) = (TextOf("type"), TextOf("table_name"));
+        if (kind == "BASE_TABLE") _tables.Add(table);
+        _hasStar |= kind == "STAR";
+        _needsAllTables |= (kind == "SHOW_REF" && TextOf("show_type") is not ("DESCRIBE" or "SUMMARY"))
+            || TextOf("function_name") is "query" or "query_table"
+            || Array.Exists([table, TextOf("schema_name"), TextOf("function_name")], IsOfCatalog);
+        foreach (JsonProperty member in node.EnumerateObject()) Visit(member.Value);
+
+        string TextOf(string name) =>
+            node.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+
+        static bool IsOfCatalog(string name) =>
+            name.ToUpperInvariant().Split('_') is ["DUCKDB" or "PRAGMA" or "SQLITE" or "PG" or "INFORMATION", _, ..];
+    }
+}

@@ -1,0 +1,160 @@
+using System.Text.Json;
+using Quorleans.Providers.Shapes;
+
+namespace Quorleans.Sql;
+
+/// <summary>A column, or a part of a nested one. Its type follows from all values that it has seen.</summary>
+internal sealed class Column
+{
+    private const int MaxDepth = 12, MaxFields = 500, MaxColumns = 2_000, MaxDigits = 38, ShortDigits = 12;
+    private readonly Table _table;
+    private readonly int _depth;
+    private readonly OrderedDictionary<string, Column> _fields = [];
+    private readonly HashSet<string> _names;
+    private int _digits = 1, _scale;
+
+    public Column(Table table, string name, int depth)
+    {
+        (_table, Name, _depth, _names) = (table, name, depth, depth == 0 ? ["_KEY", "_ETAG"] : []);
+        Label = [.. ",\""u8, .. JsonEncodedText.Encode(name).EncodedUtf8Bytes, .. "\":"u8];
+        table.ColumnCount++;
+    }
+
+    public string Name { get; }
+
+    /// <summary>A comma, and the name as that of a member in JSON.</summary>
+    public byte[] Label { get; }
+
+    public Form Forms { get; private set; }
+
+    /// <summary>The type for a column that has no values.</summary>
+    public Declared Declared { get; set; } = Declared.Unknown;
+
+    /// <summary>Whether it has keys, which become text if their forms differ.</summary>
+    public bool IsKey { get; set; }
+
+    /// <summary>The number of its objects.</summary>
+    public long Objects { get; set; }
+
+    /// <summary>The number of the parent's objects that have this member.</summary>
+    public long Present { get; set; }
+
+    /// <summary>The parent's <see cref="Objects"/> at the last value.</summary>
+    public long LastObject { get; set; }
+
+    /// <summary>The classes of its objects.</summary>
+    public List<Layout> Layouts { get; } = [];
+
+    /// <summary>The field for the class of each object; null unless there are derived classes.</summary>
+    public Column? ClassName { get; private set; }
+
+    public IReadOnlyList<Column> Fields => _fields.Values;
+
+    public Column Item => field ??= new(_table, Name, _depth + 1);
+
+    public Column Key => field ??= new(_table, Name, _depth + 1) { IsKey = true };
+
+    private bool IsRounded => (Forms & Form.Numbers) != 0 && !IsKey && _digits + _scale > MaxDigits;
+
+    /// <summary>Notes a value.</summary>
+    /// <returns>False if the column has become JSON.</returns>
+    public bool Accepts(Form form) => (Forms & form) != 0 || Widen(form);
+
+    /// <summary>Notes the digits of a number before and after its point.</summary>
+    public void Fit(int digits, int scale) => (_digits, _scale) = (Math.Max(_digits, digits), Math.Max(_scale, scale));
+
+    /// <summary>Gives up the typed form.</summary>
+    public void BecomeJson()
+    {
+        _table.IsStale |= Forms is not (Form.None or Form.Json);
+        Forms = Form.Json;
+    }
+
+    /// <summary>Adds <see cref="ClassName"/>.</summary>
+    public void ShowClasses()
+    {
+        if (ClassName is not null) return;
+        _table.IsStale |= Objects > 0;
+        ClassName = Field("_type", "\0class");
+    }
+
+    /// <summary>Finds or adds a field. With too many, the column becomes JSON and is returned itself.</summary>
+    public Column Field(string name, string? identity = null)
+    {
+        if (_fields.TryGetValue(identity ?? name, out Column? known)) return known;
+        if (_fields.Count < MaxFields && (_depth == 0 || _table.ColumnCount < MaxColumns))
+            return _fields[identity ?? name] = new Column(_table, _names.TakeName(name), _depth + 1);
+        BecomeJson();
+        return this;
+    }
+
+    /// <summary>Adds the members of a class.</summary>
+    public void Declare(Declared type)
+    {
+        foreach (MemberShape member in (type.Class?.Members ?? []).OrderBy(static one => (one.Level, one.Id ?? uint.MaxValue)))
+            Field(member.Name).Declared = new Declared(member.Type, type.Catalog);
+    }
+
+    /// <summary>Gives the parts without values their declared types, so that a query also runs on empty tables and lists.</summary>
+    public void Complete(Declared type, params string[] outer)
+    {
+        if (Forms == Form.None && type.Form != Form.None && !outer.Contains(type.Type.Name) && Accepts(type.Form)) Declare(type);
+        if (Forms == Form.Map) Key.Complete(type.Key.Form is Form.Integer or Form.Uuid ? type.Key : Declared.Unknown);
+        if (Forms is Form.List or Form.Map) Item.Complete(type.Item, outer);
+        if (Forms != Form.Struct) return;
+        foreach (Column part in Fields) part.Complete(part.Declared, [.. outer, type.Type.Name]);
+    }
+
+    /// <summary>Forgets the counts before the rows are read again.</summary>
+    public void Restart()
+    {
+        Objects = Present = LastObject = 0;
+        foreach (Column part in Forms is Form.List or Form.Map ? [Item] : Fields) part.Restart();
+    }
+
+    /// <summary>The type in SQL.</summary>
+    /// <param name="json">The type of JSON. The spool has it as text, because the engine's reader would round its numbers.</param>
+    public string TypeOf(string json) => Forms switch
+    {
+        Form.List => $"{Item.TypeOf(json)}[]",
+        Form.Map => $"MAP({Key.TypeOf(json)}, {Item.TypeOf(json)})",
+        Form.Struct when Fields.Count > 0 =>
+            $"STRUCT({string.Join(", ", Fields.Select(part => $"{Engine.Name(part.Name)} {part.TypeOf(json)}"))})",
+        Form.None or Form.Struct or Form.Json when !IsKey => json,
+        Form.Boolean => "BOOLEAN",
+        Form.Integer => "BIGINT",
+        Form.Uuid => "UUID",
+        Form.Instant or (Form.Instant | Form.Timestamp) => "TIMESTAMPTZ",
+        Form.Timestamp => "TIMESTAMP",
+        Form.Date => "DATE",
+        Form.Time => "TIME",
+        Form.Interval => "INTERVAL",
+        _ when IsKey || (Forms & Form.Texts) != 0 => "VARCHAR",
+        _ when IsRounded || Forms.HasFlag(Form.Double) => "DOUBLE",
+
+        // The short type is faster, but products need room in it.
+        _ => $"DECIMAL({(_digits + _scale <= ShortDigits ? 18 : MaxDigits)}, {_scale})",
+    };
+
+    /// <summary>Finds the parts whose values may differ from those that a grain sees.</summary>
+    public IEnumerable<(string Column, string Text)> FindWarnings(string path)
+    {
+        if (IsRounded) yield return (Name, $"{path} is rounded to DOUBLE, because its numbers need more than {MaxDigits} digits together");
+        foreach (Column part in Forms switch { Form.List or Form.Map => [Item], Form.Struct => Fields, _ => [] })
+        {
+            string inner = Forms == Form.Struct ? $"{path}.{part.Name}" : path;
+            if (Forms == Form.Struct && part.Present < Objects)
+                yield return (part.Name, $"{inner} is not stored in {Objects - part.Present} of {Objects} objects, and is NULL there");
+            foreach ((string, string) warning in part.FindWarnings(inner)) yield return warning;
+        }
+    }
+
+    private bool Widen(Form form)
+    {
+        Form all = Forms | form;
+        bool fits = IsKey || all == form || (all & ~Form.Numbers) == 0 || (all & ~Form.Texts) == 0;
+        if (fits && Forms != Form.Json && (_depth < MaxDepth || form < Form.List)) Forms = all;
+        else BecomeJson();
+        return Forms != Form.Json;
+    }
+}

@@ -1,0 +1,66 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Quorleans.Providers.Keys;
+using Quorleans.Providers.Shapes;
+using Quorleans.Providers.States;
+
+namespace Quorleans.Sql;
+
+// A key has the same form in its own row and in a reference, so that they join.
+internal sealed partial class RowWriter
+{
+    // Orleans writes a reference as {"Id":{"Type":…,"Key":…},"Interface":…}, and a GrainId as the inner object.
+    private static (string Type, string Key)? GrainOf(JsonElement value, Declared declared)
+    {
+        JsonElement id = value;
+        bool isGrain = declared.Type.Name == typeof(GrainId).FullName
+            || (value.GetPropertyCount() == 2 && value.TryGetProperty("Interface"u8, out _) && value.TryGetProperty("Id"u8, out id));
+        return isGrain && id.ValueKind == JsonValueKind.Object && id.GetPropertyCount() == 2
+            && id.TryGetProperty("Type"u8, out JsonElement type) && id.TryGetProperty("Key"u8, out JsonElement key)
+                ? (type.ToString(), key.ToString())
+                : null;
+    }
+
+    /// <summary>An integer or Guid key as people write it; null for other keys.</summary>
+    public static string? Print(ReadOnlySpan<byte> key, KeyKinds kinds) => kinds switch
+    {
+        KeyKinds.Integer or KeyKinds.IntegerCompound => StoredKeys.AsInteger(Encoding.UTF8.GetString(key)),
+        KeyKinds.Guid or KeyKinds.GuidCompound => StoredKeys.AsGuid(Encoding.UTF8.GetString(key)),
+        _ => null,
+    };
+
+    private bool TryWriteReference((string Type, string Key) grain, Column column)
+    {
+        if (grain.Type.Length == 0) return WriteRaw("null"u8);
+        if (!column.Accepts(Form.Struct)) return false;
+        (Column type, Column key) = (column.Field("_type", "\0type"), column.Field("_key", "\0key"));
+        if (column.Forms == Form.Json) return false;
+        key.IsKey = true;
+        int start = BeginStruct(column);
+        if (BeginField(column, type, start).Accepts(Form.Text)) WriteText(grain.Type);
+        WriteKey(Encoding.UTF8.GetBytes(grain.Key), catalog.KeysOf(GrainType.Create(grain.Type)), BeginField(column, key, start));
+        return WriteRaw("}"u8);
+    }
+
+    private void WriteKey(ReadOnlySpan<byte> key, KeyKinds kinds, Column column)
+    {
+        if (!Utf8.IsValid(key))
+        {
+            _json.ResetWrittenCount();
+            KeyText.Append(_json, key);
+            key = _json.WrittenSpan;
+        }
+
+        string? typed = Print(key, kinds);
+        column.Accepts(typed is null || key.Contains((byte)'+') ? Form.Text : Table.FormOf(kinds));
+        WriteEscaped(typed is null ? key : Encoding.UTF8.GetBytes(typed));
+    }
+
+    private void WriteMapKey(ReadOnlySpan<byte> key, Column column, Declared type)
+    {
+        CheckUnicode(key);
+        column.Accepts((type.Form == Form.Integer && IsInteger(key)) || (type.Form == Form.Uuid && IsUuid(key)) ? type.Form : Form.Text);
+        WriteQuoted(key);
+    }
+}

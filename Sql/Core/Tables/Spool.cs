@@ -1,0 +1,142 @@
+using Quorleans.Clerk;
+using Quorleans.Providers;
+using Quorleans.Providers.Shapes;
+using Quorleans.Providers.States;
+
+namespace Quorleans.Sql;
+
+/// <summary>Copies the states of a snapshot into a file for each table. It reads no other keys, except for the catalog of shapes.</summary>
+internal sealed class Spool(WorkFolder folder, GrainDatabaseOptions options) : IDisposable
+{
+    // The engine holds several copies of a row while it loads it.
+    private const int MostTables = 1_000, CopiesOfARow = 12;
+    private readonly Dictionary<(GrainType Type, string State), Table> _tables = [];
+    private readonly Dictionary<GrainType, StateScope> _scopes = [];
+    private readonly Dictionary<GrainType, long> _skipped = [];
+    private long _states, _bytes;
+
+    /// <summary>The names of two options, for errors.</summary>
+    public (string Skip, string Memory) OptionNames { get; set; } = (nameof(options.SkipUnreadable), nameof(options.MemoryBytes));
+
+    /// <summary>Receives the states and bytes that were read so far.</summary>
+    public Action<long, long>? Progress { get; set; }
+
+    /// <summary>Receives each table before the engine loads it.</summary>
+    public Action<Table>? Loading { get; set; }
+
+    /// <summary>Creates the error for a grain type that two scopes have.</summary>
+    public Func<GrainType, StateScope[], Exception> Ambiguous { get; set; } =
+        static (type, _) => Refuse($"The grain type '{type}' is stored under several services or prefixes.");
+
+    public long Skipped => _skipped.Values.Sum();
+
+    /// <summary>Whether a name is that of a grain type or a table that was read.</summary>
+    public bool Has(string name) => _tables.Keys.Any(table => Matches(name, table.Type.ToString()!));
+
+    /// <summary>Reads the grain types that some names of types or tables stand for; all types for null.</summary>
+    /// <exception cref="QuorleansStorageException">A state cannot be read.</exception>
+    public async Task ReadAsync(
+        RangeReader read, IEnumerable<StateScope> scopes, IReadOnlyCollection<string>? names, CancellationToken cancellationToken)
+    {
+        StateSnapshot snapshot = new(read) { ShowsDamaged = true, IsOrdered = false };
+        List<(StateScope Scope, ShapeCatalog Catalog, GrainShape Grain)> declared = [];
+        foreach (StateScope scope in scopes)
+        {
+            ShapeCatalog catalog = await ShapeCatalog.ReadAsync(read, scope, cancellationToken);
+            GrainShape[] known = [.. catalog.Grains.Where(grain => names?.Any(name => Matches(name, grain.Type)) != false)];
+            declared.AddRange(known.Select(grain => (scope, catalog, grain)));
+            if (names is null) await ReadAsync(snapshot, scope, null, catalog, cancellationToken);
+            foreach (string type in names?.SelectMany(TypesOf).Union(known.Select(static grain => grain.Type)) ?? [])
+                await ReadAsync(snapshot, scope, GrainType.Create(type), catalog, cancellationToken);
+
+            // Columns only become more general, so this ends.
+            while (_tables.Values.FirstOrDefault(static table => table.IsStale) is { } stale)
+            {
+                foreach (Table table in _tables.Values.Where(table => table.Type == stale.Type)) table.Restart();
+                _skipped.Remove(stale.Type);
+                await ReadAsync(snapshot, scope, stale.Type, catalog, cancellationToken);
+            }
+        }
+
+        foreach ((StateScope scope, ShapeCatalog catalog, GrainShape grain) in declared)
+        {
+            GrainType type = GrainType.Create(grain.Type);
+            if (_scopes.GetValueOrDefault(type, scope) != scope) continue;
+            foreach (string state in grain.States.Keys) TableOf(scope, type, state, catalog);
+        }
+    }
+
+    /// <summary>Names the tables.</summary>
+    public Table[] Complete()
+    {
+        HashSet<string> taken = [];
+        Table[] tables = [.. _tables.Values.OrderBy(static table => $"{table.Type}/{table.State}", StringComparer.Ordinal)];
+        foreach (IGrouping<GrainType, Table> type in tables.GroupBy(static table => table.Type))
+            foreach (Table table in type) table.Name = taken.TakeName(type.Count() == 1 ? $"{type.Key}" : $"{type.Key}/{table.State}");
+        return tables;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (Table table in _tables.Values) table.Dispose();
+    }
+
+    private static bool Matches(string name, string type) => $"{name}/".StartsWith($"{type}/", StringComparison.OrdinalIgnoreCase);
+
+    // Both a type and a state may have a slash. Orleans' own names of types are in lower case.
+    private static IEnumerable<string> TypesOf(string name) =>
+        from end in Enumerable.Range(1, name.Length)
+        where end == name.Length || name[end] == '/'
+        from type in (string[])[name[..end], name[..end].ToLowerInvariant()]
+        select type;
+
+    private static QuorleansStorageException Refuse(string message) => new(ClerkError.Invalid, OperationOutcome.DidNotHappen, message);
+
+    private async Task ReadAsync(
+        StateSnapshot snapshot, StateScope scope, GrainType? type, ShapeCatalog catalog, CancellationToken cancellationToken)
+    {
+        RowWriter writer = new(catalog);
+
+        // Each pass sees the damaged records that name no type.
+        _skipped.Remove(default);
+        await foreach (WholeState state in snapshot.ReadAsync(scope, type, cancellationToken))
+        {
+            Progress?.Invoke(++_states, _bytes += state.Content.Length);
+            if (Add(state, writer, catalog) is not { } problem) continue;
+            if (!options.SkipUnreadable) throw Refuse($"{problem} {OptionNames.Skip} leaves out such states.");
+            _skipped[state.Entry.Grain.Type] = _skipped.GetValueOrDefault(state.Entry.Grain.Type) + 1;
+        }
+    }
+
+    /// <returns>The reason why the state is unreadable, or null.</returns>
+    private string? Add(WholeState state, RowWriter writer, ShapeCatalog catalog)
+    {
+        StateEntry entry = state.Entry;
+        Table? table = entry.Grain.IsDefault ? null : TableOf(entry.Scope, entry.Grain.Type, entry.Name, catalog);
+        if (table is null || state.Damage is not null || !entry.Record.Exists) return state.Damage;
+        try
+        {
+            ReadOnlySpan<byte> row = writer.Write(table, state);
+            long needed = (long)row.Length * CopiesOfARow;
+            if (needed > options.MemoryBytes) throw Refuse($"The {Name()} needs {(needed >> 20) + 1} MiB. Raise {OptionNames.Memory}.");
+            table.Add(row);
+            return null;
+        }
+        catch (InvalidDataException e)
+        {
+            return $"Cannot read the {Name()}: {e.Message}.";
+        }
+
+        string Name() =>
+            $"state '{entry.Name}' of {table.Type}/{RowWriter.Print(entry.Grain.Key.AsSpan(), table.Keys) ?? entry.Grain.Key.ToString()}";
+    }
+
+    private Table TableOf(StateScope scope, GrainType type, string state, ShapeCatalog catalog)
+    {
+        if (!_scopes.TryAdd(type, scope) && _scopes[type] != scope) throw Ambiguous(type, [_scopes[type], scope]);
+        if (_tables.TryGetValue((type, state), out Table? table)) return table;
+        if (_tables.Count == MostTables) throw Refuse($"The states need more than {MostTables} tables. Select fewer grain types.");
+        return _tables[(type, state)] = new Table(type, state, catalog, folder.PathOf($"{_tables.Count}.jsonl"));
+    }
+}

@@ -1,0 +1,97 @@
+using System.Buffers;
+using System.Data.Common;
+using Quorleans.Providers.Shapes;
+using Quorleans.Providers.States;
+
+namespace Quorleans.Sql;
+
+/// <summary>The states of one name in one grain type: their columns, and the file with their rows until the engine has them.</summary>
+internal sealed class Table : IDisposable
+{
+    private const int BufferBytes = 1 << 16;
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+    private readonly FileStream _file;
+    private int _longestRow = 1 << 20;
+
+    public Table(GrainType type, string state, ShapeCatalog catalog, string path)
+    {
+        (Type, State, Keys, Declared) = (type, state, catalog.KeysOf(type), Declared.Of(catalog.StateOf(type, state), catalog));
+        (Key, Value) = (new Column(this, "_key", 0) { IsKey = true }, new Column(this, "_value", 0));
+        Key.Accepts(FormOf(Keys));
+
+        // A buffer of the stream would fail again in Dispose after a full disk.
+        _file = PrivateFiles.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, bufferBytes: 0);
+    }
+
+    public GrainType Type { get; }
+
+    public string State { get; }
+
+    public string Name { get; set; } = "";
+
+    public KeyKinds Keys { get; }
+
+    public Declared Declared { get; }
+
+    public Column Key { get; }
+
+    /// <summary>The whole state. The fields of an object become the table's columns.</summary>
+    public Column Value { get; }
+
+    /// <summary>The number of columns at all levels.</summary>
+    public int ColumnCount { get; set; }
+
+    public long Rows { get; private set; }
+
+    /// <summary>Whether a column has changed so that earlier rows must be written again.</summary>
+    public bool IsStale { get; set; }
+
+    public IEnumerable<(string Column, string Text)> Warnings => Value.FindWarnings(Name);
+
+    public static Form FormOf(KeyKinds keys) =>
+        keys switch { KeyKinds.Integer => Form.Integer, KeyKinds.Guid => Form.Uuid, _ => Form.Text };
+
+    public void Add(ReadOnlySpan<byte> row)
+    {
+        (Rows, _longestRow) = (Rows + 1, Math.Max(_longestRow, row.Length));
+        if (IsStale) return;
+        if (_buffer.WrittenCount + row.Length > BufferBytes) Flush();
+        if (row.Length > BufferBytes) _file.Write(row);
+        else _buffer.Add(row);
+    }
+
+    /// <summary>Drops the rows, and keeps the columns.</summary>
+    public void Restart()
+    {
+        (Rows, IsStale) = (0, false);
+        _buffer.ResetWrittenCount();
+        _file.SetLength(0);
+        Value.Restart();
+    }
+
+    /// <summary>Moves the rows into the engine, which detects no type itself.</summary>
+    public async Task LoadAsync(DbConnection engine, CancellationToken cancellationToken)
+    {
+        Flush();
+        Dispose();
+        Value.Complete(Declared);
+        IEnumerable<string> columns = Value.Forms == Form.Struct
+            ? Value.Fields.Select(static field => $", v.{Engine.Name(field.Name)}::{field.TypeOf("JSON")} as {Engine.Name(field.Name)}")
+            : [$", v::{Value.TypeOf("JSON")} as _value"];
+        await engine.RunAsync(
+            $"create table {Engine.Name(Name)} as select k as _key{string.Concat(columns)}, e as _etag "
+            + $"from read_json({Engine.Text(_file.Name)}, format = 'newline_delimited', records = true, auto_detect = false, "
+            + $"hive_partitioning = false, maximum_object_size = {_longestRow + BufferBytes}, "
+            + $"columns = {{k: '{Key.TypeOf("VARCHAR")}', e: 'VARCHAR', v: {Engine.Text(Value.TypeOf("VARCHAR"))}}})", cancellationToken);
+        File.Delete(_file.Name);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _file.Dispose();
+
+    private void Flush()
+    {
+        _file.Write(_buffer.WrittenSpan);
+        _buffer.ResetWrittenCount();
+    }
+}
