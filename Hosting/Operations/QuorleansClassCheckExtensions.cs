@@ -12,7 +12,7 @@ using Quorleans.Providers.States;
 namespace Microsoft.Extensions.Hosting;
 
 /// <summary>Checks before a deployment that a build can read the stored states and the waiting events.</summary>
-/// <remarks>Build the host as for its start, with the deployment's ServiceId, and do not start it. The check writes nothing.</remarks>
+/// <remarks>Build the host as for its start, with the deployment's ServiceId, and do not start it. The check changes no store.</remarks>
 public static class QuorleansClassCheckExtensions
 {
     /// <summary>Reads a snapshot of a running cluster with the host's classes. It connects as a client.</summary>

@@ -97,7 +97,9 @@ public sealed class DeploymentTests(ITestOutputHelper output) : IAsyncDisposable
             "the archive has the states", async () => (await CheckAsync("FIRST", archive)).Contains(clean, StringComparison.Ordinal));
         Assert.Matches(
             $"(?s)LosesMember: {states - 1},.*Account.Credits.*NoGrainClass: 1, such as loan/1000", await CheckAsync("BAD", archive));
-        Assert.Empty(Directory.EnumerateFileSystemEntries(pipeline));
+
+        // Any host locks a hidden file when it chooses its ports.
+        Assert.All(Directory.GetFiles(pipeline, "*", SearchOption.AllDirectories), file => Assert.StartsWith(".", Path.GetFileName(file)));
 
         await ReplaceAsync(0, "BAD", []);
         await Eventually.Holds("the start warns", () => _silos[0].Output.Contains("[GrainType(\"loan\")]", StringComparison.Ordinal));
