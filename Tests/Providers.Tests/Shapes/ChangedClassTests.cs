@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Storage.Json;
 using Quorleans.Providers.Tests.Clusters;
+using Quorleans.Providers.Tests.Storage.Json;
 
 namespace Quorleans.Providers.Tests.Shapes;
 
@@ -80,6 +82,14 @@ public sealed class ChangedClassTests(OneNode node) : IDisposable
         Build second = _builds.Compile($"class S {{ public {after} Amount; }}");
         if (expected is not null) Assert.Equal($"{{Amount:{expected}}}", await second.ReadAsync());
         else Assert.Matches(@"S\.Amount.*ConvertStored", (await Assert.ThrowsAnyAsync<JsonException>(() => second.ReadAsync())).Message);
+    }
+
+    [Fact]
+    public void OtherCollection_OfAClassThatOrleansDoesNotAllow_IsRead()
+    {
+        StateJsonSerializer serializer = node.Services.GetRequiredService<StateJsonSerializer>();
+        BinaryData list = serializer.Serialize<List<Unmarked>>([new() { Number = 7 }]);
+        Assert.Equal(7, Assert.Single(serializer.Deserialize<Unmarked[]>(list)!).Number);
     }
 
     [Fact]

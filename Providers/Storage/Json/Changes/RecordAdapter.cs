@@ -97,8 +97,11 @@ internal sealed partial class RecordAdapter(StateContracts contracts, BuildHisto
         }
         else if ((stored = RecordTree.TextOf(definition, "$type") is { } name ? types.TryParse(name) : declared.Type) is null)
         {
-            // The read names the missing type.
-            return node;
+            // A collection of classes without [GenerateSerializer] is allowed only while it is declared. The read names other types.
+            string missing = TypeShape.NameOf(RecordTree.TextOf(definition, "$type")!);
+            bool isCollection = missing is [.., '[', ']'] || missing.StartsWith("System.Collections.", StringComparison.Ordinal);
+            if (!isCollection || declared.Form != (definition["$values"] is JsonArray ? JsonForm.Items : JsonForm.Entries)) return node;
+            stored = Retype(definition, declared, declared).Type;
         }
 
         ReadPlan plan = contracts.PlanOf(stored);
