@@ -42,6 +42,12 @@ internal sealed partial class MigratingGrainStorage(
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
+        if (StateLink.Find(grainState)?.Redirect is { } redirect)
+        {
+            await redirect(StateOperation.Read, cancellationToken);
+            return;
+        }
+
         GrainState<T>? found = await ReadOwnAsync<T>(stateName, grainId, cancellationToken);
         if (found.ETag is null)
         {
@@ -58,6 +64,7 @@ internal sealed partial class MigratingGrainStorage(
         found ??= mirrors
             ? (await MirrorAsync<T>(stateName, grainId, isChanged: false, cancellationToken)).State
             : await ReadOwnAsync<T>(stateName, grainId, cancellationToken);
+        StateLink.Find(grainState)?.Loaded = (own, own.KeyOf(grainId, stateName), null);
         (grainState.State, grainState.RecordExists, grainState.ETag) = (found.State, found.RecordExists, found.ETag);
     }
 
@@ -103,7 +110,9 @@ internal sealed partial class MigratingGrainStorage(
         ArgumentNullException.ThrowIfNull(state);
         bool needsMark = string.IsNullOrEmpty(state.ETag) && (mirrors || state.RecordExists);
         ImportMark mark = state.RecordExists ? ImportMark.Foreign : ImportMark.Created;
+        bool isRedirected = StateLink.Find(state)?.Redirect is not null;
         await change(name, grain, state, cancellationToken);
+        if (isRedirected) return;
         if (needsMark) await MarkAsync(name, grain, mark, cancellationToken);
         if (!mirrors) return;
         try

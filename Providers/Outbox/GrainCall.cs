@@ -1,3 +1,5 @@
+using Orleans.CodeGeneration;
+
 namespace Quorleans.Providers.Outbox;
 
 /// <summary>One call, timer tick or event handler in an activation. It tells a state which of several interleaving calls uses it.</summary>
@@ -16,9 +18,11 @@ internal sealed class GrainCall
     /// <summary>Whether the call has returned. A task that it has started may still use a state.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>Runs an incoming call, with an identity if its grain has an <see cref="OutboxState{T}"/>.</summary>
+    /// <summary>Runs an incoming call, with an identity if its grain has a state that may use an outbox.</summary>
     public static Task InvokeAsync(IIncomingGrainCallContext context) =>
-        context.TargetContext?.GetComponent<OutboxOrder>() is null ? context.Invoke() : RunAsync(context);
+        context.TargetContext?.GetComponent<GrainCalls>() is not { } calls ? context.Invoke()
+        : calls.FindCallingHandler(context) is { } handler ? handler.JoinAsync(context)
+        : RunAsync(context);
 
     /// <summary>The call's use of a state.</summary>
     public StateUse UseOf(StateUsers state)
@@ -34,7 +38,11 @@ internal sealed class GrainCall
     public void End()
     {
         HasEnded = true;
-        foreach ((StateUsers state, _) in _uses) state.Running--;
+        foreach ((StateUsers state, StateUse use) in _uses)
+        {
+            state.Running--;
+            use.Release();
+        }
     }
 
     private static async Task RunAsync(IIncomingGrainCallContext context)
@@ -51,8 +59,36 @@ internal sealed class GrainCall
     }
 }
 
+/// <summary>Marks an activation whose calls get an identity.</summary>
+internal sealed class GrainCalls
+{
+    private const string IndirectKey = "quorleans-indirect";
+
+    /// <summary>Its instances of <see cref="StateFront{T}"/>.</summary>
+    public List<object> States { get; } = [];
+
+    /// <summary>Its running handlers.</summary>
+    public List<HandlerRun> Handlers { get; } = [];
+
+    public static GrainCalls Of(IGrainContext grain)
+    {
+        if (grain.GetComponent<GrainCalls>() is not { } calls) grain.SetComponent(calls = new GrainCalls());
+        return calls;
+    }
+
+    /// <summary>The handler that has made a call to its own grain, and not through another one; null for any other call.</summary>
+    public HandlerRun? FindCallingHandler(IIncomingGrainCallContext call)
+    {
+        if (Handlers.Count == 0 || Handlers.Find(static run => run.IsCause) is not { } handler) return null;
+        bool isOneWay = call.Request is IRequest request && request.Options.HasFlag(InvokeMethodOptions.OneWay);
+        if (isOneWay) RequestContext.Remove(HandlerRun.ChainKey);
+        else if (call.SourceId != call.TargetId) RequestContext.Set(IndirectKey, handler.Id);
+        return isOneWay || handler.Id.Equals(RequestContext.Get(IndirectKey)) ? null : handler;
+    }
+}
+
 /// <summary>The calls that use one state.</summary>
-internal sealed class StateUsers
+internal abstract class StateUsers
 {
     /// <summary>The calls that have accessed the state, and have not returned.</summary>
     public int Running { get; set; }

@@ -20,11 +20,16 @@ internal sealed class HandlerChanges(StateImage? start, Func<StateImage?> serial
     /// <summary>Whether other calls have changed the content after the handler, so that <see cref="Clean"/> lacks their changes.</summary>
     public bool IsMixed => _verdict.IsMixed;
 
+    /// <summary>Whether the handler has changed any field, also one that is not stored.</summary>
+    public bool HasTouched { get; private set; }
+
     /// <summary>Whether the content has unsaved changes of the handler.</summary>
     public bool Exist()
     {
-        if (_hasHandlerRun && !StateImage.AreEqual(_latest = serialize(), Clean)) _verdict = _verdict with { HasChanges = true };
-        _hasHandlerRun = false;
+        if (!_hasHandlerRun) return _verdict.HasChanges;
+        StateImage? now = serialize();
+        if (!StateImage.AreEqual(now, Clean)) _verdict = _verdict with { HasChanges = true };
+        (HasTouched, _latest, _hasHandlerRun) = (HasTouched || now != _latest, now, false);
         return _verdict.HasChanges;
     }
 
@@ -42,6 +47,14 @@ internal sealed class HandlerChanges(StateImage? start, Func<StateImage?> serial
         _haveOthersRun = true;
     }
 
+    /// <summary>The content with all changes of other calls, and none of the handler; null if there is none.</summary>
+    public StateImage? Separate()
+    {
+        CompareOthers();
+        OthersRun();
+        return IsMixed ? null : Clean;
+    }
+
     /// <summary>Begins again from the current content, as after a read.</summary>
     public void Restart(StateImage? content) =>
         (_verdict, _latest, _hasHandlerRun, _haveOthersRun) = (new(content, false, false), content, false, false);
@@ -51,6 +64,7 @@ internal sealed class HandlerChanges(StateImage? start, Func<StateImage?> serial
     public Action BeginWrite(StateImage? content)
     {
         CompareOthers(content);
+        HasTouched |= _hasHandlerRun && content != _latest;
         Verdict before = _hasHandlerRun && !StateImage.AreEqual(content, Clean) ? _verdict with { HasChanges = true } : _verdict;
         Restart(content);
         return () =>

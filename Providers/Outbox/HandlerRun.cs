@@ -1,19 +1,15 @@
 namespace Quorleans.Providers.Outbox;
 
 /// <summary>One run of an event's handler.</summary>
-/// <param name="handler">The handler.</param>
+/// <param name="call">Its identity.</param>
 /// <param name="use">Its use of the state.</param>
 /// <param name="mark">Records the event as handled.</param>
 /// <param name="changes">Tracks its changes.</param>
 /// <param name="hasOtherUsers">Whether other running calls have accessed the state.</param>
-/// <param name="time">The clock.</param>
-internal sealed class HandlerRun(
-    Delegate handler, StateUse use, InboxChange mark, HandlerChanges changes, Func<bool> hasOtherUsers, TimeProvider time)
+internal sealed class HandlerRun(GrainCall call, StateUse use, InboxChange mark, HandlerChanges changes, Func<bool> hasOtherUsers)
 {
     /// <summary>The entry of the request context that marks the calls which a handler makes. Events do not store it.</summary>
     public const string ChainKey = "quorleans-handler";
-
-    private static readonly TimeSpan Promptly = TimeSpan.FromMilliseconds(500);
 
     // The runtime reports each switch to and from the handler's context. Nothing else shows where its turns begin and end.
     private static readonly AsyncLocal<HandlerRun?> Ambient = new(static change =>
@@ -23,10 +19,11 @@ internal sealed class HandlerRun(
         change.CurrentValue?.Resume();
     });
 
+    // The calls that have seen its unsaved effect.
+    private readonly List<StateUse> _witnesses = [];
     private TaskScheduler? _scheduler;
-    private long? _unblockedAt;
-
-    public Delegate Handler => handler;
+    private bool _isSeenByLoop;
+    private int _joined;
 
     public StateUse Use => use;
 
@@ -34,6 +31,15 @@ internal sealed class HandlerRun(
 
     /// <summary>The value of <see cref="ChainKey"/>.</summary>
     public Guid Id { get; } = Guid.NewGuid();
+
+    /// <summary>Whether it has caused the running call, directly or through other grains.</summary>
+    public bool IsCause => Id.Equals(RequestContext.Get(ChainKey));
+
+    /// <summary>Whether a call that it has made to its own grain is running.</summary>
+    public bool IsJoined => _joined > 0;
+
+    /// <summary>Whether a call that has not returned may rely on its unsaved effect.</summary>
+    public bool IsSeen => _isSeenByLoop || _witnesses.Exists(static witness => witness.IsRunning);
 
     /// <summary>The event's mark; null once it is stored.</summary>
     public InboxChange? Mark { get; private set; } = mark;
@@ -54,10 +60,16 @@ internal sealed class HandlerRun(
     public bool IsRefused { get; set; }
 
     /// <summary>Whether an operation of another call has stopped waiting for it.</summary>
-    public bool HasUnblocked => _unblockedAt is not null;
+    public bool HasUnblocked { get; set; }
 
-    /// <summary>Whether it has continued directly after that, so that it was waiting for the other call.</summary>
-    public bool IsDependent { get; private set; }
+    /// <summary>Whether the writes of other calls store its effect, instead of waiting.</summary>
+    public bool IsDependent { get; set; }
+
+    /// <summary>Whether the application has asked for that.</summary>
+    public bool IsDeclared { get; init; }
+
+    /// <summary>Whether the last write with its mark was that of another call.</summary>
+    public bool IsEarly { get; set; }
 
     /// <summary>Whether another call's write would store a part of its effect.</summary>
     public bool HasUnsavedEffect => changes.Exist() || HasUnsavedEvents;
@@ -67,6 +79,22 @@ internal sealed class HandlerRun(
     {
         (_scheduler, Ambient.Value) = (TaskScheduler.Current, this);
         RequestContext.Set(ChainKey, Id);
+    }
+
+    /// <summary>Runs a call that the handler has made to its own grain, as a part of the handler.</summary>
+    public async Task JoinAsync(IIncomingGrainCallContext context)
+    {
+        (GrainCall.Current, Ambient.Value) = (call, this);
+        Resume();
+        _joined++;
+        try
+        {
+            await context.Invoke();
+        }
+        finally
+        {
+            _joined--;
+        }
     }
 
     /// <summary>Ends the tracking. Tasks that the handler has started may still have its context.</summary>
@@ -90,8 +118,16 @@ internal sealed class HandlerRun(
         else changes.OthersRun();
     }
 
-    /// <summary>Records that another call's operation has reached the time limit of its wait for this handler.</summary>
-    public void Unblock() => _unblockedAt = time.GetTimestamp();
+    /// <summary>Records that a call gets the state's object, or adds an event.</summary>
+    public void Show(StateUse to)
+    {
+        Access(to);
+        if (to == use || !HasUnsavedEffect) return;
+        to.Seen = Id;
+        _witnesses.RemoveAll(witness => witness == to || !witness.IsRunning);
+        _witnesses.Add(to);
+        _isSeenByLoop |= !to.IsRunning;
+    }
 
     /// <summary>Records a write that has stored the handler's changes.</summary>
     public void Stored() => (IsSplit, Mark) = (IsSplit || Mark is null, null);
@@ -104,8 +140,6 @@ internal sealed class HandlerRun(
 
     private void Resume()
     {
-        if (_scheduler != TaskScheduler.Current) return;
-        IsDependent |= _unblockedAt is { } since && time.GetElapsedTime(since) < Promptly;
-        changes.HandlerRuns();
+        if (_scheduler == TaskScheduler.Current) changes.HandlerRuns();
     }
 }

@@ -61,18 +61,20 @@ internal sealed class InboxChange(Inbox inbox, Subscription subscription, EventP
     /// <summary>Records that a write has stored the change.</summary>
     public void Complete() => (inbox.Marks, inbox[subscription]) = (_marks, _ranges);
 
-    /// <summary>Stores the change for a state that does not exist, and leaves its record as it is.</summary>
+    /// <summary>Stores the change, and leaves the state's record as it is.</summary>
+    /// <param name="needsNoState">Whether the state must not exist.</param>
     /// <exception cref="InconsistentStateException">The state exists, or the event is handled.</exception>
     /// <exception cref="QuorleansStorageException">The store failed.</exception>
-    public async Task StoreAloneAsync()
+    public async Task StoreAloneAsync(bool needsNoState)
     {
         try
         {
             for (int attempts = 0; attempts < MostAttempts; attempts++)
             {
-                GetResult record = await inbox.Clerk.GetAsync(inbox.Key.Record).ConfigureAwait(false);
+                GetResult record = needsNoState ? await inbox.Clerk.GetAsync(inbox.Key.Record).ConfigureAwait(false) : default;
                 if (record.Found && StateRecord.Decode(inbox.Key, record.Value).Exists) throw Conflict("has created the state");
-                Txn mark = Txn.If([When.Version(inbox.Key.Record, CompareOperator.Equal, record.Version), .. Compares]).Then(Steps);
+                TransactionCompare[] state = needsNoState ? [When.Version(inbox.Key.Record, CompareOperator.Equal, record.Version)] : [];
+                Txn mark = Txn.If([.. state, .. Compares]).Then(Steps);
                 if ((await inbox.Clerk.TransactAsync(mark).ConfigureAwait(false)).Succeeded)
                 {
                     Complete();

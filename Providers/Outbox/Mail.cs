@@ -21,7 +21,7 @@ internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder orde
     /// <exception cref="ClerkException">The store failed, or too many events of the grain wait.</exception>
     public async Task PrepareAsync(CancellationToken cancellationToken)
     {
-        if (_entries is not null) return;
+        if (_entries is not null || events.Length == 0) return;
         TransactionStep[][] puts = await Task.WhenAll(events
             .GroupBy(static one => one.Provider.QueueOf(one.Record.Stream), static one => one.Record)
             .Select(queue => order.PutAsync(queue.Key, [.. QueueOutbox.Encode(queue, limits)], cancellationToken))).ConfigureAwait(false);

@@ -22,6 +22,9 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>The number of unsaved events.</summary>
     public int Count => _events.Count;
 
+    /// <summary>Their bytes.</summary>
+    public long Bytes => _bytes;
+
     /// <summary>The number of all events that were added.</summary>
     public long Added { get; private set; }
 
@@ -39,8 +42,18 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
             $"The stream provider '{name}' and the provider of {key} use different stores. Outbox and inbox need the same ClerkKey.");
     }
 
+    /// <summary>Prepares the handling of a stream's events.</summary>
+    /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
+    public Subscription Follow<TEvent>(string provider, StreamId stream, bool rewinds) => new(
+        FindProvider(provider), stream, rewinds,
+        async () =>
+        [
+            .. (await grain.ActivationServices.GetRequiredKeyedService<IStreamProvider>(provider).GetStream<TEvent>(stream)
+                .GetAllSubscriptionHandles()).Select(static handle => handle.HandleId),
+        ]);
+
     /// <summary>Adds an event to the next write.</summary>
-    public void Add<T>(string providerName, StreamId stream, T item, StateUse caller)
+    public void Add<T>(string providerName, StreamId stream, T item, StateUse? caller)
     {
         StreamAdapter provider = FindProvider(providerName);
         StreamRecord record;
@@ -63,15 +76,21 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>Counts the events up to a value of <see cref="Added"/>, and those of one call that follow them directly.</summary>
     public int CountThrough(long last, StateUse caller) => _events.TakeWhile(one => one.Number <= last || one.Caller == caller).Count();
 
-    /// <summary>Returns the mail with the oldest events, for a state that is serialized in the same turn; null if there is none.</summary>
-    public Mail? Collect(int count, InboxChange? mark) => count == 0 && mark is null ? null : new Mail(
+    /// <summary>Counts the events before the first one of a call.</summary>
+    public int CountBefore(StateUse caller) => _events.TakeWhile(one => one.Caller != caller).Count();
+
+    /// <summary>Whether no event of another call follows one of this call.</summary>
+    public bool EndsWithEventsOf(StateUse caller) => _events.Skip(CountBefore(caller)).All(one => one.Caller == caller);
+
+    /// <summary>Returns the mail with the oldest events, for a state that is serialized in the same turn.</summary>
+    public Mail Collect(int count, InboxChange? mark) => new(
         storage.Clerk, _limits ??= grain.ActivationServices.GetLimits(storage.ClerkKey), _order, [.. _events[..count]], mark);
 
-    /// <summary>Forgets the oldest events, which a write has stored.</summary>
-    public void Remove(int count)
+    /// <summary>Forgets events, by default the oldest ones.</summary>
+    public void Remove(int count, int first = 0)
     {
-        for (int i = 0; i < count; i++) _bytes -= _events[i].Record.Value.Length;
-        _events.RemoveRange(0, count);
+        for (int i = first; i < first + count; i++) _bytes -= _events[i].Record.Value.Length;
+        _events.RemoveRange(first, count);
     }
 
     /// <summary>Drops all events, because a read has replaced the state.</summary>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -6,25 +7,32 @@ using Quorleans.Providers.Streams.Delivery;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>A state with an outbox and an inbox. All its members run on the grain's scheduler.</summary>
+/// <summary>An <c>IPersistentState</c> that has used its outbox or inbox. All its members run on the grain's scheduler.</summary>
 /// <remarks>
 /// Orleans' own state merges and skips operations, and does not know which call has made a change. So this one queues the operations
 /// itself, and passes them on one at a time. A write stores a snapshot of the content and the events, taken in one turn. If the two may no
 /// longer belong together, the state refuses writes until it is read again. Decision 0030 has the reasons.
 /// </remarks>
-internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleObserver, IGrainMigrationParticipant
+internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
 {
     private const string LostChanges = "a read, a clear or a failed event handler has replaced the object that was changed";
     private readonly OutboxStateFactory _factory;
     private readonly IGrainContext _grain;
-    private readonly StateStorageBridge<T> _inner;
     private readonly QuorleansGrainStorage _storage;
     private readonly StateKey _key;
     private readonly StateMemory<T> _memory;
     private readonly Mailbox _mailbox;
-    private readonly StateUsers _users = new();
-    private readonly List<Operation> _waiting = [];
-    private List<Operation>? _running;
+
+    // The state if no StateFront reports its accesses, as with a class of the application; otherwise null.
+    private readonly IStorage? _foreign;
+
+    // Executes the operations, with Orleans' metrics and errors. It has its own holder, so no other thread replaces the grain's object.
+    private readonly StateStorageBridge<T> _inner;
+    private readonly IGrainState<T> _innerHolder;
+    private readonly StateLink _link;
+    private (IGrainState<T> Holder, StateLink Link) _outer;
+    private readonly List<OutboxOperation> _waiting = [];
+    private List<OutboxOperation>? _running;
     private bool _isScheduled;
 
     // The reason why writes are refused; null if they are not.
@@ -33,69 +41,44 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     // A write with events that has failed. Its caller may have taken the change back, so only the same write may follow.
     private Refusal? _refused;
 
-    public OutboxState(
-        OutboxStateFactory factory, IGrainContext grain, StateStorageBridge<T> inner, QuorleansGrainStorage storage, string name)
+    public OutboxState(StateMemory<T> memory, IStorage? foreign)
     {
-        (_factory, _grain, _inner, _storage, _key) = (factory, grain, inner, storage, storage.KeyOf(grain.GrainId, name));
-        _memory = new StateMemory<T>(inner, storage, _key);
-        _mailbox = new Mailbox(grain, storage, _key);
-        grain.ObservableLifecycle.RemoveMigrationParticipant(inner);
-        grain.ObservableLifecycle.AddMigrationParticipant(this);
+        (_grain, IGrainStorage provider, _, string name) = StateBridge<T>.Of(memory.Bridge);
+        (_memory, _foreign, _storage, _key) = (memory, foreign, memory.Storage, memory.Key);
+        _factory = _grain.ActivationServices.GetRequiredService<OutboxStateFactory>();
+        _mailbox = new Mailbox(_grain, _storage, _key);
+        _inner = new StateStorageBridge<T>(name, _grain, provider);
+        _link = new StateLink(_innerHolder = StateBridge<T>.HolderOf(_inner));
+        _calls = GrainCalls.Of(_grain);
+        Attach();
+        memory.HasMail = true;
+        if (!memory.Passed.IsCompleted) Ended(memory.Passed).GetAwaiter().UnsafeOnCompleted(Schedule);
     }
 
-    private enum Kind
+    public Mailbox Mailbox => _mailbox;
+
+    /// <summary>Records that a call gets the object.</summary>
+    public void Accessed(StateUse use) => _handler?.Show(use);
+
+    /// <summary>Reads, writes or clears the state.</summary>
+    public Task RunAsync(StateOperation kind, CancellationToken cancellationToken) => Enqueue(kind, cancellationToken).Task;
+
+    /// <summary>Executes an operation that has waited in Orleans' queue.</summary>
+    public Task RunRedirectedAsync(StateOperation kind, CancellationToken cancellationToken)
     {
-        Read,
-        Write,
-        Clear,
+        OutboxOperation operation = Enqueue(kind, cancellationToken);
+        operation.IsRedirected = true;
+
+        // It was called before the first event.
+        if (!_memory.Passed.IsCompleted) (operation.Cleared, operation.LastEvent) = (null, 0);
+        return operation.Task;
     }
-
-    /// <inheritdoc/>
-    public T State
-    {
-        get
-        {
-            T value = _memory.Value;
-            Access();
-            return value;
-        }
-
-        set
-        {
-            _ = State;
-            _memory.Value = value;
-        }
-    }
-
-    /// <inheritdoc/>
-    public string? Etag => _inner.Etag;
-
-    /// <inheritdoc/>
-    public bool RecordExists => _inner.RecordExists;
-
-    /// <inheritdoc/>
-    public Task ReadStateAsync() => Enqueue(Kind.Read, CancellationToken.None).Task;
-
-    /// <inheritdoc/>
-    public Task WriteStateAsync() => Enqueue(Kind.Write, CancellationToken.None).Task;
-
-    /// <inheritdoc/>
-    public Task ClearStateAsync() => Enqueue(Kind.Clear, CancellationToken.None).Task;
-
-    /// <inheritdoc/>
-    public Task ReadStateAsync(CancellationToken cancellationToken) => Enqueue(Kind.Read, cancellationToken).Task;
-
-    /// <inheritdoc/>
-    public Task WriteStateAsync(CancellationToken cancellationToken) => Enqueue(Kind.Write, cancellationToken).Task;
-
-    /// <inheritdoc/>
-    public Task ClearStateAsync(CancellationToken cancellationToken) => Enqueue(Kind.Clear, cancellationToken).Task;
 
     /// <summary>Adds an event to the next write.</summary>
     public void Add<TEvent>(IAsyncStream<TEvent> stream, TEvent item)
     {
-        _ = _memory.Value;
         StateUse use = Access();
+        Accessed(use);
         try
         {
             _mailbox.Add(stream.ProviderName, stream.StreamId, item, use);
@@ -109,37 +92,31 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         }
     }
 
-    /// <summary>Loads a state that a grain creates after its activation, as Orleans' own state does.</summary>
-    public Task OnStart(CancellationToken cancellationToken = default) =>
-        (_inner as ILifecycleObserver)?.OnStart(cancellationToken) ?? Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public Task OnStop(CancellationToken cancellationToken = default) => Task.CompletedTask;
-
     /// <summary>Moves the unsaved events with the unsaved changes. If the two may differ, the new activation reads the store.</summary>
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (_invalid is not null || _refused is not null || _running is not null) return;
+        _ = _memory.Value;
         if (_mailbox.HasLostChanges([]) || _memory.HasStaleChanges) return;
         if (_mailbox.Count > 0)
         {
             // A silo of an earlier version ignores the events. This ETag keeps it from storing the changes alone.
-            dehydrationContext.TryAddValue(MigrationKey, (_inner.Etag, _mailbox.Export()));
-            _inner.Etag = StateETag.Invalidated;
+            dehydrationContext.TryAddValue(MigrationKey, (_memory.Bridge.Etag, _mailbox.Export()));
+            _memory.Bridge.Etag = StateETag.Invalidated;
         }
 
-        _inner.OnDehydrate(dehydrationContext);
+        _memory.Bridge.OnDehydrate(dehydrationContext);
     }
 
-    /// <inheritdoc/>
+    /// <summary>Takes the moved events, after Orleans' state has taken the changes.</summary>
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
-        _inner.OnRehydrate(rehydrationContext);
-        if (_inner.Etag != StateETag.Invalidated) return;
+        Attach();
+        if (_memory.Bridge.Etag != StateETag.Invalidated) return;
         if (rehydrationContext.TryGetValue(MigrationKey, out (string? Etag, (string, byte[])[] Events) moved)
             && _mailbox.TryImport(moved.Events))
         {
-            _inner.Etag = moved.Etag;
+            _memory.Bridge.Etag = moved.Etag;
         }
         else
         {
@@ -149,23 +126,38 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
 
     private string MigrationKey => $"quorleans.outbox.{_key}";
 
-    private StateUse Access()
+    private void Attach()
     {
-        StateUse use = GrainCall.Current?.UseOf(_users) ?? new StateUse(null);
-        use.Access(_memory.Copy);
-        _handler?.Access(use);
-        return use;
+        IGrainState<T> holder = StateBridge<T>.HolderOf(_memory.Bridge);
+        (_outer, _link.Owner) = ((holder, new StateLink(holder) { Redirect = RunRedirectedAsync }), holder);
     }
 
-    private Operation Enqueue(Kind kind, CancellationToken cancellationToken)
+    private StateUse Access()
     {
-        _ = _memory.Value;
-        Operation operation = new(kind, Access(), cancellationToken);
-        if (kind == Kind.Clear) (operation.Cleared, operation.LastEvent) = (_memory.Image(), _mailbox.Added);
+        // A read or a clear from before the first event has ended.
+        if (_outer.Link.Loaded is not null)
+        {
+            _outer.Link.Loaded = null;
+            if (_foreign is not null && _mailbox.Count > 0) _invalid ??= LostChanges;
+        }
+
+        return _memory.Access(out _)!;
+    }
+
+    private OutboxOperation Enqueue(StateOperation kind, CancellationToken cancellationToken)
+    {
+        OutboxOperation operation = new(kind, Access(), cancellationToken);
+        _handler?.Access(operation.Use);
+        operation.Before = _memory.TakeContentBefore(operation.Use);
+        if (kind == StateOperation.Clear) (operation.Cleared, operation.LastEvent) = (_memory.Image(), _mailbox.Added);
         if (_handler is { } handler)
         {
             if (operation.Use == handler.Use) handler.LastOperation = operation.Task;
-            if (RequestContext.Get(HandlerRun.ChainKey) is Guid chain) operation.Chain = chain;
+            if (operation.Use == handler.Use ? handler.IsJoined : handler.IsCause) operation.Commits = handler;
+        }
+        else if (kind == StateOperation.Write && _running is null && _waiting.Count == 0)
+        {
+            _memory.ExpectWrite();
         }
 
         _waiting.Add(operation);
@@ -187,33 +179,36 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         if (_running is not null || _waiting.Count == 0) return;
         if (ChooseNext(out bool isHandlers) is not { } first) return;
         _waiting.Remove(first);
-        List<Operation> batch = _running = [first];
-        if (first is { Kind: Kind.Write, Cancellation.CanBeCanceled: false })
+        List<OutboxOperation> batch = _running = [first];
+        if (first.Merges)
         {
-            batch.AddRange(_waiting.TakeWhile(static next => next is { Kind: Kind.Write, Cancellation.CanBeCanceled: false }));
+            batch.AddRange(_waiting.TakeWhile(static next => next.Merges));
             _waiting.RemoveRange(0, batch.Count - 1);
         }
 
         HandlerRun? handler = isHandlers ? _handler : null;
+        if (handler?.Mark is not null && first.Kind != StateOperation.Read)
+            handler.IsEarly = first.Use != handler.Use || first.Commits == handler;
         if (first.Context is null) _ = RunAsync(batch, handler);
         else ExecutionContext.Run(first.Context, state => _ = RunAsync(batch, handler), null);
     }
 
-    private async Task RunAsync(List<Operation> batch, HandlerRun? handler)
+    private async Task RunAsync(List<OutboxOperation> batch, HandlerRun? handler)
     {
         try
         {
-            await (batch[0].Kind == Kind.Read ? ReadAsync(batch[0]) : StoreAsync(batch, handler));
+            await (batch[0].Kind == StateOperation.Read ? ReadAsync(batch[0]) : StoreAsync(batch, handler));
 
             // As in Orleans, a read that has waited for a successful operation is skipped. It would drop other calls' changes.
-            while (_invalid is null && _waiting is [{ Kind: Kind.Read } read, ..])
+            while (_invalid is null && _memory.Passed.IsCompleted
+                && _waiting is [{ Kind: StateOperation.Read } read, ..] && !_mailbox.HasEventsOf(read.Use))
             {
                 _waiting.RemoveAt(0);
-                if (batch[0].Kind == Kind.Read) read.Use.Reset();
+                if (batch[0].Kind == StateOperation.Read) read.Use.Reset();
                 batch.Add(read);
             }
 
-            foreach (Operation operation in batch) operation.SetResult();
+            foreach (OutboxOperation operation in batch) operation.SetResult();
         }
         catch (OperationCanceledException) when (batch[0].Cancellation.IsCancellationRequested)
         {
@@ -222,35 +217,27 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         catch (Exception e)
         {
             handler?.IsRefused = FailureRound.KindOf(e) == FailureKind.Subscriber;
-            foreach (Operation operation in batch) operation.SetException(e);
+            foreach (OutboxOperation operation in batch) operation.SetException(e);
         }
 
         _running = null;
+        if (_handler is null && _refused is null) _memory.Rest();
         Schedule();
     }
 
-    private async Task ReadAsync(Operation read)
+    private async Task ReadAsync(OutboxOperation read)
     {
-        _memory.Pin();
-        try
-        {
-            await ((IStorage)_inner).ReadStateAsync(read.Cancellation);
-        }
-        catch
-        {
-            _memory.Unpin();
-            throw;
-        }
-
+        await StateBridge<T>.RunAsync(_inner, StateOperation.Read, read.Cancellation);
+        (_outer.Holder.ETag, _outer.Holder.RecordExists, _link.Loaded) = (_innerHolder.ETag, _innerHolder.RecordExists, null);
         _mailbox.Reset();
         (_invalid, _refused) = (null, null);
         _handler?.HasUnsavedEvents = false;
         Adopt(read, _memory.Image);
     }
 
-    private void Adopt(Operation operation, Func<StateImage?> kept)
+    private void Adopt(OutboxOperation operation, Func<StateImage?> kept)
     {
-        _memory.Adopt(operation.Use, kept);
+        _memory.Adopt(_innerHolder.State!, operation.Use, kept);
         _mailbox.ForgetConfirmation();
         operation.Use.Reset();
         _handler?.Changes.Restart(_memory.Image());
@@ -259,26 +246,34 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
 
     /// <param name="batch">One clear, or some writes.</param>
     /// <param name="handler">The handler whose effect this stores; null if it stores none.</param>
-    private async Task StoreAsync(List<Operation> batch, HandlerRun? handler)
+    private async Task StoreAsync(List<OutboxOperation> batch, HandlerRun? handler)
     {
-        Operation first = batch[0];
-        bool isClear = first.Kind == Kind.Clear;
+        OutboxOperation first = batch[0];
+        bool isClear = first.Kind == StateOperation.Clear;
         if (first.Cancellation.IsCancellationRequested) Withdraw(first);
         first.Cancellation.ThrowIfCancellationRequested();
+        _ = _memory.Value;
+        _memory.TakeContentBefore(null);
+        LeaveOutWithdrawn(batch);
         bool hasLostChanges = isClear
             ? first.Use.HasLostEvents || _mailbox.HasLostChanges(
-                _waiting.Prepend(first).TakeWhile(static next => next.Kind == Kind.Clear).Select(static next => next.Use))
+                _waiting.Prepend(first).TakeWhile(static next => next.Kind == StateOperation.Clear).Select(static next => next.Use))
             : _mailbox.HasLostChanges([]) || batch.Exists(static write => write.Use.HasLostChanges());
         if (hasLostChanges || _memory.HasStaleChanges) _invalid ??= LostChanges;
         ThrowIfInvalid();
         if (batch is [{ IsOptional: true }] && await TryIgnoreAsync(handler!)) return;
 
-        PreparedWrite write = isClear ? new PreparedWrite() : _storage.Prepare(_key, _memory.Value, _inner.Etag);
-        StateImage? content = isClear ? null : write.Error is null ? new(write.Content) : null;
-        StateImage? before = isClear && (_mailbox.Count > 0 || handler is not null) ? _memory.Image() : content;
+        StateImage? before = null;
+        bool needsImage = _mailbox.Count > 0 || _handler is not null;
+        PreparedWrite? write = isClear ? null
+            : first.Without is var (_, content) ? _storage.Prepare(_key, _storage.Deserialize<T>(content), _outer.Holder.ETag)
+            : _memory.Prepare(needsImage, out before);
+        if (isClear && needsImage) before = _memory.Image();
 
         // A clear drops the changes that other calls have made since its own call, so it must not send their events.
-        int events = isClear ? _mailbox.CountThrough(first.LastEvent, first.Use) : _mailbox.Count;
+        int events = isClear ? _mailbox.CountThrough(first.LastEvent, first.Use)
+            : first.Without is var (call, _) ? _mailbox.CountBefore(call)
+            : _mailbox.Count;
         if (_refused is var (kind, refused, count, _) && (kind != first.Kind || count != events || !StateImage.AreEqual(refused, before)))
             _invalid = "a write with events has failed, and the state was changed afterwards";
         ThrowIfInvalid();
@@ -286,17 +281,16 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         Action? takeBack = handler?.Changes.BeginWrite(before);
         handler?.HasAccessed = false;
         if (HasOtherUsers()) handler?.Changes.OthersRun();
-        Mail? mail = write.Mail = _mailbox.Collect(events, handler?.Mark);
-        if (isClear) _memory.Pin();
+        Mail? mail = events > 0 || handler?.Mark is not null ? _mailbox.Collect(events, handler?.Mark) : null;
+        _innerHolder.State = _memory.Value;
+        (_innerHolder.ETag, _innerHolder.RecordExists) = (_outer.Holder.ETag, _outer.Holder.RecordExists);
+        _link.Begin(write, mail);
         try
         {
-            PreparedWrite.Current = write;
-            IStorage inner = _inner;
-            await (isClear ? inner.ClearStateAsync(first.Cancellation) : inner.WriteStateAsync(first.Cancellation));
+            await StateBridge<T>.RunAsync(_inner, first.Kind, first.Cancellation);
         }
-        catch (Exception e) when (!write.IsStored)
+        catch (Exception e) when (!_link.IsStored)
         {
-            if (isClear) _memory.Unpin();
             takeBack?.Invoke();
             mail?.Abort();
             if (mail is { IsInDoubt: true }) _invalid ??= "the outcome of a write with events is unknown";
@@ -309,22 +303,31 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
         }
         finally
         {
-            // A provider that mirrors its writes can fail after the store has accepted one.
-            if (write.IsStored)
+            if (_link.IsStored)
             {
-                _refused = null;
+                (_outer.Holder.ETag, _outer.Holder.RecordExists, _refused) = (_innerHolder.ETag, _innerHolder.RecordExists, null);
                 _mailbox.Remove(events);
                 handler?.Mark?.Complete();
                 handler?.HasUnsavedEvents = _mailbox.HasEventsOf(handler.Use);
                 handler?.Stored();
-                foreach (Operation operation in batch) operation.Use.Saved();
+                foreach (OutboxOperation operation in batch) operation.Use.Saved();
                 if (isClear) Adopt(first, () => first.Cleared);
             }
         }
     }
 
+    // A call withdraws its events by a read. An earlier write of another call must store neither them nor their change.
+    private void LeaveOutWithdrawn(List<OutboxOperation> batch)
+    {
+        if (_mailbox.Count == 0 || batch[0].Kind == StateOperation.Clear) return;
+        OutboxOperation? read = _waiting.Find(one => one.Kind == StateOperation.Read && _mailbox.HasEventsOf(one.Use)
+            && batch.Concat(_waiting).First(other => other.Use == one.Use) == one);
+        if (read is { Before: { } content } && _handler is null) batch[0].Without = (read.Use, content);
+        else if (read is not null) _invalid ??= "another call has changed it, and has withdrawn that change by a read";
+    }
+
     // The caller of an operation that never began may take its change back.
-    private void Withdraw(Operation operation)
+    private void Withdraw(OutboxOperation operation)
     {
         if (_mailbox.HasEventsOf(operation.Use)) _invalid ??= "a write with events was cancelled, or has waited too long for a handler";
     }
@@ -333,41 +336,9 @@ internal sealed partial class OutboxState<T> : IPersistentState<T>, ILifecycleOb
     {
         if (_invalid is null) return;
         throw new InconsistentStateException(
-            $"Cannot write {_key}: {_invalid}. Read the state again, and repeat the change.", storedEtag: null, _inner.Etag);
+            $"Cannot write {_key}: {_invalid}. Read the state again, and repeat the change.", storedEtag: null, _memory.Bridge.Etag);
     }
 
     /// <summary>A failed write: its content, the number of its events, and its caller if it had only one.</summary>
-    private sealed record Refusal(Kind Kind, StateImage? Content, int Events, StateUse? Caller);
-
-    /// <summary>A read, a write or a clear that a call waits for.</summary>
-    private sealed class Operation(Kind kind, StateUse use, CancellationToken cancellation)
-        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
-    {
-        public Kind Kind => kind;
-
-        public StateUse Use => use;
-
-        public CancellationToken Cancellation => cancellation;
-
-        /// <summary>The caller's context, which has its trace.</summary>
-        public ExecutionContext? Context { get; } = HandlerRun.CaptureOutside();
-
-        /// <summary>The content that the caller of a clear wants to remove.</summary>
-        public StateImage? Cleared { get; set; }
-
-        /// <summary>The number of the last event that was added before a clear.</summary>
-        public long LastEvent { get; set; }
-
-        /// <summary>The handler that has caused the call, directly or through other grains.</summary>
-        public Guid Chain { get; set; }
-
-        /// <summary>Whether the inbox has added it, after a handler without a write.</summary>
-        public bool IsOptional { get; set; }
-
-        /// <summary>Whether it waits for a handler.</summary>
-        public bool IsHeld { get; set; }
-
-        /// <summary>The handler that probably waits for it, and whose effect it therefore stores.</summary>
-        public HandlerRun? Commits { get; set; }
-    }
+    private sealed record Refusal(StateOperation Kind, StateImage? Content, int Events, StateUse? Caller);
 }

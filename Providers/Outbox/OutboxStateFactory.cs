@@ -1,27 +1,23 @@
-using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Core;
-using Quorleans.Providers.Migration;
-using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>Puts an <see cref="OutboxState{T}"/> around each state of a Quorleans provider, in silos with Quorleans streams.</summary>
-/// <param name="inner">The factory that was registered before.</param>
-internal sealed class OutboxStateFactory(IPersistentStateFactory inner, IServiceProvider services)
-    : IPersistentStateFactory, IAttributeToFactoryMapper<PersistentStateAttribute>
+/// <summary>Puts a <see cref="StateFront{T}"/> before Orleans' states of Quorleans providers, in silos with Quorleans streams.</summary>
+/// <remarks>The application's own factories and state classes stay as they are.</remarks>
+internal sealed class OutboxStateFactory(IServiceProvider services)
+    : PersistentStateFactory, IPersistentStateFactory, IAttributeToFactoryMapper<PersistentStateAttribute>
 {
     private static readonly MethodInfo WrapAny =
-        typeof(OutboxStateFactory).GetMethod(nameof(WrapObject), BindingFlags.Instance | BindingFlags.NonPublic)!;
+        typeof(OutboxStateFactory).GetMethod(nameof(Wrap), BindingFlags.Instance | BindingFlags.NonPublic)!;
 
-    /// <summary>
-    /// The handlers that have changed their state, and then waited for another call's write. Writes do not wait for them.
-    /// </summary>
-    public ConcurrentDictionary<(GrainType Class, MethodInfo Handler), bool> Dependent { get; } = [];
+    private static readonly ConditionalWeakTable<object, object> Foreign = [];
+    private readonly CastStorage _casts = new(services.GetRequiredService<IGrainContextAccessor>());
 
     /// <summary>The log of all states.</summary>
     public ILogger Logger { get; } = services.GetRequiredService<ILogger<OutboxStateFactory>>();
@@ -32,66 +28,61 @@ internal sealed class OutboxStateFactory(IPersistentStateFactory inner, IService
     /// <summary>The time for which a write waits for a handler. It ends before the timeout of the writer's call.</summary>
     public TimeSpan LongestHold { get; } = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout * 2 / 3;
 
-    /// <summary>Decorates the factory, and also <c>[PersistentState]</c>, because an application may replace the factory later.</summary>
+    /// <summary>Replaces Orleans' own factory and its mapper for <c>[PersistentState]</c>.</summary>
     public static void AddTo(IServiceCollection services)
     {
         if (services.Any(static service => service.ServiceType == typeof(OutboxStateFactory))) return;
-        ServiceDescriptor? before = services.LastOrDefault(
-            static service => service.ServiceType == typeof(IPersistentStateFactory) && !service.IsKeyedService);
-        services.AddSingleton(provider => new OutboxStateFactory(
-            (IPersistentStateFactory)(before?.ImplementationInstance ?? before?.ImplementationFactory?.Invoke(provider)
-                ?? ActivatorUtilities.CreateInstance(provider, before?.ImplementationType ?? typeof(PersistentStateFactory))),
-            provider));
-        services.AddSingleton<IPersistentStateFactory>(static provider => provider.GetRequiredService<OutboxStateFactory>());
-        bool hasOwnMapper = services.Any(static service =>
-            service.ServiceType == typeof(IAttributeToFactoryMapper<PersistentStateAttribute>)
-            && !service.IsKeyedService && service.ImplementationType != typeof(PersistentStateAttributeMapper));
-        if (hasOwnMapper) return;
-        services.AddSingleton<IAttributeToFactoryMapper<PersistentStateAttribute>>(
-            static provider => provider.GetRequiredService<OutboxStateFactory>());
-    }
+        services.AddSingleton<OutboxStateFactory>();
+        Replace(typeof(IPersistentStateFactory), typeof(PersistentStateFactory));
+        Replace(typeof(IAttributeToFactoryMapper<PersistentStateAttribute>), typeof(PersistentStateAttributeMapper));
 
-    /// <summary>The state with its outbox and inbox.</summary>
-    /// <exception cref="NotSupportedException">The state has neither.</exception>
-    public static OutboxState<T> Require<T>(IPersistentState<T> state) => state as OutboxState<T> ?? throw new NotSupportedException(
-        StateBridge<T>.Of(state) switch
+        void Replace(Type role, Type standard)
         {
-            null when state is StateStorageBridge<T> => $"Outbox and inbox do not work with {typeof(StateStorageBridge<T>).Assembly}, "
-                + "whose StateStorageBridge has changed. Update Quorleans, or go back to the earlier version of Orleans.",
-            null => $"Outbox and inbox need a state from [PersistentState], not a {state.GetType().Name}.",
-            (QuorleansGrainStorage or MigratingGrainStorage, string name) => $"The state '{name}' has no outbox and no inbox. Call "
-                + $"AddQuorleansStreams on this silo, after the registration of any {nameof(IPersistentStateFactory)} of your own.",
-            var (storage, name) => $"The state '{name}' is stored by {storage.GetType().Name}, which cannot commit events with it. "
-                + "Outbox and inbox need a provider from UseQuorleans or AddQuorleansGrainStorage.",
-        });
-
-    /// <summary>Whether a handler is in <see cref="Dependent"/>.</summary>
-    public bool IsDependent(GrainType type, Delegate handler) => !Dependent.IsEmpty && Dependent.ContainsKey((type, handler.Method));
-
-    /// <summary>Adds a handler to <see cref="Dependent"/>, with a warning.</summary>
-    public void AddDependent(GrainType type, Delegate handler)
-    {
-        if (Dependent.TryAdd((type, handler.Method), true)) OutboxLog.LogDependent(Logger, handler.Method.Name, type);
+            if (services.Any(one => one.ServiceType == role && !one.IsKeyedService && one.ImplementationType != standard)) return;
+            services.AddSingleton(role, static provider => provider.GetRequiredService<OutboxStateFactory>());
+        }
     }
 
-    /// <inheritdoc/>
-    public IPersistentState<T> Create<T>(IGrainContext context, IPersistentStateConfiguration config) =>
-        Wrap(context, inner.Create<T>(context, config));
+    /// <summary>The outbox and inbox of a state.</summary>
+    /// <exception cref="NotSupportedException">The state can have neither.</exception>
+    public static OutboxState<T> Require<T>(IPersistentState<T> state) =>
+        (state as StateFront<T>)?.Outbox ?? (OutboxState<T>)Foreign.GetValue(state, static own => TakeOver((IPersistentState<T>)own));
+
+    IPersistentState<T> IPersistentStateFactory.Create<T>(IGrainContext context, IPersistentStateConfiguration config) =>
+        Wrap<T>(Create<T>(context, config));
 
     /// <inheritdoc/>
     public Factory<IGrainContext, object> GetFactory(ParameterInfo parameter, PersistentStateAttribute metadata)
     {
         Factory<IGrainContext, object> create = new PersistentStateAttributeMapper().GetFactory(parameter, metadata);
-        Func<IGrainContext, object, object> wrap = WrapAny.MakeGenericMethod(parameter.ParameterType.GenericTypeArguments)
-            .CreateDelegate<Func<IGrainContext, object, object>>(this);
-        return context => wrap(context, create(context));
+        Func<object, object> wrap =
+            WrapAny.MakeGenericMethod(parameter.ParameterType.GenericTypeArguments).CreateDelegate<Func<object, object>>(this);
+        return context => wrap(create(context));
     }
 
-    private IPersistentState<T> WrapObject<T>(IGrainContext context, object state) => Wrap(context, (IPersistentState<T>)state);
+    private static OutboxState<T> TakeOver<T>(IPersistentState<T> state)
+    {
+        if (state is not StateStorageBridge<T> bridge)
+            throw new NotSupportedException($"Outbox and inbox need a state from [PersistentState], not a {state.GetType().Name}.");
+        var (grain, provider, own, name) = StateBridge<T>.Of(bridge);
+        if (own is null)
+        {
+            throw new NotSupportedException($"The state '{name}' is stored by {provider.GetType().Name}, which cannot commit events with "
+                + "it. Outbox and inbox need a provider from UseQuorleans or AddQuorleansGrainStorage. "
+                + "Behind a decorator, use IAtomicState.");
+        }
 
-    private IPersistentState<T> Wrap<T>(IGrainContext context, IPersistentState<T> state) =>
-        StateBridge<T>.Of(state) is var (provider, name)
-        && (provider as QuorleansGrainStorage ?? (provider as MigratingGrainStorage)?.Own) is { } storage
-            ? new OutboxState<T>(this, context, (StateStorageBridge<T>)state, storage, name)
-            : state;
+        if (grain.ActivationServices.GetService<OutboxStateFactory>() is null)
+            throw new NotSupportedException($"The state '{name}' has no outbox and no inbox. Call AddQuorleansStreams on this silo.");
+        OutboxState<T> outbox = new(new StateMemory<T>(bridge, own, grain.GrainId, name), state);
+        grain.ObservableLifecycle.RemoveMigrationParticipant(bridge);
+        grain.ObservableLifecycle.AddMigrationParticipant(outbox);
+        return outbox;
+    }
+
+    private IPersistentState<T> Wrap<T>(object state) =>
+        state is StateStorageBridge<T> bridge && state.GetType().Assembly == typeof(PersistentStateFactory).Assembly
+        && StateBridge<T>.Of(bridge) is (var grain, _, { } own, var name)
+            ? new StateFront<T>(grain, name, new StateMemory<T>(bridge, own, grain.GrainId, name), _casts)
+            : (IPersistentState<T>)state;
 }

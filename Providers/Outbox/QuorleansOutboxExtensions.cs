@@ -34,9 +34,8 @@ public static class QuorleansOutboxExtensions
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(handler);
         OutboxState<TState> inbox = OutboxStateFactory.Require(state);
-        Subscription subscription = inbox.Follow<T>(handle.ProviderName, handle.StreamId, rewinds: token is not null);
-        subscription.Id = handle.HandleId;
-        return handle.ResumeAsync((item, at) => inbox.HandleAsync(subscription, at!, handler, item), token);
+        Subscription subscription = inbox.Mailbox.Follow<T>(handle.ProviderName, handle.StreamId, rewinds: token is not null);
+        return subscription.ResumeAsync(handle, (item, at) => inbox.HandleAsync(subscription, at, handler, item), token);
     }
 
     /// <summary>Subscribes with a handler that takes effect once for each event. Later activations resume the subscription.</summary>
@@ -48,21 +47,7 @@ public static class QuorleansOutboxExtensions
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(handler);
         OutboxState<TState> inbox = OutboxStateFactory.Require(state);
-        Subscription subscription = inbox.Follow<T>(stream.ProviderName, stream.StreamId, rewinds: token is not null);
-
-        // A reentrant grain may get the first event before it has the handle.
-        TaskCompletionSource<Subscription> subscribed = new();
-        try
-        {
-            StreamSubscriptionHandle<T> handle = await stream.SubscribeAsync(
-                async (item, at) => await inbox.HandleAsync(await subscribed.Task, at!, handler, item), token!);
-            subscription.Id = handle.HandleId;
-            subscribed.SetResult(subscription);
-            return handle;
-        }
-        finally
-        {
-            subscribed.TrySetCanceled();
-        }
+        Subscription subscription = inbox.Mailbox.Follow<T>(stream.ProviderName, stream.StreamId, rewinds: token is not null);
+        return await subscription.SubscribeAsync(stream, (item, at) => inbox.HandleAsync(subscription, at, handler, item), token);
     }
 }

@@ -1,23 +1,71 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Orleans.Core;
 using Orleans.Storage;
+using Quorleans.Clerk;
+using Quorleans.Providers.Migration;
+using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Outbox;
 
-/// <summary>
-/// The provider and the name behind one of Orleans' states. Orleans keeps them private, and reveals them only in a write.
-/// </summary>
+/// <summary>The parts of one of Orleans' states. Orleans keeps them private, and reveals them only in a write.</summary>
 internal static class StateBridge<T>
 {
-    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
-    private static readonly FieldInfo? Shared = typeof(StateStorageBridge<T>).GetField("_shared", Members);
-    private static readonly FieldInfo? Store = Shared?.FieldType.GetField("Store", Members);
-    private static readonly FieldInfo? Name = Shared?.FieldType.GetField("Name", Members);
+    private static readonly FieldInfo? Shared = (FieldInfo?)OrleansPrivates.BridgeShared.In(typeof(StateStorageBridge<T>));
+    private static readonly FieldInfo? Grain = (FieldInfo?)OrleansPrivates.BridgeGrain.In(typeof(StateStorageBridge<T>));
+    private static readonly FieldInfo? Store = (FieldInfo?)OrleansPrivates.BridgeStore.In(Shared?.FieldType);
+    private static readonly FieldInfo? Name = (FieldInfo?)OrleansPrivates.BridgeName.In(Shared?.FieldType);
 
-    /// <returns>Null if the state is not Orleans' own, or if that class has changed.</returns>
-    public static (IGrainStorage Storage, string Name)? Of(IPersistentState<T> state) =>
-        state is StateStorageBridge<T> && Shared?.GetValue(state) is { } shared
-        && Store?.GetValue(shared) is IGrainStorage storage && Name?.GetValue(shared) is string name
-            ? (storage, name)
-            : null;
+    /// <summary>The state's grain, provider and name. <c>Own</c> is null for a provider of another kind.</summary>
+    public static (IGrainContext Grain, IGrainStorage Provider, QuorleansGrainStorage? Own, string Name) Of(StateStorageBridge<T> state)
+    {
+        object shared = Shared!.GetValue(state)!;
+        IGrainStorage provider = (IGrainStorage)Store!.GetValue(shared)!;
+        return ((IGrainContext)Grain!.GetValue(state)!, provider,
+            provider as QuorleansGrainStorage ?? (provider as MigratingGrainStorage)?.Own, (string)Name!.GetValue(shared)!);
+    }
+
+    /// <summary>The object that the state passes to its provider.</summary>
+    /// <param name="sharer">Another state that is to have the same one.</param>
+    public static IGrainState<T> HolderOf(StateStorageBridge<T> state, StateStorageBridge<T>? sharer = null)
+    {
+        Handover handover = new();
+        state.OnDehydrate(handover);
+        if (handover.Value is null)
+        {
+            // The setter creates it.
+            state.Etag = null;
+            state.OnDehydrate(handover);
+        }
+
+        sharer?.OnRehydrate(handover);
+        return (IGrainState<T>)handover.Value!;
+    }
+
+    public static Task RunAsync(IStorage state, StateOperation kind, CancellationToken cancellationToken) => kind switch
+    {
+        StateOperation.Read => state.ReadStateAsync(cancellationToken),
+        StateOperation.Write => state.WriteStateAsync(cancellationToken),
+        _ => state.ClearStateAsync(cancellationToken),
+    };
+
+    /// <summary>A migration without serialization.</summary>
+    private sealed class Handover : IDehydrationContext, IRehydrationContext
+    {
+        public object? Value { get; private set; }
+
+        public IEnumerable<string> Keys => [];
+
+        public bool TryAddValue<TValue>(string key, TValue? value) => (Value = value) is not null;
+
+        public bool TryGetValue<TValue>(string key, [NotNullWhen(true)] out TValue? value) => (value = (TValue?)Value) is not null;
+
+        public void AddBytes(string key, ReadOnlySpan<byte> value) => throw new NotSupportedException();
+
+        public void AddBytes<TValue>(string key, Action<TValue, IBufferWriter<byte>> valueWriter, TValue value) =>
+            throw new NotSupportedException();
+
+        public bool TryGetBytes(string key, out ReadOnlySequence<byte> value) => throw new NotSupportedException();
+    }
 }

@@ -9,7 +9,13 @@ internal sealed class StateUse(GrainCall? call)
 
     // The call may still have a reference to each object that it has accessed.
     private List<StateCopy>? _earlier;
-    private bool _hasLostChanges;
+    private bool _hasLostChanges, _holds;
+
+    /// <summary>Whether the call has not returned.</summary>
+    public bool IsRunning => call is { HasEnded: false };
+
+    /// <summary>The last handler whose unsaved effect the call has seen.</summary>
+    public Guid Seen { get; set; }
 
     /// <summary>Whether a read has dropped events of the call.</summary>
     public bool HasLostEvents { get; set; }
@@ -17,6 +23,9 @@ internal sealed class StateUse(GrainCall? call)
     /// <summary>Records that the call has accessed the state's current object.</summary>
     public void Access(StateCopy current)
     {
+        Release();
+        _holds = true;
+        current.Holders++;
         if (_copy == current) return;
         if (_copy is not null)
         {
@@ -36,11 +45,22 @@ internal sealed class StateUse(GrainCall? call)
     /// <summary>Records a successful write. A background loop is then as good as new; a running call may still have the object.</summary>
     public void Saved()
     {
-        if (call is not { HasEnded: false }) Reset();
+        if (!IsRunning) Reset();
     }
 
     /// <summary>Records that the call itself has asked for a new object.</summary>
-    public void Reset() => (_copy, _earlier, _hasLostChanges, HasLostEvents) = (null, null, false, false);
+    public void Reset()
+    {
+        Release();
+        (_copy, _earlier, _hasLostChanges, HasLostEvents) = (null, null, false, false);
+    }
+
+    /// <summary>Leaves the <see cref="StateCopy.Holders"/>.</summary>
+    public void Release()
+    {
+        if (_holds) _copy!.Holders--;
+        _holds = false;
+    }
 }
 
 /// <summary>The life of one object of a state, until a read, a clear or the rollback of a handler replaces it.</summary>
@@ -49,6 +69,9 @@ internal sealed class StateCopy
     private StateUse? _first;
     private StateCopy? _restored;
     private bool _hasSeveralUsers, _hadUnsavedChanges;
+
+    /// <summary>The running calls and background loops that have accessed the object.</summary>
+    public int Holders { get; set; }
 
     /// <summary>Whether the replacement has dropped changes, or a later one those that a rollback had kept.</summary>
     public bool HadUnsavedChanges
@@ -74,13 +97,4 @@ internal sealed class StateCopy
 
     /// <summary>Whether any other call has accessed the object.</summary>
     public bool IsUsedBeside(StateUse use) => _hasSeveralUsers || (_first ?? use) != use;
-}
-
-/// <summary>
-/// The serialized form of a state at one moment. Null stands for a state that the serializer refuses, and equals nothing.
-/// </summary>
-internal sealed record StateImage(ReadOnlyMemory<byte> Content)
-{
-    public static bool AreEqual(StateImage? one, StateImage? other) =>
-        one is not null && other is not null && one.Content.Span.SequenceEqual(other.Content.Span);
 }

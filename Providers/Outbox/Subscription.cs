@@ -1,33 +1,68 @@
 using System.Security.Cryptography;
 using System.Text;
+using Orleans.Streams;
+using Quorleans.Providers.Streams;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Outbox;
 
 /// <summary>A subscription with an inbox, in one activation.</summary>
-/// <param name="queue">The stream's queue.</param>
+/// <param name="provider">The stream's provider.</param>
 /// <param name="stream">The stream.</param>
 /// <param name="rewinds">Whether the grain has asked for a position, which may lie before the subscription's first event.</param>
 /// <param name="list">Lists the grain's current subscriptions to the stream.</param>
-internal sealed class Subscription(QueueOutbox queue, StreamId stream, bool rewinds, Func<Task<Guid[]>> list)
+internal sealed class Subscription(StreamAdapter provider, StreamId stream, bool rewinds, Func<Task<Guid[]>> list)
 {
     private Dictionary<Guid, bool>? _runsBeside;
 
-    public QueueOutbox Queue => queue;
+    public StreamAdapter Provider => provider;
+
+    public QueueOutbox Queue => field ??= provider.QueueOf(stream);
 
     public StreamId Stream => stream;
 
     public bool Rewinds => rewinds;
 
     /// <summary>Orleans' id. It is set before the first event.</summary>
-    public Guid Id { get; set; }
+    public Guid Id { get; private set; }
 
     /// <summary>The end of the key of the stream's ranges.</summary>
     public byte[] StreamHash => field ??=
-        Encoding.ASCII.GetBytes(Convert.ToHexString(SHA256.HashData([.. queue.Prefix.Span, .. stream.FullKey.Span]), 0, 16));
+        Encoding.ASCII.GetBytes(Convert.ToHexString(SHA256.HashData([.. Queue.Prefix.Span, .. stream.FullKey.Span]), 0, 16));
 
     /// <summary>Its id in <see cref="InboxMarks"/>.</summary>
-    public MarkId Mark => field == default ? field = MarkId.Of(queue.Prefix.Span, [.. Id.ToByteArray(), .. stream.FullKey.Span]) : field;
+    public MarkId Mark => field == default ? field = MarkId.Of(Queue.Prefix.Span, [.. Id.ToByteArray(), .. stream.FullKey.Span]) : field;
+
+    /// <summary>Resumes it with the function that gets each delivery.</summary>
+    public Task<StreamSubscriptionHandle<T>> ResumeAsync<T>(
+        StreamSubscriptionHandle<T> handle, Func<T, EventPosition, Task> deliver, StreamSequenceToken? token)
+    {
+        Id = handle.HandleId;
+        return handle.ResumeAsync((item, at) => deliver(item, new(at!.SequenceNumber, at.EventIndex)), token);
+    }
+
+    /// <summary>Begins it with the function that gets each delivery.</summary>
+    public async Task<StreamSubscriptionHandle<T>> SubscribeAsync<T>(
+        IAsyncStream<T> source, Func<T, EventPosition, Task> deliver, StreamSequenceToken? token)
+    {
+        // A reentrant grain may get the first event before it has the handle.
+        TaskCompletionSource subscribed = new();
+        try
+        {
+            StreamSubscriptionHandle<T> handle = await source.SubscribeAsync(async (item, at) =>
+            {
+                await subscribed.Task;
+                await deliver(item, new(at!.SequenceNumber, at.EventIndex));
+            }, token!);
+            Id = handle.HandleId;
+            subscribed.SetResult();
+            return handle;
+        }
+        finally
+        {
+            subscribed.TrySetCanceled();
+        }
+    }
 
     /// <summary>Whether the grain has both this subscription and another one. Only on the grain's scheduler.</summary>
     public async Task<bool> RunsBesideAsync(Guid other)

@@ -44,11 +44,18 @@ internal sealed class QuorleansGrainStorage(
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
+        if (StateLink.Find(grainState)?.Redirect is { } redirect)
+        {
+            await redirect(StateOperation.Read, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         StateKey key = keys.Of(grainId, stateName);
         (StateETag etag, ReadOnlyMemory<byte>? content, _) =
             await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
         (T? state, RecordTree? record) = content is not { } bytes ? (EmptyState.Create<T>(activators), null)
             : await serializer.ReadAsync<T>(bytes, cancellationToken).ConfigureAwait(false);
+        StateLink.Find(grainState)?.Loaded = (this, key, content);
         grainState.State = state ?? EmptyState.Create<T>(activators);
         grainState.RecordExists = content is not null;
         grainState.ETag = Own?.Attach(etag.Text, record) ?? etag.Text;
@@ -58,8 +65,16 @@ internal sealed class QuorleansGrainStorage(
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
+        StateLink? link = StateLink.Find(grainState);
+        if (link?.Redirect is { } redirect)
+        {
+            await redirect(StateOperation.Write, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         StateKey key = keys.Of(grainId, stateName);
-        PreparedWrite write = PreparedWrite.Take() ?? Prepare(key, grainState.State, grainState.ETag);
+        object holder = link?.Owner ?? grainState;
+        PreparedWrite write = link?.Write ?? Prepare(key, grainState.State, grainState.ETag);
         try
         {
             write.Error?.Throw();
@@ -68,18 +83,18 @@ internal sealed class QuorleansGrainStorage(
             StateETag etag;
             try
             {
-                etag = await store.WriteAsync(key, grainState, grainState.ETag, write.Content, write.Values, cancellationToken, write.Mail)
+                etag = await store.WriteAsync(key, holder, grainState.ETag, write.Content, write.Values, cancellationToken, link?.Mail)
                     .ConfigureAwait(false);
             }
             catch (UniqueIndexException e)
             {
                 // Without current entries, this state may have had the value before, or the owner may have lost it.
                 if (!await indexes.CatchUpAsync([key, keys.Of(e.Owner, stateName)], cancellationToken).ConfigureAwait(false)) throw;
-                etag = await store.WriteAsync(key, grainState, grainState.ETag, write.Content, write.Values, cancellationToken, write.Mail)
+                etag = await store.WriteAsync(key, holder, grainState.ETag, write.Content, write.Values, cancellationToken, link?.Mail)
                     .ConfigureAwait(false);
             }
 
-            write.IsStored = true;
+            link?.Stored();
             grainState.RecordExists = true;
             grainState.ETag = Own?.Attach(etag.Text, write.Record) ?? etag.Text;
         }
@@ -94,27 +109,35 @@ internal sealed class QuorleansGrainStorage(
     public async Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(grainState);
+        StateLink? link = StateLink.Find(grainState);
+        if (link?.Redirect is { } redirect)
+        {
+            await redirect(StateOperation.Clear, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         StateKey key = keys.Of(grainId, stateName);
+        object holder = link?.Owner ?? grainState;
 
         // A constructor that throws must not leave the caller with the ETag of a record that is already cleared.
         T empty = EmptyState.Create<T>(activators);
         StateETag etag = default;
-        PreparedWrite? write = PreparedWrite.Take();
-        if (deleteOnClear && write?.Mail is null)
+        if (deleteOnClear && link?.Mail is null)
         {
-            await store.DeleteAsync(key, grainState, grainState.ETag, cancellationToken).ConfigureAwait(false);
+            await store.DeleteAsync(key, holder, grainState.ETag, cancellationToken).ConfigureAwait(false);
         }
         else
         {
             // Only a record shows whether a write without a response has sent its events. If its deletion fails, it remains as cleared.
-            etag = await store.WriteAsync(key, grainState, grainState.ETag, null, null, cancellationToken, write?.Mail)
+            etag = await store.WriteAsync(key, holder, grainState.ETag, null, null, cancellationToken, link?.Mail)
                 .ConfigureAwait(false);
-            Task deletion = deleteOnClear ? store.DeleteAsync(key, grainState, etag.Text, cancellationToken) : Task.CompletedTask;
+            Task deletion = deleteOnClear ? store.DeleteAsync(key, holder, etag.Text, cancellationToken) : Task.CompletedTask;
             await deletion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (deleteOnClear && deletion.IsCompletedSuccessfully) etag = default;
         }
 
-        write?.IsStored = true;
+        link?.Stored();
+        StateLink.Find(grainState)?.Loaded = (this, key, null);
         grainState.State = empty;
         grainState.RecordExists = false;
         grainState.ETag = etag.Text;
@@ -138,6 +161,19 @@ internal sealed class QuorleansGrainStorage(
     /// <summary>Reads a serialized state. Grains rely on a state that is never null.</summary>
     public T Deserialize<T>(ReadOnlyMemory<byte> content) =>
         serializer.Deserialize<T>(BinaryData.FromBytes(content)) ?? EmptyState.Create<T>(activators);
+
+    /// <summary>Serializes a small state whose serialization runs no callback; returns null for any other.</summary>
+    public ReadOnlyMemory<byte>? TrySerialize<T>(T? state, int mostBytes)
+    {
+        try
+        {
+            return Own is { KeepsNewerMembers: false } own ? own.TryWritePlain(state, mostBytes)?.ToMemory() : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Serializes a state.</summary>
     /// <exception cref="QuorleansStorageException">It would not be read back.</exception>

@@ -19,6 +19,7 @@ using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
+using Quorleans.Providers.Updates;
 
 namespace Orleans.Hosting;
 
@@ -71,6 +72,7 @@ public static class QuorleansGrainStorageExtensions
         configure(services.AddOptions<QuorleansGrainStorageOptions>(name));
         ServiceIdWarning.Add(services, name);
         services.TryAddSingleton<StateJsonSerializer>();
+        services.TryAddSingleton<IAttributeToFactoryMapper<AtomicStateAttribute>, AtomicStateMapper>();
         services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>>(provider => new SerializerChoice(provider, services));
         services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
         UnreadSettings.Add(services);

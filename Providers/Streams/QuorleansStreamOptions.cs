@@ -24,6 +24,13 @@ public sealed class QuorleansStreamOptions
     /// </summary>
     public TimeSpan MaxDeliveryTime { get; set; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// Whether a write of an <c>IPersistentState</c> commits the event of a handler that has changed the state or has caused the write,
+    /// instead of waiting. Default: false. Set it if handlers change their state, and then wait for a lock or a timer's write. If such a
+    /// handler fails afterwards, its event is set aside; a crash loses the rest of its work.
+    /// </summary>
+    public bool CommitEventsEarly { get; set; }
+
     /// <summary>The key of the <see cref="Clerk.IClerk"/> in the host's services. Default: null, for the one without a key.</summary>
     public object? ClerkKey { get; set; }
 }

@@ -186,6 +186,24 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         GuidId subscriptionId, string streamProviderName, StreamId streamIdentity, StreamSequenceToken? sequenceToken) =>
         Task.CompletedTask;
 
+    /// <inheritdoc cref="QuorleansStreamOptions.CommitEventsEarly"/>
+    public bool CommitsEventsEarly => _options.CommitEventsEarly;
+
+    /// <summary>Sets an event aside at its subscriber's request.</summary>
+    /// <exception cref="ClerkException">The store failed.</exception>
+    public async Task SetAsideAsync(Subscription subscription, EventPosition position, GrainId subscriber, string error)
+    {
+        QueueLog queue = subscription.Queue.Log;
+        foreach (StreamRecord record in await queue.ReadAsync(position.Sequence - 1, position.Sequence, 1, CancellationToken.None))
+        {
+            SetAsideRecord failure = new(
+                record.Sequence, subscription.Id, $"{record.Stream}", $"{subscriber}", 1, record.SentAt, _store.Time.GetUtcNow(), error);
+            await queue.SetAsideAsync(new RecordPart(record, position.Index, 1), failure, CancellationToken.None);
+            StreamMetrics.SetAside(Name, queue.Number, 1);
+            QueueReceiver.LogSetAside(_logger, 1, record.Stream, Name, failure.Subscriber, error);
+        }
+    }
+
     /// <summary>Ends the receivers that Orleans has not shut down, as in a silo that stops abruptly.</summary>
     public void Dispose()
     {

@@ -37,6 +37,7 @@ internal static class OrleansPrivates
         MessageOfCall = new("Orleans.Runtime.GrainMethodInvoker" + Core, "message", "Message"),
         SendingSilo = new("Orleans.Runtime.Message" + Core, "SendingSilo", "SiloAddress { get; }"),
         BridgeShared = new("Orleans.Core.StateStorageBridge`1" + Runtime, "_shared", "StateStorageBridgeShared<*>"),
+        BridgeGrain = new("Orleans.Core.StateStorageBridge`1" + Runtime, "_grainContext", "IGrainContext"),
         BridgeStore = new(SharedOfBridge, "Store", "IGrainStorage"),
         BridgeName = new(SharedOfBridge, "Name", "String"),
         PubSubOfRuntime = new("Orleans.Streams.IStreamProviderRuntime" + Streaming, "PubSub", "IStreamPubSub (StreamPubSubType)"),
@@ -52,7 +53,7 @@ internal static class OrleansPrivates
     public static readonly PrivateUse
         Fence = new("An evicted silo could write events and reminders.", isGuarantee: true, MessageOfCall, SendingSilo),
         Filters = new("A grain call filter could leave the store with one copy.", isGuarantee: true, OutgoingFilters, IncomingFilters),
-        Outbox = new("Outbox and inbox would fail.", isGuarantee: true, BridgeShared, BridgeStore, BridgeName),
+        Outbox = new("Outbox and inbox would fail.", isGuarantee: true, BridgeShared, BridgeGrain, BridgeStore, BridgeName),
         Streams = new(
             "Events of streams could be lost.", isGuarantee: true,
             PubSubOfRuntime, AddToAgent, AgentPubSub, AgentStreams, DisposeCursors, Producers, Consumers, ProducerStream, ProducerAgent,

@@ -58,6 +58,9 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
     /// <summary>Creates the serializer of one provider, whose catalog exists only after its options.</summary>
     public StateJsonSerializer With(Func<ShapeRecorder?> recorder) => new(this, recorder);
 
+    /// <summary>Whether it has read a record with members that only newer builds know.</summary>
+    public bool KeepsNewerMembers => _records is not null;
+
     /// <summary>Returns an equal ETag that a later write can name as its predecessor.</summary>
     /// <remarks>The instance is the only thing that all of Orleans' callers pass from a read to the next write.</remarks>
     public string? Attach(string? etag, RecordTree? record)

@@ -192,10 +192,10 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
                 StreamRecord record = part.Record;
                 if (record.Target != Guid.Empty && record.Target != subscription) continue;
                 SetAsideRecord failure = new(
-                    record.Sequence, subscription, Shorten(cursor.Stream.ToString()), Shorten(subscriber), part.Count, record.SentAt,
-                    _time.GetUtcNow(), Shorten(error));
+                    record.Sequence, subscription, cursor.Stream.ToString(), subscriber, part.Count, record.SentAt,
+                    _time.GetUtcNow(), error);
                 await _queue.SetAsideAsync(part, failure, _stop.Token);
-                StreamMetrics.SetAside(this, part.Count);
+                StreamMetrics.SetAside(Provider, Queue, part.Count);
                 LogSetAside(_logger, part.Count, cursor.Stream, Provider, subscriber, error);
             }
 
@@ -207,8 +207,6 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
             Report(e);
             return false;
         }
-
-        static string Shorten(string text) => text.Length > 1000 ? text[..1000] : text;
     }
 
     /// <inheritdoc/>
@@ -345,7 +343,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
 
     [LoggerMessage(353, LogLevel.Error, "{Count} events of the stream {Stream} of '{Provider}' are set aside, because {Subscriber} kept "
         + "failing with {Error}. 'quorleans streams resend' sends them again.")]
-    private static partial void LogSetAside(ILogger logger, int count, StreamId stream, string provider, string subscriber, string error);
+    public static partial void LogSetAside(ILogger logger, int count, StreamId stream, string provider, string subscriber, string error);
 
     [LoggerMessage(354, LogLevel.Warning, "Queue {Queue} of the stream provider '{Provider}' waits for the end of a restore. If that was "
         + "interrupted, repeat 'quorleans restore' with --overwrite, or 'quorleans accept-loss'.")]

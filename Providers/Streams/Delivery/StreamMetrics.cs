@@ -22,7 +22,8 @@ internal static class StreamMetrics
     public static void Publish() => GC.KeepAlive(s_gauges);
 
     /// <summary>Counts events that were set aside.</summary>
-    public static void SetAside(QueueReceiver queue, int events) => s_setAside.Add(events, TagsOf(queue));
+    public static void SetAside(string provider, int queue, int events) =>
+        s_setAside.Add(events, new("provider", provider), new("queue", queue));
 
     private static ObservableGauge<double> Gauge(string name, string unit, string description, Func<QueueReceiver, double> read) =>
         s_meter.CreateObservableGauge(

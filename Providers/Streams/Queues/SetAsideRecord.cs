@@ -20,5 +20,8 @@ internal sealed record SetAsideRecord(
         JsonSerializer.Deserialize<SetAsideRecord>(value, OwnJson.Web)!;
 
     /// <summary>The description as it is stored.</summary>
-    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, OwnJson.Web);
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(
+        this with { Stream = Shorten(Stream), Subscriber = Shorten(Subscriber), Error = Shorten(Error) }, OwnJson.Web);
+
+    private static string Shorten(string text) => text.Length > 1000 ? text[..1000] : text;
 }

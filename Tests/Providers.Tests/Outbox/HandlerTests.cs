@@ -2,8 +2,10 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Storage;
+using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.Providers.Outbox;
+using Quorleans.Providers.Streams.Queues;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Outbox;
@@ -17,12 +19,7 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
 
     private OutboxStateFactory Factory => cluster.Services.GetRequiredService<OutboxStateFactory>();
 
-    // All tests have the same method as their handler.
-    public void Dispose()
-    {
-        Factory.Dependent.Clear();
-        Factory.Time = TimeProvider.System;
-    }
+    public void Dispose() => Factory.Time = TimeProvider.System;
 
     [Theory]
     [InlineData(false)]
@@ -33,7 +30,7 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
         await SendAsync(async (grain, coin) =>
         {
             if (changesFirst) grain.Purse.State.Coins.Add(coin);
-            await cluster.RunAsync(_name, static same => AddAsync(same, 7), interleaves: true);
+            await cluster.RunAsync(_name + "-other", _ => cluster.RunAsync(_name, static same => AddAsync(same, 7), interleaves: true));
             if (changesFirst) return;
 
             // The other call's write must not have recorded the event.
@@ -70,7 +67,7 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
             return PauseAsync();
         });
         await _waits.Task;
-        Task write = cluster.RunAsync(_name, static grain => grain.Purse.WriteStateAsync(), interleaves: true);
+        Task write = cluster.RunAsync(_name, LookAndWriteAsync, interleaves: true);
         await Eventually.Holds("the write ends", () =>
         {
             time.Advance(Factory.LongestHold);
@@ -79,13 +76,14 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
         QuorleansStorageException refusal = await Assert.ThrowsAsync<QuorleansStorageException>(() => write);
         Assert.Equal((ClerkError.Busy, OperationOutcome.DidNotHappen), (refusal.Error, refusal.Outcome));
         Assert.Contains("before its changes", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(nameof(QuorleansStreamOptions.CommitEventsEarly), refusal.Message, StringComparison.Ordinal);
         Assert.Empty(await cluster.StoredAsync(_name));
         _resumes.SetResult();
         await HasAsync(1);
     }
 
     [Fact]
-    public async Task Handler_ThatWaitsForAnotherCallsWrite_IsCommittedByIt_AndLaterAtOnce()
+    public async Task Handler_ThatWaitsForAnotherCallsWrite_IsCommittedByIt_AndLaterAtOnce_InItsActivation()
     {
         FakeTimeProvider time = new();
         Factory.Time = time;
@@ -94,7 +92,7 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
         {
             grain.Purse.State.Coins.Add(coin);
             (coin == 1 ? _waits : changed).SetResult();
-            return coin == 1 ? flushed.Task : _resumes.Task;
+            return coin != 2 ? flushed.Task : _resumes.Task;
         });
         await _waits.Task;
         await Assert.ThrowsAsync<QuorleansStorageException>(() => FlushAsync(expires: true));
@@ -107,9 +105,17 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
         await HasAsync(1, 2);
         Assert.Contains(9112, cluster.Log.All);
 
+        await cluster.RunAsync(_name, static grain => grain.DeactivateAsync());
+        (changed, flushed) = (new(TaskCreationOptions.RunContinuationsAsynchronously), new());
+        await cluster.Stream(_name).OnNextAsync(3);
+        await changed.Task;
+        await Assert.ThrowsAsync<QuorleansStorageException>(() => FlushAsync(expires: true));
+        flushed.SetResult();
+        await HasAsync(1, 2, 3);
+
         Task FlushAsync(bool expires) => cluster.RunAsync(_name, async grain =>
         {
-            Task write = grain.Purse.WriteStateAsync();
+            Task write = LookAndWriteAsync(grain);
             await Task.Yield();
             if (expires) time.Advance(Factory.LongestHold);
             await write;
@@ -269,6 +275,7 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
         }
 
         first.Coins.Add(1);
+        grain.Purse.AddToOutbox(grain.Stream<int>(_name), 1);
         await Assert.ThrowsAsync<InconsistentStateException>(grain.Purse.WriteStateAsync);
     });
 
@@ -282,6 +289,100 @@ public sealed class HandlerTests(MailCluster cluster) : IDisposable
         });
         await HasAsync(1, 2);
         await Eventually.Holds("the warning is logged", () => cluster.Log.All.Contains(9110));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task CallOfItsOwnGrain_IsAPartOfTheHandler(bool writes)
+    {
+        int calls = 0;
+        await SendAsync(async (_, coin) =>
+        {
+            await cluster.RunAsync(_name, same =>
+            {
+                same.Purse.State.Coins.Add(coin);
+                return writes ? same.Purse.WriteStateAsync() : Task.CompletedTask;
+            }, interleaves: true);
+            if (++calls == 1) throw new InvalidDataException("Once.");
+        });
+        await cluster.Stream(_name).OnNextAsync(2);
+        await HasAsync(1, 2);
+        List<SetAsideRecord> aside = await cluster.Outbox.Log.ListAsideAsync(long.MaxValue, default)
+            .Where(one => one.Subscriber == $"mail/{_name}").ToListAsync();
+        Assert.Equal(writes ? 1 : 0, aside.Count);
+        Assert.All(aside, static one => Assert.Matches("committed the event early.*Once", one.Error));
+    }
+
+    [Fact]
+    public async Task Write_ThatHasNotSeenTheHandlersChanges_LeavesThemOut()
+    {
+        int calls = 0;
+        await cluster.RunAsync(_name, static grain => Task.FromResult(grain.Purse.State.Coins = [7]));
+        await SendAsync(async (grain, coin) =>
+        {
+            grain.Purse.State.Coins.Add(coin);
+            await PauseAsync();
+            if (++calls == 1) throw new InvalidDataException("Once.");
+        });
+        await _waits.Task;
+        for (int i = 0; i < 3; i++) await cluster.RunAsync(_name, static grain => grain.Purse.WriteStateAsync(), interleaves: true);
+        Assert.Equal((int[])[7], await cluster.StoredAsync(_name));
+        _resumes.SetResult();
+        await HasAsync(7, 1);
+    }
+
+    [Fact]
+    public async Task Write_CommitsTheEvent_IfTheProviderSaysSo()
+    {
+        await cluster.RunAsync(_name, grain => grain.Stream<int>(_name, MailCluster.Direct).SubscribeWithInboxAsync(grain.Indexed, coin =>
+        {
+            grain.Indexed.State.Coins.Add(coin);
+            return PauseAsync();
+        }));
+        await cluster.Stream(_name, MailCluster.Direct).OnNextAsync(1);
+        await _waits.Task;
+        await cluster.RunAsync(_name, static async grain =>
+        {
+            grain.Indexed.State.Coins.Add(7);
+            await grain.Indexed.WriteStateAsync();
+            await grain.Indexed.ReadStateAsync();
+            Assert.Equal([1, 7], grain.Indexed.State.Coins);
+        }, interleaves: true);
+        _resumes.SetResult();
+    }
+
+    [Fact]
+    public async Task FailedHandler_LosesItsChangesOfMembersThatAreNotStored()
+    {
+        int calls = 0;
+        await SendAsync((grain, coin) =>
+        {
+            grain.Purse.State.Staged.Add(coin);
+            if (++calls == 1) throw new InvalidDataException("Once.");
+            grain.Purse.State.Coins.AddRange(grain.Purse.State.Staged);
+            return Task.CompletedTask;
+        });
+        await HasAsync(1);
+    }
+
+    [Fact]
+    public async Task Handler_ThatChangesNothing_CreatesNoState_AndFailsNoWrite()
+    {
+        int calls = 0;
+        await SendAsync((grain, _) => grain.Purse.State.Coins.Count + ++calls == 1 ? throw new InvalidDataException() : Task.CompletedTask);
+        await Eventually.Holds("the event is repeated", () => calls == 2);
+        await cluster.RunAsync(_name, static grain =>
+        {
+            Assert.False(grain.Purse.RecordExists);
+            return AddAsync(grain, 7);
+        });
+    }
+
+    private static Task LookAndWriteAsync(MailGrain grain)
+    {
+        _ = grain.Purse.State;
+        return grain.Purse.WriteStateAsync();
     }
 
     private static Task AddAsync(MailGrain grain, int coin)

@@ -23,6 +23,9 @@ public sealed class MailCluster : IAsyncLifetime
     /// <summary>Providers over the silo's own Clerk.</summary>
     public const string Direct = "Direct", Indexed = "Indexed", Expiring = "Expiring", Migrating = "Migrating";
 
+    /// <summary>A decorator of the default provider.</summary>
+    public const string Decorated = "Decorated";
+
     /// <summary>Orleans' providers for states and streams.</summary>
     public const string Memory = "Memory";
 
@@ -137,11 +140,12 @@ public sealed class MailCluster : IAsyncLifetime
             Expiring, static options => (options.KeyPrefix, options.ExpireAfter) = (Expiring, TimeSpan.FromSeconds(1)));
         silo.AddQuorleansGrainStorage(Migrating, static options => options.MigrateFrom(Memory));
         silo.AddQuorleansStreams(Streams, static options => (options.Queues, options.ClerkKey) = (1, nameof(Lossy)));
-        silo.AddQuorleansStreams(Direct, static options => options.Queues = 3);
+        silo.AddQuorleansStreams(Direct, static options => (options.Queues, options.CommitEventsEarly) = (3, true));
         silo.AddQuorleansStreams(Brief, static options => (options.Queues, options.RetentionTime) = (1, TimeSpan.Zero));
         silo.AddQuorleansStreams(Earliest, static options => options.Queues = 1, static orleans => orleans.ConfigurePullingAgent(
             static agent => agent.Configure(static options =>
                 options.InitialSubscriptionStartPosition = StreamSubscriptionStartPosition.EarliestAvailable)));
+        silo.Services.AddKeyedSingleton<Orleans.Storage.IGrainStorage, StampingStorage>(Decorated);
 
         // An application's own factory, which is registered last.
         silo.Services.AddSingleton<IPersistentStateFactory, PersistentStateFactory>();

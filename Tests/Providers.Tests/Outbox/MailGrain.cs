@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.Serialization;
 using Orleans.Concurrency;
 using Orleans.Streams;
 using Orleans.Streams.Core;
@@ -13,6 +14,16 @@ public sealed class Purse
     [Id(1)] public string? Name { get; set; }
 
     [Id(2)] public string? Notes { get; set; }
+
+    // These two make each serialization differ.
+    [Id(3)] public long Stamp { get; set; }
+
+    public long Age => DateTime.UtcNow.Ticks - Stamp;
+
+    internal List<int> Staged { get; } = [];
+
+    [OnSerializing]
+    private void OnSerializing(StreamingContext context) => Stamp++;
 }
 
 public interface IMailGrain : IGrainWithStringKey
@@ -31,7 +42,8 @@ public sealed class MailGrain(
     [PersistentState("indexed", MailCluster.Indexed)] IPersistentState<Purse> indexed,
     [PersistentState("expiring", MailCluster.Expiring)] IPersistentState<Purse> expiring,
     [PersistentState("migrated", MailCluster.Migrating)] IPersistentState<Purse> migrated,
-    [PersistentState("memory", MailCluster.Memory)] IPersistentState<Purse> memory) : Grain, IMailGrain, IStreamSubscriptionObserver
+    [PersistentState("memory", MailCluster.Memory)] IPersistentState<Purse> memory,
+    [PersistentState("plain")] IPersistentState<List<int>> plain) : Grain, IMailGrain, IStreamSubscriptionObserver
 {
     public static ConcurrentDictionary<Guid, Func<MailGrain, Task>> Scripts { get; } = [];
 
@@ -51,6 +63,8 @@ public sealed class MailGrain(
     public IPersistentState<Purse> Migrated => migrated;
 
     public IPersistentState<Purse> Memory => memory;
+
+    public IPersistentState<List<int>> Plain => plain;
 
     public Task Run(Guid script) => Scripts.TryRemove(script, out var run) ? run(this) : throw new KeyNotFoundException();
 

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Orleans.Core;
 using Orleans.Storage;
 using Orleans.Streams;
 using Quorleans.Clerk;
@@ -374,6 +375,76 @@ public sealed class OutboxTests(MailCluster cluster)
         Assert.True(await cluster.Clerk.DeleteAsync(key, Cancel));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Read_WithdrawsAnEvent_AlsoBehindAnotherCallsWrite(bool hasSentBefore)
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        if (hasSentBefore) await RunAsync(grain => AddAsync(grain, 1, grain.Plain.WriteStateAsync));
+        Task both = null!;
+
+        // Both calls wait for the end of this turn, and then run in one.
+        await RunAsync(grain => Task.FromResult(both = Task.WhenAll(
+            cluster.RunAsync(_name, static same => same.Plain.WriteStateAsync(), interleaves: true),
+            cluster.RunAsync(_name, same => AddAsync(same, 2, same.Plain.ReadStateAsync), interleaves: true))));
+        await both;
+        await RunAsync(async grain =>
+        {
+            Func<Task> release = await cluster.HoldAsync(grain.Plain.WriteStateAsync);
+            await Task.WhenAll(AddAsync(grain, 3, grain.Plain.ReadStateAsync), release());
+            await AddAsync(grain, 4, grain.Plain.WriteStateAsync);
+            Assert.Equal(hasSentBefore ? [1, 4] : [4], grain.Plain.State);
+        });
+        await stream.AreAsync(hasSentBefore ? [1, 4] : [4]);
+
+        Task AddAsync(MailGrain grain, int coin, Func<Task> then)
+        {
+            grain.Plain.State.Add(coin);
+            grain.Plain.AddToOutbox(grain.Stream<int>(_name), coin);
+            return then();
+        }
+    }
+
+    [Fact]
+    public async Task Events_GoWithAWrite_ThroughACast_OrFromBeforeTheFirstEvent()
+    {
+        Deliveries stream = await cluster.ListenAsync(_name);
+        await RunAsync(async grain =>
+        {
+            Task early = grain.Purse.WriteStateAsync();
+            grain.Add(grain.Purse, 1);
+            await early;
+            await stream.AreAsync(1);
+            StateStorageBridge<Purse> cast = (StateStorageBridge<Purse>)grain.Purse;
+            grain.Add(grain.Purse, 2);
+            await cast.WriteStateAsync();
+            Assert.Equal((grain.Purse.Etag, grain.Purse.State), (cast.Etag, cast.State));
+        });
+        await stream.AreAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task StateClassOfTheApplication_HasOutboxAndInbox()
+    {
+        Deliveries next = await cluster.ListenAsync(_name + "-next");
+        int calls = 0;
+        await RunAsync(async grain =>
+        {
+            OwnState own = new(grain.GrainContext, cluster.Services.GetRequiredService<IGrainStorage>());
+            await own.ReadStateAsync();
+            await grain.Stream<int>(_name).SubscribeWithInboxAsync(own, coin =>
+            {
+                own.State.Coins.Add(coin);
+                own.AddToOutbox(grain.Stream<int>(_name + "-next"), coin);
+                return ++calls == 1 ? throw new InvalidDataException("Once.") : Task.CompletedTask;
+            });
+        });
+        await cluster.Stream(_name).OnNextBatchAsync([1, 2]);
+        await next.AreAsync(1, 2);
+        Assert.Equal((int[])[1, 0, 2, 0], await cluster.StoredAsync(_name));
+    }
+
     private static async Task<QuorleansStorageException> FailureAsync(Func<Task> write) =>
         Assert.IsType<QuorleansStorageException>((await Assert.ThrowsAnyAsync<OrleansException>(write)).GetBaseException());
 
@@ -393,4 +464,14 @@ public sealed class OutboxTests(MailCluster cluster)
     }
 
     private Task RunAsync(Func<MailGrain, Task> script) => cluster.RunAsync(_name, script);
+
+    private sealed class OwnState(IGrainContext grain, IGrainStorage storage)
+        : StateStorageBridge<Purse>("purse", grain, storage), IPersistentState<Purse>
+    {
+        Task IStorage.WriteStateAsync()
+        {
+            State.Coins.Add(0);
+            return WriteStateAsync();
+        }
+    }
 }

@@ -1,0 +1,44 @@
+namespace Quorleans.Providers;
+
+/// <summary>Updates of a mutable state. For numbers and immutable classes, use <see cref="IStateUpdater{TState}.ReplaceAsync"/>.</summary>
+public static class StateUpdaterExtensions
+{
+    /// <summary>Lets a function change a private copy of the state, and commits the copy with the function's events.</summary>
+    /// <inheritdoc cref="IStateUpdater{TState}.ReplaceAsync" path="/param|/exception"/>
+    public static Task UpdateAsync<TState>(
+        this IStateUpdater<TState> state, Action<TState, IOutbox> update, CancellationToken cancellationToken = default)
+        where TState : class
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        ArgumentNullException.ThrowIfNull(update);
+        return state.ReplaceAsync((copy, outbox) =>
+        {
+            update(copy, outbox);
+            return copy;
+        }, cancellationToken);
+    }
+
+    /// <summary>Updates the state, and returns the function's result after the commit.</summary>
+    /// <inheritdoc cref="IStateUpdater{TState}.ReplaceAsync" path="/param|/exception"/>
+    /// <exception cref="ArgumentException">The function is asynchronous, or returns another state, which would not be stored.</exception>
+    public static async Task<TResult> UpdateAsync<TState, TResult>(
+        this IStateUpdater<TState> state, Func<TState, IOutbox, TResult> update, CancellationToken cancellationToken = default)
+        where TState : class
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        ArgumentNullException.ThrowIfNull(update);
+        if (Result<TResult>.IsAwaitable)
+            throw new ArgumentException("The function of an update must be synchronous. Await before the update.", nameof(update));
+        TResult result = default!;
+        await state.ReplaceAsync((copy, outbox) => (result = update(copy, outbox)) is not TState other || other == copy
+            ? copy
+            : throw new ArgumentException("The function returns another state, which would not be stored. Use ReplaceAsync to store it, "
+                + "or read State after the update.", nameof(update)), cancellationToken);
+        return result;
+    }
+
+    private static class Result<T>
+    {
+        public static readonly bool IsAwaitable = typeof(T).GetMember(nameof(Task.GetAwaiter)).Length > 0;
+    }
+}
