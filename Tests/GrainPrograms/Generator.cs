@@ -46,7 +46,9 @@ internal sealed class Generator
         if (Chance(2)) Insert(new Step(StepKind.Storm));
         if (hasLargeCrowd) steps = [new Step(StepKind.Crowd, LargeCrowd)];
         else if (Chance(2)) Insert(new Step(StepKind.Crowd, 40));
-        return new GrainProgram(IsReentrant: Chance(60), expires, [.. steps]);
+        (bool isReentrant, bool isAtomic) = (Chance(60), Chance(35));
+        for (int slow = !isAtomic && Uses(Verb.Pause, 30) ? 3 : 0; slow > 0; slow--) Insert(new Step(StepKind.Slow));
+        return new GrainProgram(isReentrant, expires, [.. steps]) { IsAtomic = isAtomic };
 
         void Insert(Step step) => steps.Insert(_random.Next(steps.Count), step);
     }

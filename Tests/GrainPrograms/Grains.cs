@@ -2,6 +2,7 @@ using Orleans.Concurrency;
 using Orleans.Runtime.Placement;
 using Orleans.Streams;
 using Orleans.Streams.Core;
+using Quorleans.Providers;
 
 namespace Quorleans.GrainPrograms;
 
@@ -14,6 +15,9 @@ public sealed class Ledger
     [Id(1)] public string? Name { get; set; }
 
     [Id(2)] public string? Padding { get; set; }
+
+    /// <summary>Makes each serialization differ.</summary>
+    public long Age => DateTime.UtcNow.Ticks - Items.Count;
 }
 
 /// <summary>An event that a program sends. A negative change stands for the last event of its stream.</summary>
@@ -32,8 +36,7 @@ public interface IProgramGrain : IGrainWithStringKey
 }
 
 /// <summary>Runs the scripts of the <see cref="Run"/> that has its key, with the public API alone.</summary>
-public abstract class ProgramGrain(
-    IPersistentState<Ledger> indexed, IPersistentState<Ledger> deleting, IPersistentState<Ledger> expiring, IPersistentState<Ledger> last)
+public abstract class ProgramGrain(IPersistentState<Ledger> last)
     : Grain, IProgramGrain, IStreamSubscriptionObserver, IGrainMigrationParticipant
 {
     private const string Moved = "moved";
@@ -43,7 +46,7 @@ public abstract class ProgramGrain(
     /// <summary>A state that no script uses. It sends the events that end a program.</summary>
     internal IPersistentState<Ledger> Last => last;
 
-    private Run? Owner => GrainPrograms.Run.Find(this.GetPrimaryKeyString());
+    private protected Run? Owner => GrainPrograms.Run.Find(this.GetPrimaryKeyString());
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -55,20 +58,22 @@ public abstract class ProgramGrain(
 
     public Task Interleave(int work) => Run(work);
 
-    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => Owner is null
-        ? Task.CompletedTask
-        : handleFactory.Create<int>().ResumeWithInboxAsync(StateOf(World.NumberOf(handleFactory.StreamId) % 2), HandleAsync);
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
+        Owner is null ? Task.CompletedTask : ResumeAsync(handleFactory.Create<int>());
 
     public void OnDehydrate(IDehydrationContext dehydrationContext) => dehydrationContext.TryAddValue(Moved, true);
 
     public void OnRehydrate(IRehydrationContext rehydrationContext) => rehydrationContext.TryGetValue(Moved, out _hasMigrated);
 
-    internal IPersistentState<Ledger> StateOf(int number) => number == 0 ? indexed : Owner!.Program.Expires ? expiring : deleting;
+    internal abstract Task ResumeAsync(StreamSubscriptionHandle<int> handle, StreamSequenceToken? token = null);
+
+    internal abstract Task SubscribeAsync(StreamId stream);
 
     internal IAsyncStream<T> Stream<T>(StreamId stream, string provider = World.Events) =>
         this.GetStreamProvider(provider).GetStream<T>(stream);
 
-    internal Task HandleAsync(int input) => Owner?.Handler(input) is var (actor, script) ? ExecuteAsync(actor, script) : Task.CompletedTask;
+    internal Task HandleAsync(int input, IStateUpdater<Ledger>? inbox) =>
+        Owner?.Handler(input) is var (actor, script) ? ExecuteAsync(actor, script, inbox) : Task.CompletedTask;
 
     internal Task StartTimer(Func<Task> tick)
     {
@@ -89,37 +94,14 @@ public abstract class ProgramGrain(
         return Task.CompletedTask;
     }
 
-    internal async Task ExecuteAsync(Actor actor, Statement[] script, int eventBytes = 0)
+    internal async Task ExecuteAsync(Actor actor, Statement[] script, IStateUpdater<Ledger>? inbox = null)
     {
         Run run = Owner!;
-        Ledger?[] kept = new Ledger?[2];
         actor.Life = _life;
         run.Begin(actor);
         try
         {
-            foreach ((Verb verb, int number, int events) in script)
-            {
-                IPersistentState<Ledger> state = StateOf(number);
-                if (verb == Verb.Pause) await run.PauseAsync(actor);
-                else if (verb == Verb.Keep) kept[number] = state.State;
-                else if (verb == Verb.Peek) _ = state.State.Items.Count;
-                else if (verb == Verb.Write) await run.Model.RunAsync(actor, verb, number, state.WriteStateAsync);
-                else if (verb == Verb.Throw) Throw(actor);
-                else if (verb is Verb.Read or Verb.Clear)
-                {
-                    kept[number] = null;
-                    if (events > 0) Send(state, run.Model.Add(actor, number, events, hasItem: false, false), events, World.Events);
-                    await run.Model.RunAsync(actor, verb, number, verb == Verb.Read ? state.ReadStateAsync : state.ClearStateAsync);
-                }
-                else
-                {
-                    (int count, string provider) = verb == Verb.FanOut ? (World.WideStreams, World.Wide) : (events, World.Events);
-                    int change = run.Model.Add(actor, number, count, hasItem: true, usesReference: kept[number] is not null);
-                    Change(kept[number] ?? state.State, verb, change);
-                    Send(state, change, count, provider);
-                }
-            }
-
+            await InterpretAsync(run, actor, script, inbox);
             run.End(actor, null);
         }
         catch (Exception e)
@@ -127,55 +109,39 @@ public abstract class ProgramGrain(
             run.End(actor, e);
             throw;
         }
+    }
 
-        void Send(IPersistentState<Ledger> state, int change, int count, string provider)
+    private protected abstract Task InterpretAsync(Run run, Actor actor, Statement[] script, IStateUpdater<Ledger>? inbox);
+
+    private protected static int CountOf(Statement change) => change.Verb == Verb.FanOut ? World.WideStreams : change.Events;
+
+    private protected void Send(Run run, Actor actor, Statement change, int id, Action<IAsyncStream<Output>, Output> add)
+    {
+        string provider = change.Verb == Verb.FanOut ? World.Wide : World.Events;
+        try
         {
-            for (int index = 0; index < count; index++)
-            {
-                Output output = new(run.Key, change, index) { Padding = new byte[eventBytes] };
-                try
-                {
-                    state.AddToOutbox(Stream<Output>(run.OutputOf(provider, index), provider), output);
-                }
-                catch (Exception e)
-                {
-                    run.Model.CheckError(e);
-                    throw;
-                }
-            }
+            for (int i = 0; i < CountOf(change); i++)
+                add(Stream<Output>(run.OutputOf(provider, i), provider), new(run.Key, id, i) { Padding = new byte[actor.EventBytes] });
+        }
+        catch (Exception e)
+        {
+            run.Model.CheckError(e);
+            throw;
         }
     }
 
-    private static void Throw(Actor actor)
+    private protected static void Throw(Actor actor)
     {
         actor.HasThrown = true;
         throw new InvalidDataException("The script throws.");
     }
 
-    private static void Change(Ledger ledger, Verb verb, int change)
+    private protected static void Change(Ledger ledger, Verb verb, int change)
     {
         ledger.Items.Add($"c{change}");
         if (verb is Verb.TakeName or Verb.DropName) ledger.Name = verb == Verb.TakeName ? World.TakenName : null;
         if (verb == Verb.Grow) ledger.Padding = new string('x', ledger.Padding is null ? 1_100_000 : 1_000_000);
     }
-}
-
-[GrainType(Type), ImplicitStreamSubscription(Type)]
-public sealed class PlainGrain(
-    [PersistentState("a")] IPersistentState<Ledger> indexed, [PersistentState("b", World.Deleting)] IPersistentState<Ledger> deleting,
-    [PersistentState("c", World.Expiring)] IPersistentState<Ledger> expiring, [PersistentState("last")] IPersistentState<Ledger> last)
-    : ProgramGrain(indexed, deleting, expiring, last)
-{
-    public const string Type = "plain";
-}
-
-[GrainType(Type), ImplicitStreamSubscription(Type), Reentrant]
-public sealed class ReentrantGrain(
-    [PersistentState("a")] IPersistentState<Ledger> indexed, [PersistentState("b", World.Deleting)] IPersistentState<Ledger> deleting,
-    [PersistentState("c", World.Expiring)] IPersistentState<Ledger> expiring, [PersistentState("last")] IPersistentState<Ledger> last)
-    : ProgramGrain(indexed, deleting, expiring, last)
-{
-    public const string Type = "reentrant";
 }
 
 /// <summary>Reports each delivery of the programs' events. It has no inbox.</summary>

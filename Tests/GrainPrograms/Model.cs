@@ -16,6 +16,8 @@ internal sealed class Actor(string name, int? input)
     /// <summary>The life of the grain's memory that it runs in. A migration continues it.</summary>
     public int Life { get; set; }
 
+    public int EventBytes { get; init; }
+
     public bool HasThrown { get; set; }
 
     public bool HasReturned { get; set; }
@@ -37,6 +39,7 @@ internal sealed class Model(GrainProgram program)
     public const string Once = "an event takes effect once";
     public const string Moves = "no number of events stops a write or a queue";
     public const string Ignored = "an ignored event creates no state";
+    public const string Alone = "an update commits or fails alone";
 
     private readonly Lock _lock = new();
     private readonly StringBuilder _log = new();
@@ -121,7 +124,8 @@ internal sealed class Model(GrainProgram program)
     }
 
     /// <summary>Runs a read, a write or a clear, and checks its result.</summary>
-    public async Task RunAsync(Actor actor, Verb verb, int state, Func<Task> run)
+    /// <param name="isOrleans">Whether the state has used neither outbox nor inbox, so that a read drops changes silently.</param>
+    public async Task RunAsync(Actor actor, Verb verb, int state, Func<Task> run, bool isOrleans = false)
     {
         Operation operation;
         lock (_lock) _operations.Add(operation = new Operation(actor, verb, state, Note($"{actor} calls {verb}({Name(state)})")));
@@ -132,7 +136,7 @@ internal sealed class Model(GrainProgram program)
             {
                 operation.EndedAt = Note($"{actor}'s {verb} returns");
                 _hadTrouble |= verb != Verb.Write;
-                if (verb == Verb.Write) CheckWrite(operation);
+                if (verb == Verb.Write && !program.IsAtomic) CheckWrite(operation, isOrleans);
             }
         }
         catch (Exception e)
@@ -152,8 +156,38 @@ internal sealed class Model(GrainProgram program)
     public void CheckError(Exception error)
     {
         bool isExplained = !program.IsHarmless && error.GetBaseException() is InconsistentStateException or UniqueIndexException
-            or QuorleansStorageException { Error: ClerkError.DeadlineExceeded or ClerkError.DiskFull };
+            or QuorleansStorageException { Error: ClerkError.DeadlineExceeded or ClerkError.DiskFull } or InvalidDataException;
+        isExplained |= error is QuorleansStorageException { Error: ClerkError.Busy } && program.Steps.Any(one => one.Kind == StepKind.Slow);
         if (!isExplained) Fail(Moves, $"An operation has failed without a reason: {error.GetBaseException().Message}");
+    }
+
+    /// <summary>Checks the result of an atomic update.</summary>
+    public void CheckUpdate(int[] changes, bool takesName, bool throws, Exception? error)
+    {
+        lock (_lock)
+        {
+            bool isRight = error switch
+            {
+                null => !takesName && !throws && changes.All(id => _changes[id].IsStored),
+                UniqueIndexException => takesName,
+                InvalidDataException => throws,
+                InconsistentStateException => program.Steps.Any(static step => step.Fate == Fate.Late || step.Kind == StepKind.Rewind),
+                _ => true,
+            };
+            if (!isRight) Fail(Alone, $"The update {Show(changes)} has ended with {error?.Message ?? "success"}.");
+            if (error is null or QuorleansStorageException { Outcome: OperationOutcome.Unknown }) return;
+            foreach (int id in changes) _changes[id].HasFailed = true;
+        }
+    }
+
+    /// <summary>Checks the items that an atomic state shows.</summary>
+    public void CheckVisible(List<string> items)
+    {
+        lock (_lock)
+        {
+            if (items.Distinct().Count(item => _changes[int.Parse(item.AsSpan(1), null)].IsStored) < items.Count)
+                Fail(Alone, $"One of the items {string.Join(' ', items.Take(30))} is not committed, or occurs twice.");
+        }
     }
 
     /// <summary>Records a content that the store has committed.</summary>
@@ -193,6 +227,7 @@ internal sealed class Model(GrainProgram program)
         lock (_lock)
         {
             foreach (Change change in _changes.Where(static change => change.Events > 0)) CheckEvents(change);
+            if (_changes.Find(static one => one is { HasFailed: true, IsStored: true }) is { } kept) Fail(Alone, $"c{kept.Id} has failed.");
             ILookup<Actor, Change> changes = _changes.ToLookup(static change => change.Actor);
             ILookup<int?, Actor> attempts = _handlers.ToLookup(static attempt => attempt.Input);
             for (int input = 0; input < inputs; input++)
@@ -212,12 +247,12 @@ internal sealed class Model(GrainProgram program)
     private static string Show(int[] items) => $"[{string.Join(' ', items.Take(30).Select(static item => $"c{item}"))}]";
 
     // A read drops the changes of calls that do not write again. A call that does write must get an error instead.
-    private void CheckWrite(Operation write)
+    private void CheckWrite(Operation write, bool isOrleans)
     {
         foreach (Change change in _changes.Where(one => one.State == write.State && one is { HasItem: true, IsStored: false }))
         {
             if (change.At > write.CalledAt || IsClearedAfter(change.State, change.At)) continue;
-            bool isOwn = change.Actor == write.Actor;
+            bool isOwn = change.Actor == write.Actor && !isOrleans;
             bool isDropped = _operations.Exists(other => other.State == write.State && other.Verb != Verb.Write
                 && (isOwn ? other.Actor == write.Actor && other.CalledAt > change.At : other.EndedAt > change.At));
             bool isOthers = change.Actor.Input is not null || change.UsesReference || change.Actor.Life != write.Actor.Life;
@@ -252,6 +287,8 @@ internal sealed class Model(GrainProgram program)
     private sealed record Change(int Id, Actor Actor, int State, long At, int Events, bool HasItem, bool UsesReference)
     {
         public long StoredAt { get; set; } = long.MaxValue;
+
+        public bool HasFailed { get; set; }
 
         public bool IsStored => StoredAt != long.MaxValue;
     }

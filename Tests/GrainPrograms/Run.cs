@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Streams;
 using Quorleans.Providers;
 
@@ -27,6 +28,7 @@ internal sealed class Run
     private Task _control = Task.CompletedTask;
     private int _calls, _open, _deliveries, _delivered, _repeats, _streams = GrainProgram.Streams;
     private bool _isEnding;
+    private volatile bool _wasSlow;
 
     private Run(World world, GrainProgram program)
     {
@@ -46,7 +48,10 @@ internal sealed class Run
 
     public StoreGate Store { get; }
 
-    private string Type => Program.IsReentrant ? ReentrantGrain.Type : PlainGrain.Type;
+    /// <summary>The clock of the writes that wait for a handler.</summary>
+    public FakeTimeProvider Time { get; } = new();
+
+    private string Type => World.Types[(Program.IsAtomic ? 2 : 0) + (Program.IsReentrant ? 1 : 0)];
 
     public static Run? Find(string key) => Running.GetValueOrDefault(key);
 
@@ -153,7 +158,7 @@ internal sealed class Run
         }
         finally
         {
-            Interlocked.Increment(ref _delivered);
+            if (Interlocked.Increment(ref _delivered) == Volatile.Read(ref _deliveries)) _wasSlow = false;
         }
 
         if (Interlocked.Exchange(ref _repeats, 0) == 0) return;
@@ -175,8 +180,8 @@ internal sealed class Run
                 Start(step.Kind == StepKind.Timer ? grain => grain.StartTimer(() => run(grain)) : run, step.Kind != StepKind.Call);
                 break;
             case StepKind.Storm:
-                foreach (Actor caller in Enumerable.Range(0, 100).Select(_ => new Actor($"call {++_calls}", null)))
-                    Start(grain => grain.ExecuteAsync(caller, [new(Verb.Change, 0, 1), new(Verb.Write)], 8 << 10), interleaves: true);
+                foreach (Actor caller in Enumerable.Range(0, 100).Select(_ => new Actor($"call {++_calls}", null) { EventBytes = 8 << 10 }))
+                    Start(grain => grain.ExecuteAsync(caller, [new(Verb.Change, 0, 1), new(Verb.Write)]), interleaves: true);
                 break;
             case StepKind.Send:
                 int deliveries = Volatile.Read(ref _deliveries);
@@ -193,8 +198,11 @@ internal sealed class Run
                 Control(step.Number, static (_, handles) => Task.WhenAll(handles.Select(static handle => handle.UnsubscribeAsync())));
                 break;
             case StepKind.Rewind when _firstTokens.TryGetValue(step.Number, out StreamSequenceToken? first):
-                Control(step.Number, (grain, handles) => Task.WhenAll(
-                    handles.Select(handle => handle.ResumeWithInboxAsync(grain.StateOf(step.Number % 2), grain.HandleAsync, first))));
+                Control(step.Number, (grain, handles) => Task.WhenAll(handles.Select(handle => grain.ResumeAsync(handle, first))));
+                break;
+            case StepKind.Slow when !_wasSlow:
+                _wasSlow = true;
+                Time.Advance(2 * Deadline);
                 break;
             case StepKind.Repeat: _repeats = 1; break;
             case StepKind.Deactivate or StepKind.Migrate:
@@ -258,9 +266,7 @@ internal sealed class Run
     private void Subscribe(int stream)
     {
         if (stream == 0 || !_subscribed.Add(stream)) return;
-        Control(stream, (grain, handles) => handles.Count > 0
-            ? Task.CompletedTask
-            : grain.Stream<int>(InputOf(stream)).SubscribeWithInboxAsync(grain.StateOf(stream % 2), grain.HandleAsync));
+        Control(stream, (grain, handles) => handles.Count > 0 ? Task.CompletedTask : grain.SubscribeAsync(InputOf(stream)));
     }
 
     // The changes of subscriptions run one after the other, so a stream never has two.

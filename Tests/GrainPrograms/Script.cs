@@ -102,6 +102,9 @@ internal enum StepKind
 
     /// <summary>Waits until the second state has expired.</summary>
     Expire,
+
+    /// <summary>Lets the time pass for which a write waits for a handler, once in a run of that handler.</summary>
+    Slow,
 }
 
 /// <summary>The fate of a request to the store.</summary>
@@ -149,8 +152,12 @@ internal sealed record GrainProgram(bool IsReentrant, bool Expires, Step[] Steps
     /// </summary>
     public const int Streams = 4;
 
+    /// <summary>Whether the grain has <c>IAtomicState</c>, and not <c>IPersistentState</c>.</summary>
+    public bool IsAtomic { get; init; }
+
     /// <summary>Whether nothing in it is a reason for a write to fail.</summary>
-    public bool IsHarmless => Steps.All(static step => step.Fate is Fate.Pass or Fate.Delay && step.Kind != StepKind.Crowd
+    public bool IsHarmless => Steps.All(static step => step.Fate is Fate.Pass or Fate.Delay
+        && step.Kind is not (StepKind.Crowd or StepKind.Slow)
         && step.Scripts.SelectMany(static script => script).All(static statement =>
             statement.Verb is not (Verb.TakeName or Verb.Clear or Verb.Read or Verb.Throw)));
 
@@ -176,5 +183,5 @@ internal sealed record GrainProgram(bool IsReentrant, bool Expires, Step[] Steps
     }
 
     public override string ToString() => $"{(IsReentrant ? "reentrant" : "plain")} grain{(Expires ? ", state b expires" : "")}"
-        + string.Concat(Steps.Select(static step => $"\n  {step}"));
+        + (IsAtomic ? ", atomic" : "") + string.Concat(Steps.Select(static step => $"\n  {step}"));
 }

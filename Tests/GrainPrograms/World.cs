@@ -7,6 +7,7 @@ using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Providers;
+using Quorleans.Providers.Outbox;
 
 namespace Quorleans.GrainPrograms;
 
@@ -16,11 +17,12 @@ internal sealed class World : IAsyncDisposable
     public const string Events = "events", Wide = "wide", Deleting = "deleting", Expiring = "expiring";
     public const string Outputs = "out", TakenName = "taken";
     public const int WideStreams = 200;
+    public static readonly string[] Types = [PlainGrain.Type, ReentrantGrain.Type, PlainAtomicGrain.Type, ReentrantAtomicGrain.Type];
 
     private const string Gated = "gated";
     private static readonly GrainIndex<Ledger, string>[] Names =
     [
-        .. new[] { PlainGrain.Type, ReentrantGrain.Type }.Select(static type =>
+        .. Types.Select(static type =>
             new GrainIndex<Ledger, string>(type, type, "a", static ledger => [ledger.Name]) { IsUnique = true }),
     ];
 
@@ -88,6 +90,8 @@ internal sealed class World : IAsyncDisposable
             orleans.ConfigurePullingAgent(static agent => agent.Configure(static options =>
                 options.InitialSubscriptionStartPosition = StreamSubscriptionStartPosition.EarliestAvailable));
         });
+        silo.Services.AddSingleton(static services =>
+            new OutboxStateFactory(services) { Time = new ProgramTime(services.GetRequiredService<IGrainContextAccessor>()) });
         silo.AddOutgoingGrainCallFilter(static call => ReceiverOf(call) is { } run ? run.DeliverAsync(call) : call.Invoke());
         silo.AddIncomingGrainCallFilter(static call => ReceiverOf(call) is { } run ? ObserveAsync(call, run.Model) : call.Invoke());
     }
@@ -108,6 +112,12 @@ internal sealed class World : IAsyncDisposable
             model.NoteTrouble();
             throw;
         }
+    }
+
+    private sealed class ProgramTime(IGrainContextAccessor grains) : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            (Run.Find(grains.GrainContext.GrainId.Key.ToString())?.Time ?? System).CreateTimer(callback, state, dueTime, period);
     }
 
     private sealed class ShortBackoff : IMessageDeliveryBackoffProvider
