@@ -1,39 +1,57 @@
+using System.Reflection;
 using Orleans.Streams;
+using Quorleans.Providers;
 using Quorleans.Samples.Shop.Grains;
 
-[assembly: HostingStartup(typeof(SeparateCalls.Startup))]
+[assembly: HostingStartup(typeof(SeparateCalls))]
 
 namespace Quorleans.Samples.Shop.Grains;
 
-/// <summary>Hides the package's methods from the Shop's grains: each call writes its state first, and then sends its events.</summary>
-internal static class SeparateCalls
+/// <summary>Gives the Shop's grains states that write first, then send their events, and have no inbox.</summary>
+internal sealed class SeparateCalls : IHostingStartup, IAttributeToFactoryMapper<AtomicStateAttribute>
 {
-    private static readonly AsyncLocal<List<Func<Task>>> Sends = new();
+    public void Configure(IWebHostBuilder builder) =>
+        builder.ConfigureServices(services => services.AddSingleton<IAttributeToFactoryMapper<AtomicStateAttribute>>(this));
 
-    public static void AddToOutbox<TState, T>(this IPersistentState<TState> _, IAsyncStream<T> stream, T item) =>
-        Sends.Value!.Add(() => stream.OnNextAsync(item));
+    public Factory<IGrainContext, object> GetFactory(ParameterInfo parameter, AtomicStateAttribute metadata) => grain =>
+        Activator.CreateInstance(typeof(UnsafeState<>).MakeGenericType(parameter.ParameterType.GenericTypeArguments), grain, metadata)!;
 
-    public static Task ResumeWithInboxAsync<TState, T>(
-        this StreamSubscriptionHandle<T> handle, IPersistentState<TState> _, Func<T, Task> handler) =>
-        handle.ResumeAsync((item, _) => handler(item));
-
-    internal sealed class Startup : IHostingStartup, IIncomingGrainCallFilter
+    private sealed class UnsafeState<TState>(IGrainContext grain, AtomicStateAttribute name) : IAtomicState<TState>, IOutbox
     {
-        public void Configure(IWebHostBuilder builder) =>
-            builder.ConfigureServices(services => services.AddSingleton<IIncomingGrainCallFilter>(this));
+        private readonly IPersistentState<TState> _state = new PersistentStateFactory().Create<TState>(grain, name);
+        private readonly Queue<Func<Task>> _sends = [];
 
-        public async Task Invoke(IIncomingGrainCallContext context)
+        public TState State => _state.State;
+
+        public bool RecordExists => _state.RecordExists;
+
+        public Task RefreshAsync(CancellationToken cancellationToken) => _state.ReadStateAsync(cancellationToken);
+
+        public void Add<T>(IAsyncStream<T> stream, T item) => _sends.Enqueue(() => stream.OnNextAsync(item));
+
+        public async Task ReplaceAsync(Func<TState, IOutbox, TState> replace, CancellationToken cancellationToken)
         {
-            List<Func<Task>> sends = Sends.Value = [];
-            await context.Invoke();
-            foreach (Func<Task> send in sends) await send();
+            _sends.Clear();
+            _state.State = replace(State, this);
+            await _state.WriteStateAsync(cancellationToken);
+            while (_sends.TryDequeue(out Func<Task>? send)) await send();
 
             // The first order stops between its shipment and the response, where the test kills the process.
-            string root = context.TargetContext.ActivationServices.GetRequiredService<IHostEnvironment>().ContentRootPath;
-            if (context.Grain is not WarehouseGrain || sends.Count == 0 || File.Exists(Path.Combine(root, "shipped"))) return;
-            await File.WriteAllTextAsync(Path.Combine(root, "shipped"), "");
+            string shipped = Path.Combine(grain.ActivationServices.GetRequiredService<IHostEnvironment>().ContentRootPath, "shipped");
+            if (grain.GrainInstance is not WarehouseGrain || File.Exists(shipped)) return;
+            await File.WriteAllTextAsync(shipped, "", cancellationToken);
             Console.WriteLine("The warehouse waits for its end.");
             await new TaskCompletionSource().Task;
         }
+
+        public Task ClearAsync(Action<TState, IOutbox>? before, CancellationToken cancellationToken) => throw new NotSupportedException();
+
+        public Task<StreamSubscriptionHandle<T>> ResumeAsync<T>(
+            StreamSubscriptionHandle<T> handle, Func<T, IStateUpdater<TState>, Task> handler, StreamSequenceToken? token) =>
+            handle.ResumeAsync((item, _) => handler(item, this));
+
+        public Task<StreamSubscriptionHandle<T>> SubscribeAsync<T>(
+            IAsyncStream<T> stream, Func<T, IStateUpdater<TState>, Task> handler, StreamSequenceToken? token) =>
+            stream.SubscribeAsync((item, _) => handler(item, this));
     }
 }

@@ -1,5 +1,5 @@
 using Orleans.Storage;
-using Orleans.Streams;
+using Quorleans.Providers;
 
 namespace Quorleans.Samples.Shop.Grains;
 
@@ -41,7 +41,7 @@ public sealed class CartState
 /// <param name="state">The state, in the default storage.</param>
 /// <param name="configuration">Has the setting <c>Shop:CartMinutes</c>.</param>
 /// <param name="time">The clock.</param>
-public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartState> state, IConfiguration configuration, TimeProvider time)
+public sealed class CartGrain([AtomicState("cart")] IAtomicState<CartState> state, IConfiguration configuration, TimeProvider time)
     : Grain, ICartGrain, IRemindable, IIncomingGrainCallFilter
 {
     private const string CareReminder = "care";
@@ -50,7 +50,7 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
     /// <summary>Surrounds each call. An operator may correct the stored cart with <c>grains put</c> while this grain is active.</summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
-        if (context.MethodName == nameof(Get)) await state.ReadStateAsync();
+        if (context.MethodName == nameof(Get)) await state.RefreshAsync();
         try
         {
             await context.Invoke();
@@ -58,7 +58,6 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
         catch (InconsistentStateException) when (context.MethodName is nameof(Add) or nameof(Remove))
         {
             // A checkout is not repeated: the customer must see the corrected cart before ordering it.
-            await state.ReadStateAsync();
             await context.Invoke();
         }
     }
@@ -70,48 +69,45 @@ public sealed class CartGrain([PersistentState("cart")] IPersistentState<CartSta
     public async Task<Cart> Add(string product)
     {
         if (state.State.Items.Count == 0) await this.RegisterOrUpdateReminder(CareReminder, CareEvery, CareEvery);
-        state.State.Items[product] = state.State.Items.GetValueOrDefault(product) + 1;
-        return await SaveAsync();
+        return await ChangeAsync((cart, _) => cart.Items[product] = cart.Items.GetValueOrDefault(product) + 1);
     }
 
     /// <inheritdoc/>
-    public async Task<Cart> Remove(string product)
+    public Task<Cart> Remove(string product) => !state.State.Items.ContainsKey(product) ? Get() : ChangeAsync((cart, _) =>
     {
-        if (!state.State.Items.TryGetValue(product, out int count)) return await Get();
-        if (count == 1) state.State.Items.Remove(product);
-        else state.State.Items[product] = count - 1;
-        return await SaveAsync();
-    }
+        if (cart.Items.GetValueOrDefault(product) > 1) cart.Items[product]--;
+        else cart.Items.Remove(product);
+    });
 
     /// <inheritdoc/>
-    public async Task<Cart> CheckOut()
+    public Task<Cart> CheckOut() => state.State.Items.Count == 0 ? Get() : ChangeAsync((cart, outbox) =>
     {
-        if (state.State.Items.Count == 0) return await Get();
-        Order order = new(Guid.NewGuid(), this.GetPrimaryKeyString(), new Dictionary<string, int>(state.State.Items), time.GetUtcNow());
-        state.State.Items.Clear();
+        // An earlier checkout without a response may have emptied the cart.
+        if (cart.Items.Count == 0) return;
+        Order order = new(Guid.NewGuid(), this.GetPrimaryKeyString(), cart.Items, time.GetUtcNow());
+        cart.Items = [];
 
         // The empty cart and both events are written together, or none of them is.
-        state.AddToOutbox(Orders.ToOrder(this, order), new OrderNews(order, IsShipped: false));
-        state.AddToOutbox(Orders.ToWarehouse(this), order);
-        return await SaveAsync();
-    }
+        outbox.Add(Orders.ToOrder(this, order), new OrderNews(order, IsShipped: false));
+        outbox.Add(Orders.ToWarehouse(this), order);
+    });
 
     /// <summary>Empties the cart that the customer left.</summary>
     public async Task ReceiveReminder(string reminderName, TickStatus status)
     {
-        if (state.State.Items.Count > 0 && time.GetUtcNow() - state.State.ChangedAt >= TimeSpan.FromMinutes(configuration.GetValue("Shop:CartMinutes", 30)))
-        {
-            state.State.Items.Clear();
-            await state.WriteStateAsync();
-        }
-
+        DateTimeOffset left = time.GetUtcNow() - TimeSpan.FromMinutes(configuration.GetValue("Shop:CartMinutes", 30));
+        if (state.State.Items.Count > 0 && state.State.ChangedAt <= left)
+            await state.UpdateAsync((cart, _) => { if (cart.ChangedAt <= left) cart.Items.Clear(); });
         if (state.State.Items.Count == 0 && await this.GetReminder(CareReminder) is { } reminder) await this.UnregisterReminder(reminder);
     }
 
-    private async Task<Cart> SaveAsync()
+    private async Task<Cart> ChangeAsync(Action<CartState, IOutbox> change)
     {
-        state.State.ChangedAt = time.GetUtcNow();
-        await state.WriteStateAsync();
+        await state.UpdateAsync((cart, outbox) =>
+        {
+            change(cart, outbox);
+            cart.ChangedAt = time.GetUtcNow();
+        });
         return await Get();
     }
 }

@@ -1,4 +1,3 @@
-using Orleans.Streams;
 using Orleans.Streams.Core;
 using Quorleans.Providers;
 
@@ -20,7 +19,7 @@ public sealed class OrderState
 /// <summary>An order; the key is its id. No grain keeps a list of a customer's orders: an index finds them.</summary>
 /// <param name="state">The state, in the default storage.</param>
 [ImplicitStreamSubscription(Orders.News)]
-public sealed class OrderGrain([PersistentState(OrderGrain.StateName)] IPersistentState<OrderState> state)
+public sealed class OrderGrain([AtomicState(OrderGrain.StateName)] IAtomicState<OrderState> state)
     : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
 {
     /// <summary>The name of the state.</summary>
@@ -32,10 +31,9 @@ public sealed class OrderGrain([PersistentState(OrderGrain.StateName)] IPersiste
 
     /// <inheritdoc/>
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
-        handleFactory.Create<OrderNews>().ResumeWithInboxAsync(state, news =>
+        state.ResumeAsync(handleFactory.Create<OrderNews>(), (news, inbox) => inbox.UpdateAsync((stored, _) =>
         {
-            state.State.Order = news.Order;
-            if (news.IsShipped) state.State.Parcels++;
-            return state.WriteStateAsync();
-        });
+            stored.Order = news.Order;
+            if (news.IsShipped) stored.Parcels++;
+        }));
 }

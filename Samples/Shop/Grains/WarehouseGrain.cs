@@ -1,6 +1,6 @@
 using Orleans.Concurrency;
-using Orleans.Streams;
 using Orleans.Streams.Core;
+using Quorleans.Providers;
 
 namespace Quorleans.Samples.Shop.Grains;
 
@@ -19,7 +19,7 @@ public interface IWarehouseGrain : IGrainWithStringKey
 /// <param name="time">The clock.</param>
 [ImplicitStreamSubscription(Orders.Stream)]
 public sealed class WarehouseGrain(
-    [PersistentState("orders")] IPersistentState<List<Order>> orders, IConfiguration configuration, TimeProvider time)
+    [AtomicState("orders")] IAtomicState<List<Order>> orders, IConfiguration configuration, TimeProvider time)
     : Grain, IWarehouseGrain, IStreamSubscriptionObserver
 {
     private const int Kept = 100;
@@ -29,15 +29,17 @@ public sealed class WarehouseGrain(
 
     /// <inheritdoc/>
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
-        handleFactory.Create<Order>().ResumeWithInboxAsync(orders, ShipAsync);
+        orders.ResumeAsync(handleFactory.Create<Order>(), ShipAsync);
 
-    // The write also records that the order is handled, so a repeated delivery does not get here.
-    private async Task ShipAsync(Order order)
+    // The update also records that the order is handled, so a repeated delivery does not get here.
+    private async Task ShipAsync(Order order, IStateUpdater<List<Order>> inbox)
     {
         await Task.Delay(TimeSpan.FromSeconds(configuration.GetValue("Shop:PackingSeconds", 2.0)), time);
-        orders.State.Add(order);
-        if (orders.State.Count > Kept) orders.State.RemoveAt(0);
-        orders.AddToOutbox(Orders.ToOrder(this, order), new OrderNews(order, IsShipped: true));
-        await orders.WriteStateAsync();
+        await inbox.UpdateAsync((latest, outbox) =>
+        {
+            latest.Add(order);
+            if (latest.Count > Kept) latest.RemoveAt(0);
+            outbox.Add(Orders.ToOrder(this, order), new OrderNews(order, IsShipped: true));
+        });
     }
 }
