@@ -69,7 +69,6 @@ internal static class Preludes
         "docs/hosting.md" => "public interface ICounter : IGrainWithStringKey { Task<int> AddAsync(); }",
         "docs/grain-state.md" => "public class CartGrain : Grain; public record CartState(Dictionary<string, int> Items);",
         "docs/migrating.md" => "public class Cart; public static StackExchange.Redis.ConfigurationOptions redis = null!;",
-        "docs/outbox.md" => "public static IPersistentState<decimal> paid = null!;",
         "docs/indexes.md" => """
             public record OrderState(string Customer, decimal Total);
             public record Account(string Mail);
