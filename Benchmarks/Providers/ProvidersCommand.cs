@@ -18,7 +18,7 @@ internal sealed class ProvidersCommand : Command
     private readonly Option<double> _seconds = new("--seconds") { Description = "How long each storage is written, and then read, in a round. At most 8.", DefaultValueFactory = static _ => 2, HelpName = "S" };
     private readonly Option<string?> _only = new("--only")
     {
-        Description = "Only one part: indexes, streams or outbox; or one storage, quorleans or redis, whose figures have no marks.",
+        Description = "Only one part: indexes, streams, outbox or updates; or one storage, quorleans or redis, whose figures have no marks.",
         HelpName = "NAME",
     };
 
@@ -34,7 +34,7 @@ internal sealed class ProvidersCommand : Command
         : base("providers", "Measure grain states in Quorleans beside Microsoft.Orleans.Persistence.Redis, their indexes, "
             + "and streams: about four minutes. Status 1 when a mark is missed.")
     {
-        _only.AcceptOnlyFromAmong("quorleans", "redis", "indexes", "streams", "outbox");
+        _only.AcceptOnlyFromAmong("quorleans", "redis", "indexes", "streams", "outbox", "updates");
         foreach (Option option in (Option[])[_rounds, _seconds, _states, _only, _folder]) Add(option);
         _states.Validators.Add(static result =>
         {
@@ -66,6 +66,7 @@ internal sealed class ProvidersCommand : Command
         try
         {
             (int rounds, TimeSpan time) = (parsed.GetValue(_rounds), TimeSpan.FromSeconds(parsed.GetValue(_seconds)));
+            if (only is "updates") return Report.End(await UpdatesPart.RunAsync(folder, rounds, time, cancellationToken));
             IReadOnlyList<Mark> streams =
                 only is null or "streams" ? await StreamsPart.RunAsync(folder, rounds, time, cancellationToken) : [];
             if (only is null or "outbox") streams = [.. streams, .. await OutboxPart.RunAsync(folder, rounds, time, cancellationToken)];
