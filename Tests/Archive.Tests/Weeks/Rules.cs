@@ -18,11 +18,11 @@ internal sealed class Rules(World world)
     private long ExpiredMs => world.NowMs - (long)world.Options.Retention.TotalMilliseconds;
 
     /// <summary>Returns the content at a time, or the error.</summary>
-    public static async Task<string> RestoreAsync(OpenArchive archive, long? timeMs)
+    public static async Task<string> RestoreAsync(OpenArchive archive, long? timeMs, ArchiveReader? listed = null)
     {
         try
         {
-            return ModelCluster.Describe(await ReadAsync(archive, timeMs));
+            return ModelCluster.Describe(await ReadAsync(archive, timeMs, listed));
         }
         catch (Exception e) when (e is ArchiveException or ClientException)
         {
@@ -30,8 +30,9 @@ internal sealed class Rules(World world)
         }
     }
 
-    public static async Task<List<Change>> ReadAsync(OpenArchive archive, long? timeMs) =>
-        await (await (await archive.ReadAsync(default)).FindAsync(timeMs, default)).ReadAsync(KeyRange.All, default).ToListAsync();
+    public static async Task<List<Change>> ReadAsync(OpenArchive archive, long? timeMs, ArchiveReader? listed = null) =>
+        await (await (listed ?? await archive.ReadAsync(default)).FindAsync(timeMs, default))
+            .ReadAsync(KeyRange.All, default).ToListAsync();
 
     public static void Require(bool holds, string rule, object? detail = null) => Assert.True(holds, $"{rule}: {detail}");
 
@@ -72,9 +73,10 @@ internal sealed class Rules(World world)
             .. ranges.SelectMany(range => (long[])[range.FromMs, range.ToMs, world.Random.NextInt64(range.FromMs, range.ToMs)]),
             .. world.Random.GetItems(world.History.ToArray(), 4).Select(write => write.TimeMs + world.Random.Next(-5_000, 20_000)),
         ];
+        ArchiveReader? listed = null;
         foreach (long timeMs in times.Where(IsOffered))
         {
-            string found = await RestoreAsync(archive, timeMs);
+            string found = await RestoreAsync(archive, timeMs, listed ??= await archive.ReadAsync(default));
             bool isRight = Had(timeMs, found);
             Require(isRight || HadByAWrongClock(timeMs, found), "an offered time restores", $"{TimeRange.FormatExactly(timeMs)}: {found}");
             // A pause is no longer trusted once a cut has a date within it.
