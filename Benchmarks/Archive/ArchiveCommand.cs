@@ -8,21 +8,22 @@ namespace Quorleans.Benchmarks.Archiving;
 /// <summary><c>archive</c>: the cost and the delay of the archive beside Litestream, and the time of a restore.</summary>
 internal sealed class ArchiveCommand : Command
 {
-    private const string Load = "load", Restore = "restore";
+    private const string Load = "load", Restore = "restore", Failures = "failures";
     private readonly Option<int> _rounds = ApplicationCommand.Number("--rounds", "Rounds of 10 s with and without the archive.", 5, 1);
     private readonly Option<int> _warmUp = ApplicationCommand.Number("--warm-up", "Seconds of load before the figures.", 60, 10);
     private readonly Option<int> _gigabytes = ApplicationCommand.Number("--gigabytes", "The size of the restored store.", 10, 1);
+    private readonly Option<int> _hours = ApplicationCommand.Number("--hours", "The hours of changes after its base.", 24, 1);
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
     private readonly Option<string?> _only = new Option<string?>("--only") { Description = "Only this part." }
-        .AcceptOnlyFromAmong(Load, Restore);
+        .AcceptOnlyFromAmong(Load, Restore, Failures);
 
     private readonly Option<FileInfo> _program = ApplicationCommand.NewProgramOption();
 
     public ArchiveCommand()
-        : base("archive", "Measure an application with an archive beside Litestream, and a restore: about 20 minutes. "
+        : base("archive", "Measure an application with an archive beside Litestream, and restores: about 30 minutes. "
             + "Status 1 when a mark is missed.")
     {
-        foreach (Option option in (Option[])[_rounds, _warmUp, _gigabytes, _only, _program, _folder]) Add(option);
+        foreach (Option option in (Option[])[_rounds, _warmUp, _gigabytes, _hours, _only, _program, _folder]) Add(option);
         SetAction(RunAsync);
     }
 
@@ -34,7 +35,7 @@ internal sealed class ArchiveCommand : Command
         try
         {
             List<Mark> marks = [];
-            if (parsed.GetValue(_only) != Restore)
+            if (parsed.GetValue(_only) is null or Load)
             {
                 string program = parsed.GetValue(_program)?.FullName
                     ?? await PackagedCarts.MakeAsync(folder.CreateSubdirectory("build").FullName, null, interruption.Token);
@@ -42,8 +43,11 @@ internal sealed class ArchiveCommand : Command
                 marks.AddRange(await part.MeasureAsync(interruption.Token));
             }
 
-            if (parsed.GetValue(_only) != Load)
-                marks.AddRange(await RestorePart.MeasureAsync(folder.FullName, parsed.GetValue(_gigabytes), interruption.Token));
+            int hours = parsed.GetValue(_hours);
+            if (parsed.GetValue(_only) is null or Restore)
+                marks.AddRange(await RestorePart.MeasureAsync(folder.FullName, parsed.GetValue(_gigabytes), hours, interruption.Token));
+            if (parsed.GetValue(_only) is null or Failures)
+                marks.AddRange(await RestorePart.MeasureFailuresAsync(folder.FullName, hours, interruption.Token));
             return Report.End(marks);
         }
         catch (Exception e) when (e is InvalidOperationException || interruption.IsRequested)
