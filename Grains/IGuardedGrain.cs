@@ -22,6 +22,6 @@ internal interface IGuardedGrain : IIncomingGrainCallFilter
             : context.Invoke();
 
     /// <summary>Whether a call comes from a silo. Code outside of grains calls through the silo's hosted client.</summary>
-    public static bool IsFromSilo(GrainId? source) =>
+    static bool IsFromSilo(GrainId? source) =>
         source is { IsDefault: false } id && (!id.IsClient() || id.Key.AsSpan().StartsWith("hosted-"u8));
 }

@@ -22,7 +22,7 @@ internal sealed class RestorePart(ArchiveObjects objects, int orders, int hours,
     {
         (string archive, string data, string grain) = (Path.Combine(folder, "orders"), Path.Combine(folder, "data"), $"order/{Watched:d9}");
         string middle = TimeRange.FormatExactly(DateTimeOffset.UtcNow.AddMinutes(-30).ToUnixTimeMilliseconds());
-        using IArchiveStorage storage = ArchiveLocation.Open(archive, TimeProvider.System);
+        using TimedStorage storage = ArchiveLocation.Open(archive, TimeProvider.System);
         RestorePart part = new(new(storage, new ArchiveKeys(null)), gigabytes * OrdersInGigabyte, hours, cancellationToken);
         double bytes = await part.WriteAsync();
         double stored = new DirectoryInfo(archive).GetFiles("*", SearchOption.AllDirectories).Sum(static file => file.Length);

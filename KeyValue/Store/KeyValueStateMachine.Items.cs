@@ -41,6 +41,10 @@ public sealed partial class KeyValueStateMachine
     internal CaptureProgress Complete(ItemCapture capture, IReadOnlyList<byte[]> transactions) => capture.Complete(_state, transactions);
 
     // An entry whose result is wanted was proposed by this process, and so is not replayed from the time before a restart.
-    private void NoteStart() =>
-        _start = ([.. _state.Shards.Select((shard, i) => _state.Serves(i) ? shard.Revision : -1)], ReadUptimeMs());
+    private void NoteStart()
+    {
+        long[] revisions = new long[_state.Shards.Length];
+        for (int i = 0; i < revisions.Length; i++) revisions[i] = _state.Serves(i) ? _state.Shards[i].Revision : -1;
+        _start = (revisions, ReadUptimeMs());
+    }
 }

@@ -9,6 +9,9 @@ namespace Quorleans.Providers.Tests.Outbox;
 [GenerateSerializer]
 public sealed class Purse
 {
+    [NonSerialized]
+    private readonly List<int> _staged = [];
+
     [Id(0)] public List<int> Coins { get; set; } = [];
 
     [Id(1)] public string? Name { get; set; }
@@ -20,7 +23,7 @@ public sealed class Purse
 
     public long Age => DateTime.UtcNow.Ticks - Stamp;
 
-    internal List<int> Staged { get; } = [];
+    internal List<int> Staged => _staged;
 
     [OnSerializing]
     private void OnSerializing(StreamingContext context) => Stamp++;
