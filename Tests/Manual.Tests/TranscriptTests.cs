@@ -148,7 +148,8 @@ public sealed partial class TranscriptTests
     [GeneratedRegex(@"^[\w-]*[$>] (.*?)(?: +# (.*))?$")]
     private static partial Regex Prompt();
 
-    [GeneratedRegex(@"^(?:(?<variable>\w+)=\$\(quorleans(?<words> .*)\)|(?:\w+=\S+ )*quorleans(?<words>(?: .*?)?)(?: > (?<file>\S+))?)$")]
+    [GeneratedRegex(
+        @"^(?:(?<variable>\w+)=\$\(quorleans(?<words> .*)\)|(?:\w+=\S+ )*quorleans(?<words>(?: .*?)?)(?: < \S+)?(?: > (?<file>\S+))?)$")]
     private static partial Regex Cli();
 
     [GeneratedRegex(@"^printf '(.*)' > (\S+)$")]
