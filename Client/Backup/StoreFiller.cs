@@ -1,5 +1,6 @@
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Shapes;
 
 namespace Quorleans.Client.Backup;
 
@@ -75,7 +76,8 @@ internal sealed class StoreFiller(IClerk clerk, string advice)
     {
         try
         {
-            if (!Replaces) await CreateAsync(key, value, timeToLiveMs, cancellationToken);
+            // The silos of a new cluster have recorded their classes already. The backup knows when each first appeared.
+            if (!Replaces && !key.Span.StartsWith(ShapeCatalog.Root)) await CreateAsync(key, value, timeToLiveMs, cancellationToken);
             else if (timeToLiveMs is { } lifeMs) await clerk.PutAsync(key, value, TimeSpan.FromMilliseconds(lifeMs), cancellationToken);
             else await clerk.PutAsync(key, value, cancellationToken);
         }
