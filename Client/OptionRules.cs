@@ -14,7 +14,8 @@ internal static class OptionRules
         {
             bound.Validators.Add(static result =>
             {
-                if (result is { Implicit: false, Tokens: [{ Value: "" }] }) result.AddError($"{result.Option.Name} is empty. Leave it out if you want none.");
+                if (result is { Implicit: false, Tokens: [{ Value: "" }] })
+                    result.AddError($"{result.IdentifierToken?.Value} is empty. Leave it out if you want none.");
             });
         }
     }
