@@ -18,7 +18,7 @@ internal sealed class ProvidersCommand : Command
     private readonly Option<double> _seconds = new("--seconds") { Description = "How long each storage is written, and then read, in a round. At most 8.", DefaultValueFactory = static _ => 2, HelpName = "S" };
     private readonly Option<string?> _only = new("--only")
     {
-        Description = "Only one part: indexes, streams, outbox or updates; or one storage, quorleans or redis, whose figures have no marks.",
+        Description = "One part: indexes, streams, outbox or updates; or one storage, quorleans or redis, whose figures have no marks.",
         HelpName = "NAME",
     };
 
