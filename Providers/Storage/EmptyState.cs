@@ -17,6 +17,14 @@ internal static class EmptyState
         if (activator.GetType().Assembly != typeof(IActivatorProvider).Assembly) return activator.Create();
         if (type == typeof(string)) return (T)(object)"";
         if (type.IsArray) return (T)(object)Array.CreateInstanceFromArrayType(type, new int[type.GetArrayRank()]);
+
+        // Orleans' activator leaves these uninitialized.
+        if (type.Namespace == "System.Collections.Immutable"
+            && (type.GetField("Empty")?.GetValue(null) ?? type.GetProperty("Empty")?.GetValue(null)) is T empty)
+        {
+            return empty;
+        }
+
         return type.IsAbstract ? default! : activator.Create();
     }
 }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
@@ -64,8 +63,7 @@ internal sealed class AtomicState<T>(IGrainContext grain, CommittedState<T> comm
 
     private static Update<T> Clear(Action<T, IOutbox>? before, CancellationToken cancellationToken)
     {
-        if (before?.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false) == true)
-            throw new ArgumentException("The function must be synchronous. Await before the clear.", nameof(before));
+        StateUpdaterExtensions.RequireSynchronous(before);
         return new() { Function = Run, IsClear = true, Cancellation = cancellationToken };
 
         T Run(T copy, IOutbox outbox)

@@ -10,10 +10,11 @@ namespace Quorleans.Providers.Updates;
 internal sealed class CommittedState<T>(IGrainContext grain, IGrainStorage provider, string name)
 {
     private readonly GrainState<T> _holder = new();
+    private Lazy<T> _value = null!;
     private Inbox? _inbox;
     private bool _isStale;
 
-    public T Value { get; private set; } = default!;
+    public T Value => _value.Value;
 
     public bool Exists { get; private set; }
 
@@ -56,13 +57,16 @@ internal sealed class CommittedState<T>(IGrainContext grain, IGrainStorage provi
         Adopt(content is { } bytes && !IsDecorated ? new ReadOnlyMemory<byte>(bytes.ToArray()) : default(ReadOnlyMemory<byte>?));
     }
 
-    /// <summary>A private copy of a state without <see cref="Content"/>, so that an update can correct it.</summary>
-    public async Task<T> ReadCopyAsync()
+    /// <summary>Reads a private copy, so that an update can correct a state without <see cref="Content"/>.</summary>
+    public async Task<GrainState<T>> ReadCopyAsync()
     {
         GrainState<T> copy = new();
         await provider.ReadStateAsync(name, grain.GrainId, copy);
-        return copy.State!;
+        return copy;
     }
+
+    /// <summary>Whether another writer has replaced the record. An active grain keeps its state after the record has expired.</summary>
+    public async Task<bool> FindChangeAsync() => _isStale = (await ReadCopyAsync()).ETag is { } etag && etag != _holder.ETag;
 
     /// <summary>Serializes a value, with the members that only newer builds know of the one that it replaces.</summary>
     public PreparedWrite Prepare(T value, T replaced) =>
@@ -101,6 +105,10 @@ internal sealed class CommittedState<T>(IGrainContext grain, IGrainStorage provi
                 ExpectsLateWrite = false;
                 mark?.Complete();
                 Adopt(IsDecorated ? null : write?.Content);
+
+                // The function's caller may still have objects of the written copy.
+                if (write is not null && Content is { } stored)
+                    (_value, _holder.State) = (new(() => Storage.Deserialize<T>(stored)), default);
             }
         }
     }
@@ -111,7 +119,7 @@ internal sealed class CommittedState<T>(IGrainContext grain, IGrainStorage provi
 
     private void Adopt(ReadOnlyMemory<byte>? content)
     {
-        (Value, Exists, _isStale) = (_holder.State!, _holder.RecordExists, false);
+        (_value, Exists, _isStale) = (new(_holder.State!), _holder.RecordExists, false);
         Content = content
             ?? (Prepare(Value, Value) is { Error: null } write ? write.Content : default(ReadOnlyMemory<byte>?));
     }

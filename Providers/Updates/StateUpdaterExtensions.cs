@@ -1,8 +1,12 @@
+using System.Runtime.CompilerServices;
+
 namespace Quorleans.Providers;
 
 /// <summary>Updates of a mutable state. For numbers and immutable classes, use <see cref="IStateUpdater{TState}.ReplaceAsync"/>.</summary>
 public static class StateUpdaterExtensions
 {
+    private const string MustBeSynchronous = "The function of an update must be synchronous. Await before the update.";
+
     /// <summary>Lets a function change a private copy of the state, and commits the copy with the function's events.</summary>
     /// <inheritdoc cref="IStateUpdater{TState}.ReplaceAsync" path="/param|/exception"/>
     public static Task UpdateAsync<TState>(
@@ -11,6 +15,7 @@ public static class StateUpdaterExtensions
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(update);
+        RequireSynchronous(update);
         return state.ReplaceAsync((copy, outbox) =>
         {
             update(copy, outbox);
@@ -27,14 +32,19 @@ public static class StateUpdaterExtensions
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(update);
-        if (Result<TResult>.IsAwaitable)
-            throw new ArgumentException("The function of an update must be synchronous. Await before the update.", nameof(update));
+        if (Result<TResult>.IsAwaitable) throw new ArgumentException(MustBeSynchronous, nameof(update));
         TResult result = default!;
         await state.ReplaceAsync((copy, outbox) => (result = update(copy, outbox)) is not TState other || other == copy
             ? copy
             : throw new ArgumentException("The function returns another state, which would not be stored. Use ReplaceAsync to store it, "
                 + "or read State after the update.", nameof(update)), cancellationToken);
         return result;
+    }
+
+    internal static void RequireSynchronous(Delegate? update)
+    {
+        if (update?.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false) == true)
+            throw new ArgumentException(MustBeSynchronous, nameof(update));
     }
 
     private static class Result<T>

@@ -20,6 +20,9 @@ internal sealed class UpdateQueue<T>(IGrainContext grain, CommittedState<T> comm
     private readonly Queue<Update<T>> _waiting = [];
     private bool _isApplying;
 
+    // The first updates in the queue that were called before the last check for another writer.
+    private int _checked;
+
     // The updates in the next write, at most. A refusal halves it, until the refused update is alone.
     private int _limit = MostWaiting;
 
@@ -76,7 +79,18 @@ internal sealed class UpdateQueue<T>(IGrainContext grain, CommittedState<T> comm
         await committed.ResolveAsync();
         InboxChange? mark = first.PlanMark is null ? null
             : await first.PlanMark() ?? throw new InconsistentStateException($"Cannot write {committed.Key}: the event is handled.");
-        Batch batch = Apply(committed.Content is { } content ? committed.Storage.Deserialize<T>(content) : await committed.ReadCopyAsync());
+        Batch batch = Apply(
+            committed.Content is { } content ? committed.Storage.Deserialize<T>(content) : (await committed.ReadCopyAsync()).State!);
+
+        // No write would show that the function has refused an outdated content.
+        if (batch.Errors[0] is not (null or OperationCanceledException) && _checked == 0)
+        {
+            int waiting = _waiting.Count;
+            bool isChanged = await committed.FindChangeAsync();
+            _checked = waiting;
+            if (isChanged) return;
+        }
+
         int count = batch.Errors.Count;
         bool expectsLateWrite = committed.ExpectsLateWrite;
         try
@@ -153,6 +167,7 @@ internal sealed class UpdateQueue<T>(IGrainContext grain, CommittedState<T> comm
 
     private void End(int count, Exception? error, bool isRejection = false)
     {
+        _checked = Math.Max(0, _checked - count);
         for (int i = 0; i < count; i++) _waiting.Dequeue().End(error, isRejection);
     }
 

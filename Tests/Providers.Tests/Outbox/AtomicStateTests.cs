@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -68,9 +69,35 @@ public sealed class AtomicStateTests(MailCluster cluster)
     });
 
     [Fact]
+    public Task Function_ThatRefusesAnOutdatedContent_RunsAgain() => RunAsync(async (grain, state) =>
+    {
+        grain.Purse.State.Coins.Add(1);
+        await grain.Purse.WriteStateAsync();
+        Assert.Equal(1, await state.UpdateAsync(static (purse, _) => purse.Coins.Single()));
+    });
+
+    [Fact]
+    public Task State_SharesNoObjectWithTheCaller() => RunAsync(async (_, state) =>
+    {
+        (await state.UpdateAsync(static (purse, _) => purse.Coins = [1])).Clear();
+        Assert.Equal([1], state.State.Coins);
+    });
+
+    [Fact]
+    public Task ImmutableCollection_BeginsEmpty() => cluster.RunAsync(_name, async grain =>
+    {
+        AtomicState<ImmutableList<int>> state = new(grain.GrainContext, new(grain.GrainContext, Provider("Default"), "immutable"));
+        await state.OnStart();
+        await state.ReplaceAsync(static (coins, _) => coins.Add(1));
+        Assert.Equal([1], state.State);
+    });
+
+    [Fact]
     public Task Mistakes_AreRefused_AndStoreNothing() => RunAsync(async (grain, state) =>
     {
         await Assert.ThrowsAsync<ArgumentException>(() => state.UpdateAsync(static async (_, _) => await Task.Yield()));
+        Action<Purse, IOutbox> unawaited = static async (_, _) => await Task.Yield();
+        await Assert.ThrowsAsync<ArgumentException>(() => state.UpdateAsync(unawaited));
         await Assert.ThrowsAsync<ArgumentException>(() => state.UpdateAsync(static (_, _) => new Purse()));
         await Assert.ThrowsAsync<InvalidOperationException>(() => state.ReplaceAsync(static (_, _) => null!));
         await Assert.ThrowsAsync<InvalidOperationException>(() => state.UpdateAsync((_, _) => AddAsync(state, 1).Ignore()));
