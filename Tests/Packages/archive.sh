@@ -32,7 +32,7 @@ mkdir Shop && (
   dotnet build -v q -clp:NoSummary -o ../good
   ls ../good/AWSSDK.{SecurityToken,SSO,SSOOIDC}.dll >/dev/null # for roles and single sign-on
   # The bad version empties each cart that is looked at.
-  bad="async Task<Cart> Get() { state.State.Items.Clear(); await state.WriteStateAsync(); return new Cart([]); }"
+  bad="async Task<Cart> Get() { await state.UpdateAsync((cart, _) => cart.Items.Clear()); return new Cart([]); }"
   sed -i "s/Task<Cart> Get() =>.*/$bad/" Grains/CartGrain.cs
   dotnet build -v q -clp:NoSummary -o ../bad
 )

@@ -72,7 +72,7 @@ static class Reports
 PROGRAM
 sed -i 's#^await app.RunAsync#app.MapGet("/tea", Reports.Tea); app.MapGet("/parquet", Reports.Customers); &#' Shop/Program.cs
 # The bad deployment empties a cart when a product is added.
-sed -i 's/state.State.ChangedAt = /if (configuration["Bad"] != null) state.State.Items.Clear(); &/' Shop/Grains/CartGrain.cs
+sed -i 's/cart.ChangedAt = /if (configuration["Bad"] != null) cart.Items.Clear(); &/' Shop/Grains/CartGrain.cs
 dotnet build Shop -v q -o bin > output-build || fail "The Shop does not build."
 ! grep -i duckdb cache/quorleans/*/*.nuspec || fail "The core package depends on DuckDB."
 
