@@ -28,8 +28,11 @@ public sealed class GatewayAloneTests
         new("user list", "This cluster has no users", Hosts.Application | Hosts.Embedded, ExitCode.Error),
         // A fresh cluster has taken a backup, and so has the key of the schedule. It still counts as empty.
         new("doctor", "ok +the last backup is .* old") { Status = null, Awaits = true },
-        new("backup DIR/empty.qbackup", "0 keys saved"),
-        new("restore DIR/empty.qbackup", "0 keys restored"),
+        new("backup DIR/empty.qbackup", "0 keys saved", Hosts.All & ~Hosts.Application),
+        new("restore DIR/empty.qbackup", "0 keys restored", Hosts.All & ~Hosts.Application),
+        // An application records its classes in the background after its start.
+        new("backup DIR/empty.qbackup", "ok, [0-9] keys? saved", Hosts.Application),
+        new("restore DIR/empty.qbackup", "ok, [0-9] keys? restored", Hosts.Application),
         new("put k v"),
         new("append k w"),
         new("get k", "^vw\n"),
