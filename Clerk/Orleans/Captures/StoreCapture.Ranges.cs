@@ -145,8 +145,8 @@ public sealed partial class StoreCapture
                 if (mayGoByShard && !isEnd && part.Shards.Count > 1) (items, shards, isEnd) = ([], new(part.Shards), true);
                 if (isEnd && shards.Count > 0) (part, range, isEnd) = (part with { Shards = [shards.Dequeue()] }, whole, false);
 
-                // The node reads the next page while the caller works on this one. Many callers stop within the first.
-                ahead = isFirst || isEnd ? null : AskAsync(part, range, isReverse, content, stop.Token);
+                // The node reads the next page while the caller works on these values. Many callers stop within the first.
+                ahead = isFirst || isEnd || content == CaptureContent.Keys ? null : AskAsync(part, range, isReverse, content, stop.Token);
                 foreach (ScanItem item in items) yield return item;
             }
         }
