@@ -84,7 +84,9 @@ public sealed class ClusterObserverTests
         Assert.Equal(["single-copy"], Kinds(fine with { Groups = [fine.Groups[0] with { Replicas = replicas[..1] }] }));
         Assert.Equal(["no-controller"], Kinds(fine with { Shards = 0 }));
         Assert.Equal(["disk-full", "lag"], Kinds(fine with { Groups = [fine.Groups[0] with { Replicas = [replicas[0] with { State = "DiskFull" }, replicas[1] with { Lag = 20_000 }] }] }));
-        Assert.Equal(["node-down"], Kinds(fine with { Nodes = [fine.Nodes[0], new("n2", "Unreachable", null, null, null)] }));
+
+        // One of two clocks is no majority, so expiry waits.
+        Assert.Equal(["node-down", "clock"], Kinds(fine with { Nodes = [fine.Nodes[0], new("n2", "Unreachable", null, null, null)] }));
 
         ClusterOverview With(NodeDetails details) => fine with { Nodes = [fine.Nodes[0], fine.Nodes[1] with { Details = details }] };
         static IEnumerable<string> Kinds(ClusterOverview overview) => ClusterAlarm.Find(overview).Select(static alarm => alarm.Kind);
