@@ -1,5 +1,6 @@
 using System.Text;
 using Quorleans.MapReduce.Jobs;
+using Quorleans.MapReduce.Tasks;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.MapReduce.Faults;
@@ -82,7 +83,9 @@ public sealed class FaultTests(FaultyCluster cluster, ITestOutputHelper output) 
         using TestDirectory small = FullDisk();
         string? full = null;
         cluster.Faults.Environment = (node, order, environment) =>
-            order.Map is not null && (Interlocked.CompareExchange(ref full, node, null) ?? node) == node ? environment with { Folder = small.Path } : environment;
+            order.Map is not null && (Interlocked.CompareExchange(ref full, node, null) ?? node) == node
+                ? OnDisk(small, order, environment)
+                : environment;
         JobSpec spec = await SubmitAsync(Spec());
         await cluster.DoneAsync(_folders, spec);
         Assert.Contains((await cluster.EndAsync(spec)).Failures, failure => failure.Contains($"on {full}: no space left on the disk of {small.Path}", StringComparison.Ordinal));
@@ -94,7 +97,7 @@ public sealed class FaultTests(FaultyCluster cluster, ITestOutputHelper output) 
     public async Task FullDiskOfAll_IsAClearFailure(TaskKind kind)
     {
         using TestDirectory small = FullDisk();
-        cluster.Faults.Environment = (_, order, environment) => order.Task.Kind == kind ? environment with { Folder = small.Path } : environment;
+        cluster.Faults.Environment = (_, order, environment) => order.Task.Kind == kind ? OnDisk(small, order, environment) : environment;
         JobSpec spec = await SubmitAsync(Spec());
         await cluster.FailedAsync(spec, $"no space left on the disk of {small.Path}", "4 times");
         cluster.Faults.Environment = null;
@@ -263,6 +266,10 @@ public sealed class FaultTests(FaultyCluster cluster, ITestOutputHelper output) 
         small.Fill();
         return small;
     }
+
+    // Each attempt needs a folder of its own, as the tracker gives it: the names of work files are unique only within an attempt.
+    private static AttemptEnvironment OnDisk(TestDirectory disk, TaskOrder order, AttemptEnvironment environment) =>
+        environment with { Folder = Directory.CreateDirectory(Path.Combine(disk.Path, $"{order.Task}-{order.Attempt}")).FullName };
 
     private void MakeInput(string what)
     {
