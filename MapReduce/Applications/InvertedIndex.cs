@@ -18,6 +18,7 @@ public sealed class InvertedIndex : IMapReduceApplication
             {
                 Input = RecordFormats.TextBlocks,
                 InvalidText = InvalidText.Refuse,
+                NeedsReducersBecause = "its reducer collects the files of each word",
                 Combiner = static () => new Combiner(),
                 InputProblem = arguments.Find("paths") is null ? static (_, files) => SameNames(files) : null,
             },

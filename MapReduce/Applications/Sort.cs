@@ -26,7 +26,12 @@ public sealed class Sort : IMapReduceApplication
         SortKey[]? by = By(arguments);
         // Column 0 is the whole record, of which the key is a part.
         if (by is not null && length > 0 && by is not [{ Column: "0", IsNumber: false, IsReverse: false, IgnoresCase: false }]) throw new JobArgumentException("the argument key cannot be combined with by or reverse");
-        Func<IUtf8Mapper> mapper = by is not null ? () => new ColumnMapper(by, offset, length) : length > 0 ? () => new PartMapper(offset, length) : static () => new WholeMapper();
+        SortKey first = by?[0] ?? SortKey.Parse("0", point: null)[0];
+        string columns = arguments.Find("by") ?? "0";
+        Func<IUtf8Mapper> mapper =
+            by is not null ? () => new ColumnMapper(by, offset, length, first.IsNumber ? null : new NumbersAsText(first, columns))
+            : length > 0 ? () => new PartMapper(offset, length)
+            : () => new WholeMapper(new NumbersAsText(first, columns));
         return
         [
             JobDefinition.Create("sort", mapper, () => new Reducer(isWhole: by is null && length == 0, hasHeader: by is not null, mayDiffer: length > 0, unique)) with
@@ -34,6 +39,7 @@ public sealed class Sort : IMapReduceApplication
                 Input = size == 0 ? RecordFormats.Lines : RecordFormats.FixedSize(size),
                 Output = size == 0 ? OutputFormat.Lines : OutputFormat.Raw,
                 TotalOrder = true,
+                NeedsReducersBecause = "its output would not be sorted",
                 Columns = [.. (by ?? []).Select(static key => key.Column).Where(static column => column != "0")],
                 InputProblem = (format, _) => ProblemOf(format, size, keepsHeader: by is not null),
             },
@@ -77,10 +83,16 @@ public sealed class Sort : IMapReduceApplication
         throw new JobArgumentException($"the argument key must be OFFSET:LENGTH in bytes, such as 0:10; \"{text}\" is not");
     }
 
-    private sealed class WholeMapper : IUtf8Mapper
+    private sealed class WholeMapper(NumbersAsText numbers) : IUtf8Mapper
     {
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context) => context.Emit(record, default);
+        public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
+        {
+            numbers.Add(record);
+            context.Emit(record, default);
+        }
+
+        public void Finish(IUtf8MapContext context) => numbers.Report(context);
     }
 
     private sealed class PartMapper(int offset, int length) : IUtf8Mapper
@@ -100,7 +112,7 @@ public sealed class Sort : IMapReduceApplication
     }
 
     // Keeps the header apart from the records. With a length, the key is a part of the record.
-    private sealed class ColumnMapper(SortKey[] by, int offset, int length) : IUtf8Mapper
+    private sealed class ColumnMapper(SortKey[] by, int offset, int length, NumbersAsText? numbers) : IUtf8Mapper
     {
         private readonly ArrayBufferWriter<byte> _key = new(256);
         private string _path = "";
@@ -118,7 +130,7 @@ public sealed class Sort : IMapReduceApplication
             if (length > 0)
                 _key.Write(PartMapper.PartOf(record, offset, length, context));
             else
-                foreach (SortKey key in by) key.Write(record, context, _key);
+                for (int i = 0; i < by.Length; i++) by[i].Write(record, context, _key, i == 0 ? numbers : null);
             context.Emit(_key.WrittenSpan, record);
         }
 
@@ -126,6 +138,7 @@ public sealed class Sort : IMapReduceApplication
         public void Finish(IUtf8MapContext context)
         {
             if (_path.Length == 0 && !context.Header.IsEmpty) context.Emit([HeaderKey], context.Header);
+            numbers?.Report(context);
         }
     }
 

@@ -37,9 +37,10 @@ internal sealed record SortKey(string Column, bool IsNumber, bool IsReverse, boo
 
     /// <summary>Appends the key of a record.</summary>
     /// <exception cref="FormatException">The file has no such column.</exception>
-    public void Write(ReadOnlySpan<byte> record, IMapTaskContext context, ArrayBufferWriter<byte> to)
+    public void Write(ReadOnlySpan<byte> record, IMapTaskContext context, ArrayBufferWriter<byte> to, NumbersAsText? numbers)
     {
         ReadOnlySpan<byte> field = Field(record, context);
+        numbers?.Add(field);
         int start = to.WrittenCount;
         if (IsNumber)
         {
@@ -113,7 +114,7 @@ internal sealed record SortKey(string Column, bool IsNumber, bool IsReverse, boo
     }
 
     // Sign, power of ten of the first digit, digits: exact for numbers of any length.
-    private bool TryWriteNumber(ReadOnlySpan<byte> text, ArrayBufferWriter<byte> to)
+    public bool TryWriteNumber(ReadOnlySpan<byte> text, ArrayBufferWriter<byte> to)
     {
         text = text.Trim(" \t"u8);
         int minusBytes = text.StartsWith("-"u8) ? 1 : text.StartsWith(MinusSign) ? MinusSign.Length : 0;

@@ -38,7 +38,10 @@ public sealed record JobDefinition
     /// </summary>
     public bool TotalOrder { get; init; }
 
-    /// <summary>The required number of reduce tasks; null: the user chooses it.</summary>
+    /// <summary>
+    /// The required number of reduce tasks; null: the user chooses it. With 0 the mapper's pairs are the output, in input order.
+    /// Combiner, partitioner, orders and reducer are then unused, and a job that aggregates is refused.
+    /// </summary>
     public int? Reducers { get; init; }
 
     /// <summary>Creates the mapper, unless the job aggregates.</summary>
@@ -58,6 +61,12 @@ public sealed record JobDefinition
 
     /// <summary>Gets the format and the user's files, and returns the reason why the arguments do not fit them, or null.</summary>
     internal Func<IRecordFormat, IReadOnlyList<string>, string?>? InputProblem { get; init; }
+
+    /// <summary>Replaces <see cref="Mapper"/> in a job with 0 reducers, if only the reducer can read that mapper's pairs.</summary>
+    internal Func<IUtf8Mapper>? OutputMapper { get; init; }
+
+    /// <summary>The reason why the job cannot run with 0 reducers; null if it can.</summary>
+    internal string? NeedsReducersBecause { get; init; }
 
     /// <summary>A job on bytes.</summary>
     /// <param name="reducer">Creates the reducer; null: pairs are written as they are.</param>

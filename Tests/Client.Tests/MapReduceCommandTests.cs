@@ -112,6 +112,26 @@ public sealed class MapReduceCommandTests : IDisposable
         Assert.Contains("6 pairs", _client.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task NoReducers_WriteTheLinesOfAProgram_InInputOrder()
+    {
+        File.WriteAllText(In("a.txt"), "z\t1\na\t\n\nm\t2\t3\n");
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync(
+            "mr", "run", "--local", "--mapper", "cat", "--reducers", "0", "--input", In("a.txt"), "--output-file", "-"));
+        Assert.Equal("z\t1\na\t\n\nm\t2\t3\n", _client.Out);
+        Assert.Contains("4 pairs -> 4 records", _client.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task SortOfNumbersAsText_HasANoteBesideItsOutput()
+    {
+        File.WriteAllText(In("a.txt"), "9\n10\n");
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync(
+            "mr", "run", "--local", "--app", "sort", "--input", In("a.txt"), "--output-file", "-"));
+        Assert.Equal("10\n9\n", _client.Out);
+        Assert.Contains("--arg by=0:number", _client.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("--output x", "name an application with --app")]
     [InlineData("--app wordcount", "--output-file")]
@@ -132,7 +152,11 @@ public sealed class MapReduceCommandTests : IDisposable
     [InlineData("--app sort --arg record=x", "must be a whole number")]
     [InlineData("--app grep --arg pattern=( --arg regex=true", "no regular expression")]
     [InlineData("--app wordcount --arg x", "NAME=VALUE")]
-    [InlineData("--app wordcount --reducers 0", "--reducers")]
+    [InlineData("--app wordcount --reducers -1", "--reducers")]
+    [InlineData("--app wordcount --reducers 0", "wordcount cannot run with 0 reducers")]
+    [InlineData("--app index --reducers 0", "index cannot run with 0 reducers")]
+    [InlineData("--app sort --reducers 0", "sort cannot run with 0 reducers")]
+    [InlineData("--mapper cat --reducer cat --reducers 0", "--reducer cannot be combined with --reducers 0")]
     [InlineData("--app wordcount --encoding nope", "there is no encoding 'nope'")]
     [InlineData("--app wordcount --format xml", "there is no format xml")]
     [InlineData("--app wordcount --separator ;", "--format csv")]

@@ -149,6 +149,15 @@ public sealed class OutcomeTests
     }
 
     [Fact]
+    public void NoReducers_PlannedByAnOlderNode_FailTheJob_AndAskForAnUpgrade()
+    {
+        CoreDriver driver = new CoreDriver().Submit(CoreDriver.Spec() with { Reducers = 0 });
+        TaskOrder plan = Assert.Single(driver.Report("n1").Start);
+        driver.Report("n1", slots: 0, ended: [CoreDriver.Planned(plan, 3, 0)]);
+        Assert.Contains("Upgrade all nodes", driver.View().Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void TooManyTasks_FailTheJob_AndNameTheLimit()
     {
         CoreDriver driver = new CoreDriver(new CoordinatorOptions { MaxTasks = 10 }).Submit(CoreDriver.Spec());

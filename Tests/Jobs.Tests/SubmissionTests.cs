@@ -21,7 +21,7 @@ public sealed class SubmissionTests
         { "not in plain form: /data/out is", Good with { Output = "/data/out/" } },
         { "cannot be an output folder", Good with { Output = "/" } },
         { "zero character", Good with { Output = "/data/o\0ut" } },
-        { "number of reducers is 0", Good with { Reducers = 0 } },
+        { "number of reducers is -1", Good with { Reducers = -1 } },
         { "number of reducers is 10001", Good with { Reducers = 10_001 } },
         { "memory of a task in bytes is 5", Good with { MemoryBytes = 5 } },
         { "size of a split in bytes is 10", Good with { SplitBytes = 10 } },

@@ -49,6 +49,24 @@ public sealed class SortTests : IDisposable
         Assert.Equal(lines.OrderBy(line => line[5]), _folder.Lines);
     }
 
+    [Theory]
+    [InlineData("2|1||10", null, "by=0:number")]
+    [InlineData("-1|-2", null, "by=0:number")]
+    [InlineData("9.25|10.5", null, "by=0:number")]
+    [InlineData("a 9|b 10", "2:reverse,1", "by=2:number:reverse,1")]
+    [InlineData("1|10|100", null, null)]
+    [InlineData("010|009", null, null)]
+    [InlineData("1.0|1|1.25|1.5", null, null)]
+    [InlineData("9|10|x", null, null)]
+    [InlineData("9|10", "0:number", null)]
+    public void Numbers_HaveANote_OnlyIfTheirOrderAsTextDiffers(string lines, string? by, string? advice)
+    {
+        _folder.Add("lines", lines.Replace('|', '\n'));
+        JobReport report = JobFolder.Run(by is null ? _folder.Request(new Sort()) : _folder.Request(new Sort(), ("by", by)))[0];
+        if (advice is null) Assert.Empty(report.Counters);
+        else Assert.Contains($"--arg {advice} ", Assert.Single(report.Counters).Key, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Lines_AreSortedByBytes()
     {

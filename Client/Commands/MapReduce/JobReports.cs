@@ -31,8 +31,12 @@ internal static class JobReports
 
     private static void WriteText(TextWriter to, JobReport report)
     {
+        // A job with 0 reducers does not count its keys.
+        string keys = report is { Groups: 0, ReducedPairs: > 0 } ? "" : $", {Count(report.Groups, "key")}";
+        string input = $"{Count(report.InputFiles, "file")}, {Size(report.InputBytes)}, {Count(report.Records, "record")}";
         to.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"{Escape(report.Job)}: {Count(report.InputFiles, "file")}, {Size(report.InputBytes)}, {Count(report.Records, "record")} -> {Count(report.Pairs, "pair")}, {Count(report.Groups, "key")} -> {Count(report.OutputRecords, "record")}, {Size(report.OutputBytes)} in {report.Seconds:F2} s{Rate(report)}"));
+            $"{Escape(report.Job)}: {input} -> {Count(report.Pairs, "pair")}{keys} -> {Count(report.OutputRecords, "record")}, "
+            + $"{Size(report.OutputBytes)} in {report.Seconds:F2} s{Rate(report)}"));
         foreach (SkippedInput skipped in report.SkippedInputs)
             to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  not read: {skipped.Count}, {skipped.Reason}, such as {Escape(skipped.Example)}"));
         foreach ((string counter, long value) in report.Counters) to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {Escape(counter)}: {value}"));

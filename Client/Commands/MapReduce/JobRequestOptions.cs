@@ -64,7 +64,13 @@ internal sealed class JobRequestOptions
     private readonly Option<bool> _keepInvalid = new("--keep-invalid") { Description = "Count bytes that are not valid in their encoding and read on, where the application would refuse them." };
     private readonly Option<string?> _compress = new("--compress") { Description = "Compress the output files: gzip or zstd.", HelpName = "NAME" };
     private readonly Option<bool> _plainNames = new("--plain-names") { Description = "Name more than ten output files without leading zeros: mr-out-2 instead of mr-out-02." };
-    private readonly Option<int> _reducers = new("--reducers") { Description = "The number of reduce tasks and output files.", HelpName = "N", DefaultValueFactory = _ => 10 };
+    private readonly Option<int> _reducers = new("--reducers")
+    {
+        Description = "The number of reduce tasks and output files; 0: the mapper's pairs are the output, in input order.",
+        HelpName = "N",
+        DefaultValueFactory = _ => 10,
+    };
+
     private readonly Option<int> _memory = new("--memory") { Description = "The memory of a task's pairs in MB; more go to the disk.", HelpName = "MB", DefaultValueFactory = _ => 128 };
     private readonly Option<int> _maxRecord = new("--max-record") { Description = "The longest record in MB.", HelpName = "MB", DefaultValueFactory = _ => 64 };
     private readonly Option<long> _maxBadRecords = new("--max-bad-records")
@@ -98,7 +104,7 @@ internal sealed class JobRequestOptions
             if (result.GetValueOrDefault<string?>() is { } name && !InputEncodings.IsKnown(name)) result.AddError($"--encoding: there is no encoding '{name}'; name one such as windows-1252, iso-8859-1, shift_jis or utf-16");
         });
         _header.InRange(0, 1000);
-        _reducers.InRange(1, JobRules.MaxReducers);
+        _reducers.InRange(0, JobRules.MaxReducers);
         _memory.InRange(1, 1024);
         _maxRecord.InRange(1, 1024);
         _maxBadRecords.InRange(0, long.MaxValue);
@@ -146,7 +152,7 @@ internal sealed class JobRequestOptions
         try
         {
             JobArguments arguments = new(spec.Arguments);
-            JobRequest request = JobRequest.Of(spec, Define(spec.Application, ApplicationLoader.Load(spec.Application), arguments), arguments, slots);
+            JobRequest request = JobRequest.Of(spec, Define(spec, ApplicationLoader.Load(spec.Application), arguments), arguments, slots);
             merged?.CheckInputs(request.Inputs);
             return request;
         }
@@ -169,7 +175,7 @@ internal sealed class JobRequestOptions
         if (spec.Inputs.Contains(InputFiles.StandardInput)) throw ClientException.Usage("a cluster cannot read this console's standard input: save it to a file that the silos share, or add --local");
 
         // Only the nodes load users' assemblies. Built-in applications are checked here, so that mistakes show at once.
-        if (BuiltInApplications.Find(app) is { } builtIn) Define(app, builtIn, new JobArguments(spec.Arguments));
+        if (BuiltInApplications.Find(app) is { } builtIn) Define(spec, builtIn, new JobArguments(spec.Arguments));
         else if (app.Contains(".dll", StringComparison.OrdinalIgnoreCase)) app = Path.GetFullPath(app);
         else if (app != ProgramApplication.Name) throw ClientException.Usage($"there is no application '{app}'; name one of {string.Join(", ", BuiltInApplications.Names)}, or PATH.dll, or PATH.dll:TYPE");
         merged?.CheckInputs(spec.Inputs.Where(static input => !IsOfStore(input)).SelectMany(input => FilesOf(input, spec.Recursive)));
@@ -212,6 +218,8 @@ internal sealed class JobRequestOptions
             Durable = !parsed.GetValue(_noSync),
             TaskTimeoutSeconds = parsed.GetValue(_taskTimeout) ?? 0,
         };
+        if (spec.Reducers == 0 && parsed.GetValue(_reducer) is not null)
+            throw ClientException.Usage("--reducer cannot be combined with --reducers 0, which runs only the mapper");
         spec = CheckFormat(spec);
         if (parsed.GetResult(_header) is { Implicit: false }) CheckHeader(spec);
         return spec;
@@ -255,11 +263,13 @@ internal sealed class JobRequestOptions
 
     private static bool IsOfStore(string input) => JobRules.IsInStore(input);
 
-    private static IReadOnlyList<JobDefinition> Define(string app, IMapReduceApplication application, JobArguments arguments)
+    private static IReadOnlyList<JobDefinition> Define(JobSpec spec, IMapReduceApplication application, JobArguments arguments)
     {
+        string app = spec.Application;
         try
         {
             IReadOnlyList<JobDefinition> jobs = application.Define(arguments);
+            JobCode.CheckReducers(spec, jobs);
 
             // Arguments of users' applications may be read only by mappers and reducers.
             return BuiltInApplications.Names.Contains(app) && arguments.Unknown is [string unknown, ..] ? throw ClientException.Usage($"the application {app} knows no argument {unknown}") : jobs;

@@ -23,6 +23,7 @@ internal sealed class MapReduceRunCommand : ClientCommand
             "mr run --app wordcount --input kv:doc/ --output words-of-the-store",
             "mr run --local --app grep --arg pattern=Tea --input grains:cart --output-file -",
             "mr run --app ./Mine.dll:My.App --input texts --output out --max-bad-records 10",
+            "mr run --local --mapper 'cut -f2' --reducers 0 --input logs --output-file column.txt",
             "mr run --local --mapper 'python3 map.py' --reducer 'python3 reduce.py' --input logs --output-file result.txt")
     {
         Add(_local);

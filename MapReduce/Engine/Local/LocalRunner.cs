@@ -86,6 +86,7 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
     {
         List<JobReport> reports = [];
         IReadOnlyList<JobDefinition> jobs = InputOverrides.Apply(request, request.Jobs);
+        if (MapOnly.Problem(jobs, request.Reducers) is { } problem) throw new MapReduceException(JobFailure.UserCode, problem);
         OutputCompression compression = OutputCompressions.Of(request);
         IReadOnlyList<string> inputs = InputPipes.Save(request.Inputs, output.Work, request.StandardInput, saved, cancellation);
         for (int i = 0; i < jobs.Count; i++)
@@ -128,7 +129,8 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
                 InputPlanner.Plan(inputs, reading, request.Slots, request.SplitBytes, request.MaxRecordBytes, null, cancellation);
             InputChecks.CheckColumns(definition, reading, splits, request.MaxRecordBytes, null, cancellation);
             long inputBytes = splits.Sum(static split => split.Bytes);
-            progress.Begin(definition.Name, inputBytes, splits.Count, _reducers);
+            int outputs = _reducers == 0 ? MapOnly.CopyTasks(splits.Count) : _reducers;
+            progress.Begin(definition.Name, inputBytes, splits.Count, outputs);
             MapSettings settings = new()
             {
                 Definition = definition,
@@ -158,7 +160,7 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
                     progress.EndMap();
                 }, cancellation);
                 mapSeconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
-                reduces = Reduce([.. maps.SelectMany(static map => map.Runs)]);
+                reduces = Reduce(maps, outputs);
             }
             finally
             {
@@ -181,19 +183,26 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
             };
         }
 
-        private ReduceResult[] Reduce(Run[] runs)
+        private ReduceResult[] Reduce(MapResult[] maps, int tasks)
         {
+            Run[] runs = [.. maps.SelectMany(static map => map.Runs)];
             progress.SetPairs(runs.Sum(static run => run.Segments.Sum(static segment => segment.Pairs)));
             ReduceSettings settings = new()
             {
                 Definition = definition, Arguments = request.Arguments, MemoryBytes = request.MemoryBytes, Durable = durable, Compression = compression,
                 MaxRecordBytes = request.MaxRecordBytes,
             };
-            ReduceResult[] reduces = new ReduceResult[_reducers];
-            TaskPool.Run(_reducers, request.Slots, (task, token) =>
+            ReduceResult[] reduces = new ReduceResult[tasks];
+            TaskPool.Run(tasks, request.Slots, (task, token) =>
             {
-                string path = Path.Combine(folder, OutputNames.Of(task, _reducers, request.PlainNames, settings.Compression));
-                reduces[task] = Watch(watch => new ReduceAttempt(settings with { Watch = watch }, files, progress).Run(task, runs, path, token));
+                string path = Path.Combine(folder, OutputNames.Of(task, tasks, request.PlainNames, settings.Compression));
+                reduces[task] = Watch(watch =>
+                {
+                    ReduceAttempt attempt = new(settings with { Watch = watch }, files, progress);
+                    return _reducers == 0
+                        ? attempt.Copy(MapOnly.ShareOf(maps, task, tasks).SelectMany(static map => map.Runs), path, token)
+                        : attempt.Run(task, runs, path, token);
+                });
                 progress.EndReduce();
             }, cancellation);
             return reduces;

@@ -32,6 +32,7 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
     {
         using MapContext context = settings.Definition.Aggregation is { } aggregation
             ? aggregation.Accept(new ContextMaker(settings, files, progress.SetStatus, cancellation))
+            : settings.Partitions == 0 ? new UnsortedMapContext(settings, files, progress.SetStatus, cancellation)
             : new Utf8MapContext(settings, files, progress.SetStatus, cancellation);
         InputReading reading = InputReading.Of(settings.Definition, settings.IsFirst) with { MemoryBytes = settings.MemoryBytes };
         using RecordReader reader = new(reading, settings.MaxRecordBytes, cancellation);

@@ -16,7 +16,7 @@ public sealed record MapSettings
     /// <summary>The application's arguments.</summary>
     public required JobArguments Arguments { get; init; }
 
-    /// <summary>The number of reduce tasks.</summary>
+    /// <summary>The number of reduce tasks. With 0 the pairs are not sorted, and form one partition.</summary>
     public required int Partitions { get; init; }
 
     /// <summary>Assigns keys to partitions.</summary>

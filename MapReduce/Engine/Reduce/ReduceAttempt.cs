@@ -43,6 +43,27 @@ public sealed class ReduceAttempt(ReduceSettings settings, WorkFiles files, JobP
         return new ReduceResult(outputPath, reducing.Groups, output.Records, output.Bytes, context.Counters);
     }
 
+    /// <summary>Writes the pairs of unsorted runs to an output file, one run after the other: see <see cref="MapOnly"/>.</summary>
+    internal ReduceResult Copy(IEnumerable<Run> runs, string outputPath, CancellationToken cancellation)
+    {
+        using OutputWriter output = new(files, outputPath, settings.Definition.Output, settings.Compression, progress);
+        foreach (Run run in runs)
+        {
+            using PairReader pairs = PairReader.Open(run, MapOnly.Partition, withPrefix: false, Engine.Run.MostReadBytes);
+            while (pairs.MoveNext())
+            {
+                cancellation.ThrowIfCancellationRequested();
+                settings.Watch?.Step();
+                output.Write(pairs.Key, pairs.Value);
+                if (output.Records % GroupsPerReport == 0) progress.AddReduced(GroupsPerReport);
+            }
+        }
+
+        progress.AddReduced(output.Records % GroupsPerReport);
+        output.Finish(settings.Durable);
+        return new ReduceResult(outputPath, Groups: 0, output.Records, output.Bytes, new Dictionary<string, long>());
+    }
+
     // Neighbours are merged, so that equal keys stay in the order of the runs.
     private List<Run> MergeSome(List<Run> runs, int partition, int atATime, List<string> own, CancellationToken cancellation)
     {

@@ -45,12 +45,17 @@ public sealed record TypedJob<TInput, TKey, TValue>
         ICodec<TKey> keys = KeyCodec ?? Codecs.For<TKey>();
         ICodec<TValue> values = ValueCodec ?? Codecs.For<TValue>();
         Func<IMapper<TInput, TKey, TValue>> mapper = Mapper ?? (() => new WaitingMapper<TInput, TKey, TValue>(AsyncMapper!()));
-        return JobDefinition.Create(Name, () => new TypedMapper<TInput, TKey, TValue>(mapper(), RecordBinder<TInput>.Create(InputCodec), keys, values), () => new TypedReducer<TKey, TValue>(Reducer(), keys, values)) with
+        Func<IUtf8Reducer> reducer = () => new TypedReducer<TKey, TValue>(Reducer(), keys, values);
+        return JobDefinition.Create(Name, () => MapperOf(isOutput: false), reducer) with
         {
             Combiner = Combiner is null ? null : () => new TypedCombiner<TKey, TValue>(Combiner(), keys, values),
             KeyOrder = KeyOrder is null ? null : new TypedOrder<TKey>(KeyOrder, keys),
             Grouping = Grouping,
             Input = Input,
+            OutputMapper = () => MapperOf(isOutput: true),
         };
+
+        TypedMapper<TInput, TKey, TValue> MapperOf(bool isOutput) =>
+            new(mapper(), RecordBinder<TInput>.Create(InputCodec), keys, values, isOutput);
     }
 }

@@ -3,7 +3,9 @@ using System.Buffers;
 namespace Quorleans.MapReduce;
 
 /// <summary>Lets a typed mapper run on bytes.</summary>
-internal sealed class TypedMapper<TInput, TKey, TValue>(IMapper<TInput, TKey, TValue> mapper, RecordBinder<TInput> inputs, ICodec<TKey> keys, ICodec<TValue> values)
+/// <remarks>With <c>isOutput</c> the pairs are the job's output, so they are written as text and not with the codecs.</remarks>
+internal sealed class TypedMapper<TInput, TKey, TValue>(
+    IMapper<TInput, TKey, TValue> mapper, RecordBinder<TInput> inputs, ICodec<TKey> keys, ICodec<TValue> values, bool isOutput)
     : IUtf8Mapper, IMapContext<TKey, TValue>
 {
     private readonly ArrayBufferWriter<byte> _key = new(256);
@@ -38,10 +40,19 @@ internal sealed class TypedMapper<TInput, TKey, TValue>(IMapper<TInput, TKey, TV
 
     public void Emit(TKey key, TValue value)
     {
-        _key.ResetWrittenCount();
-        _value.ResetWrittenCount();
-        keys.Write(key, _key);
-        values.Write(value, _value);
+        if (isOutput)
+        {
+            OutputText.Format(key, _key);
+            OutputText.Format(value, _value);
+        }
+        else
+        {
+            _key.ResetWrittenCount();
+            _value.ResetWrittenCount();
+            keys.Write(key, _key);
+            values.Write(value, _value);
+        }
+
         _context!.Emit(_key.WrittenSpan, _value.WrittenSpan);
     }
 

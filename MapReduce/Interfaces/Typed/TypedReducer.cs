@@ -1,7 +1,5 @@
 using System.Buffers;
 using System.Collections;
-using System.Globalization;
-using System.Text;
 
 namespace Quorleans.MapReduce;
 
@@ -31,41 +29,14 @@ internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer,
 
     public void Write<TOutputKey, TOutputValue>(TOutputKey key, TOutputValue value)
     {
-        Format(key, _key);
-        Format(value, _value);
+        OutputText.Format(key, _key);
+        OutputText.Format(value, _value);
         _context!.Write(_key.WrittenSpan, _value.WrittenSpan);
     }
 
     public void Count(string counter, long by = 1) => _context!.Count(counter, by);
 
     public void Status(string text) => _context!.Status(text);
-
-    private static void Format<T>(T value, ArrayBufferWriter<byte> to)
-    {
-        to.ResetWrittenCount();
-        switch (value)
-        {
-            case null:
-                break;
-            case byte[] bytes:
-                to.Write(bytes);
-                break;
-            case string text:
-                Encoding.UTF8.GetBytes(text, to);
-                break;
-            case IUtf8SpanFormattable formattable:
-                int written;
-                for (int size = 64; !formattable.TryFormat(to.GetSpan(size), out written, default, CultureInfo.InvariantCulture); size *= 2)
-                {
-                }
-
-                to.Advance(written);
-                break;
-            default:
-                Encoding.UTF8.GetBytes(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "", to);
-                break;
-        }
-    }
 }
 
 /// <summary>Lets a typed combiner run on bytes.</summary>

@@ -30,7 +30,10 @@ public abstract record JobSettings
     /// <summary>Whether the output may replace that of an earlier job. Any other folder is refused. Default: false.</summary>
     public bool Overwrite { get; init; }
 
-    /// <summary>The number of reduce tasks and output files, unless the application fixes it. Default: 10.</summary>
+    /// <summary>
+    /// The number of reduce tasks and output files, unless the application fixes it. With 0 the mapper's pairs are the output, in input
+    /// order. Default: 10.
+    /// </summary>
     public int Reducers { get; init; } = 10;
 
     /// <summary>Whether the names of more than ten output files have no leading zeros. Default: false.</summary>

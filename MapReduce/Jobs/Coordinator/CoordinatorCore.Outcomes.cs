@@ -117,6 +117,14 @@ public sealed partial class CoordinatorCore
         {
             case TaskKind.Plan when outcome.Plan is { } plan:
                 const int mostSteps = 1000;
+
+                // A node that knows jobs with 0 reducers plans at least one copy task for them.
+                if (plan.Reducers == 0)
+                {
+                    return Refuse(outcome, TaskFailureKind.Job,
+                        "The job has 0 reducers, and the node that planned it is too old for that. Upgrade all nodes, or use 1 or more.");
+                }
+
                 if (plan.Maps < 0 || plan.Reducers < 1 || plan.Steps is < 1 or > mostSteps || outcome.Key.Task.Step >= plan.Steps)
                     return Refuse(outcome, TaskFailureKind.Job, $"The application defines {plan.Steps} jobs with {plan.Maps} map and {plan.Reducers} reduce tasks; it must be 1 to {mostSteps} jobs, and 1 reduce task or more.");
                 return (long)plan.Maps + plan.Reducers <= _options.MaxTasks ? outcome with { Plan = plan with { Name = Text.Cut(plan.Name, 200) } } : Refuse(outcome, TaskFailureKind.Job,

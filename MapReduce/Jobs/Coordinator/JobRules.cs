@@ -81,7 +81,7 @@ public static class JobRules
 
     private static string? NumberProblem(JobSpec spec)
     {
-        if (spec.Reducers is < 1 or > MaxReducers) return Range("number of reducers", spec.Reducers, 1, MaxReducers);
+        if (spec.Reducers is < 0 or > MaxReducers) return Range("number of reducers", spec.Reducers, 0, MaxReducers);
         if (spec.MemoryBytes is < MinMemoryBytes or > MaxMemoryBytes) return Range("memory of a task in bytes", spec.MemoryBytes, MinMemoryBytes, MaxMemoryBytes);
         if (spec.SplitBytes is not 0 and < MinSplitBytes) return Range("size of a split in bytes", spec.SplitBytes, MinSplitBytes, long.MaxValue);
         if (spec.MaxRecordBytes is < 1 or > MaxRecordBytes) return Range("longest record in bytes", spec.MaxRecordBytes, 1, MaxRecordBytes);

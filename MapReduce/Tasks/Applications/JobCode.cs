@@ -24,10 +24,17 @@ internal sealed class JobCode
         JobArguments arguments = new(spec.Arguments);
         IReadOnlyList<JobDefinition> steps =
             InputOverrides.Apply(StoreInput.WithFormat(spec), ApplicationLoader.Load(spec.Application).Define(arguments));
+        CheckReducers(spec, steps);
 
         // A mapper or reducer of the user's may be the only one to read an argument.
         if (ApplicationLoader.IsBuiltIn(spec.Application) && arguments.Unknown is [string unknown, ..]) throw new JobArgumentException($"the application {spec.Application} knows no argument {unknown}");
         return steps.Count > 0 ? new JobCode(arguments, steps) : throw new MapReduceException(JobFailure.UserCode, $"the application {spec.Application} has no jobs");
+    }
+
+    /// <exception cref="JobArgumentException">A step has 0 reducers and cannot run without them.</exception>
+    public static void CheckReducers(JobSpec spec, IReadOnlyList<JobDefinition> steps)
+    {
+        if (MapOnly.Problem(steps, spec.Reducers) is { } problem) throw new JobArgumentException(problem);
     }
 
     /// <summary>The definition of a step for the inputs of a plan.</summary>

@@ -8,11 +8,18 @@ internal sealed record StepPlan
 {
     private const int Version = 1;
 
+    // The layout is the same. Earlier programs must refuse such a plan, because they would sort and reduce.
+    private const int MapOnlyVersion = 2;
+
     public required int Step { get; init; }
 
     public required string Name { get; init; }
 
+    /// <summary>The number of reduce tasks, or of copy tasks if <see cref="IsMapOnly"/>.</summary>
     public required int Reducers { get; init; }
+
+    /// <summary>Whether the step has 0 reducers: see <see cref="MapOnly"/>.</summary>
+    public bool IsMapOnly { get; init; }
 
     /// <summary>The number of files read.</summary>
     public required int InputFiles { get; init; }
@@ -34,7 +41,7 @@ internal sealed record StepPlan
         using MemoryStream bytes = new();
         using (BinaryWriter writer = new(bytes, Encoding.UTF8, leaveOpen: true))
         {
-            writer.Write7BitEncodedInt(Version);
+            writer.Write7BitEncodedInt(IsMapOnly ? MapOnlyVersion : Version);
             writer.Write7BitEncodedInt(Step);
             writer.Write(Name);
             writer.Write7BitEncodedInt(Reducers);
@@ -62,9 +69,11 @@ internal sealed record StepPlan
         {
             using BinaryReader reader = new(new MemoryStream(SealedFile.Read(path).ToArray()), Encoding.UTF8);
             int version = reader.Read7BitEncodedInt();
-            if (version != Version) throw new InvalidDataException(FileFormat.Newer(path, version, Version).TrimEnd('.'));
+            if (version is not (Version or MapOnlyVersion))
+                throw new InvalidDataException(FileFormat.Newer(path, version, MapOnlyVersion).TrimEnd('.'));
             StepPlan plan = new()
             {
+                IsMapOnly = version == MapOnlyVersion,
                 Step = reader.Read7BitEncodedInt(),
                 Name = reader.ReadString(),
                 Reducers = reader.Read7BitEncodedInt(),

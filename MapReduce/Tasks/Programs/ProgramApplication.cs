@@ -42,11 +42,20 @@ public sealed class ProgramApplication : IMapReduceApplication
         long? memory = MemoryOf(arguments);
         ProgramCommand? map = mapper is null ? null : new ProgramCommand("mapper", mapper, folder, environment, memory);
         ProgramCommand? reduce = reducer is null ? null : new ProgramCommand("reducer", reducer, folder, environment, memory);
+        Action<ReadOnlySpan<byte>, IUtf8MapContext> emit = reduce is null ? LinePairs.EmitWhole : LinePairs.Emit;
         JobDefinition job = JobDefinition.Create(
             Text.Cut(mapper ?? reducer!, MostNameCharacters),
-            map is null ? static () => new LineMapper() : () => new ProgramMapper(map, isAlone: reduce is null),
+            map is null ? static () => new LineMapper() : () => new ProgramMapper(map, emit),
             reduce is null ? static () => new PairWriter() : () => new ProgramReducer(reduce));
-        return [job with { Output = OutputFormat.Lines }];
+        return
+        [
+            job with
+            {
+                Output = OutputFormat.Lines,
+                OutputMapper = map is null ? null : () => new ProgramMapper(map, static (line, context) => context.Emit(line, default)),
+                NeedsReducersBecause = reduce is null ? null : "it names a program as its reducer",
+            },
+        ];
     }
 
     private static long? MemoryOf(JobArguments arguments)

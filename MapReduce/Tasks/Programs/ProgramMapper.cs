@@ -2,8 +2,8 @@ namespace Quorleans.MapReduce.Tasks;
 
 /// <summary>Gives the records of a task to a program and takes its lines as pairs. One process serves one task.</summary>
 /// <param name="command">The program.</param>
-/// <param name="isAlone">Whether the job has no reducer, so that the program's lines are the output.</param>
-internal sealed class ProgramMapper(ProgramCommand command, bool isAlone) : IUtf8Mapper, IDisposable
+/// <param name="emit">Emits a line of the program as a pair.</param>
+internal sealed class ProgramMapper(ProgramCommand command, Action<ReadOnlySpan<byte>, IUtf8MapContext> emit) : IUtf8Mapper, IDisposable
 {
     private ProgramPipe? _pipe;
     private IUtf8MapContext? _context;
@@ -28,9 +28,5 @@ internal sealed class ProgramMapper(ProgramCommand command, bool isAlone) : IUtf
         return _pipe ??= new ProgramPipe(command, Take, context);
     }
 
-    private void Take(ReadOnlySpan<byte> line)
-    {
-        if (isAlone) LinePairs.EmitWhole(line, _context!);
-        else LinePairs.Emit(line, _context!);
-    }
+    private void Take(ReadOnlySpan<byte> line) => emit(line, _context!);
 }

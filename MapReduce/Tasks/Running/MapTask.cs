@@ -29,7 +29,7 @@ internal static class MapTask
             Definition = definition,
             IsFirst = plan.Step == 0,
             Arguments = code.Arguments,
-            Partitions = plan.Reducers,
+            Partitions = plan.IsMapOnly ? 0 : plan.Reducers,
             Partitioner = plan.Bounds is { } bounds ? new RangePartitioner(bounds, definition.KeyOrder) : definition.Partitioner,
             MemoryBytes = spec.MemoryBytes,
             MaxRecordBytes = spec.MaxRecordBytes,

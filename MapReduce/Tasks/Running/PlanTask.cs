@@ -33,7 +33,8 @@ internal static class PlanTask
         {
             Step = step,
             Name = definition.Name,
-            Reducers = reducers,
+            Reducers = reducers == 0 ? MapOnly.CopyTasks(splits.Count) : reducers,
+            IsMapOnly = reducers == 0,
             InputFiles = files.Count,
             Splits = splits,
             ReadsStore = readsStore,
@@ -46,7 +47,8 @@ internal static class PlanTask
         return new TaskOutcome
         {
             Key = order.Key,
-            Plan = new PlanOutcome(path, code.Steps.Count, found.Name, splits.Count, reducers, files.Count, found.InputBytes, selected?.Skipped),
+            Plan = new PlanOutcome(
+                path, code.Steps.Count, found.Name, splits.Count, found.Reducers, files.Count, found.InputBytes, selected?.Skipped),
         };
 
         void Report(long bytes) => progress.Set(new AttemptProgress(order.Key, bytes, 0, 0, ""));

@@ -15,18 +15,21 @@ internal static class ReduceTask
     {
         JobSpec spec = order.Spec;
         StepPlan plan = code.ReadPlan(reduce.PlanFile);
-        int partition = order.Task.Index;
+        int partition = plan.IsMapOnly ? MapOnly.Partition : order.Task.Index;
+        IReadOnlyList<MapOutput> maps = plan.IsMapOnly ? MapOnly.ShareOf(reduce.Maps, order.Task.Index, plan.Reducers) : reduce.Maps;
         WorkFiles files = new(environment.Folder);
         JobProgress engine = new();
         engine.Begin(plan.Name, 0, 0, 1);
-        long remote = reduce.Maps.Where(map => map.Machine != environment.Machine).Sum(static map => map.Bytes) / plan.Reducers;
+        int partitions = plan.IsMapOnly ? 1 : plan.Reducers;
+        long remote = maps.Where(map => map.Machine != environment.Machine).Sum(static map => map.Bytes) / partitions;
         long fetched = 0;
         progress.Follow(() =>
         {
             JobReport report = engine.Report;
             return new AttemptProgress(order.Key, report.OutputBytes, report.ReducedPairs, FractionOf(report.Reduced, remote, Volatile.Read(ref fetched)), engine.Status);
         });
-        ReduceInputs inputs = ReduceInputs.Collect(reduce.Maps, partition, order.Secret, environment, fetcher, files, bytes => Interlocked.Add(ref fetched, bytes), cancellation);
+        ReduceInputs inputs = ReduceInputs.Collect(
+            maps, partition, order.Secret, environment, fetcher, files, bytes => Interlocked.Add(ref fetched, bytes), cancellation);
         engine.SetPairs(inputs.Runs.Sum(run => run.Segments[partition].Pairs));
         ReduceSettings settings = new()
         {
@@ -37,10 +40,12 @@ internal static class ReduceTask
             MaxRecordBytes = spec.MaxRecordBytes,
             Compression = order.Task.Step == code.Steps.Count - 1 ? OutputCompressions.Of(spec) : OutputCompression.None,
         };
-        string path = JobPaths.Reduce(spec, order.Task.Step, partition, order.Attempt);
+        string path = JobPaths.Reduce(spec, order.Task.Step, order.Task.Index, order.Attempt);
         try
         {
-            ReduceResult result = new ReduceAttempt(settings, files, engine).Run(partition, inputs.Runs, path, cancellation);
+            ReduceAttempt attempt = new(settings, files, engine);
+            ReduceResult result =
+                plan.IsMapOnly ? attempt.Copy(inputs.Runs, path, cancellation) : attempt.Run(partition, inputs.Runs, path, cancellation);
             JobReport report = engine.Report;
             return new TaskOutcome
             {

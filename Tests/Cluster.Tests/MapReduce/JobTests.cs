@@ -104,7 +104,7 @@ public sealed class JobTests(SharedCluster cluster, ITestOutputHelper output)
         Directory.CreateDirectory(Path.Combine(folders.Root, "there"));
         await RefusedAsync("not a full path", jobs, good with { Output = "out" });
         await RefusedAsync("has no input", jobs, good with { Inputs = [] });
-        await RefusedAsync("number of reducers is 0", jobs, good with { Reducers = 0 });
+        await RefusedAsync("number of reducers is -1", jobs, good with { Reducers = -1 });
         await RefusedAsync("does not exist", jobs, good with { Output = Path.Combine(folders.Root, "no", "out") });
         await RefusedAsync("exists; remove it", jobs, good with { Output = Path.Combine(folders.Root, "there") });
         await RefusedAsync("letters, digits and dashes", jobs, good with { Id = "a/b" });

@@ -44,6 +44,42 @@ public sealed class TaskRunnerTests : IDisposable
         _folder.AssertOnlyOutputIsLeft();
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2000)]
+    public void NoReducers_KeepTheInputOrder_AcrossMachines(int count)
+    {
+        // Some map tasks find nothing.
+        string[] lines = [.. Enumerable.Range(0, count).Select(static i => i is > 500 and < 1200 ? "other" : $"x{i:0000}")];
+        string path = _folder.Add("a", string.Join('\n', lines));
+        JobSpec spec = TaskDriver.SpecOf(_folder, "grep", ("pattern", "x")) with { Reducers = 0, SplitBytes = 1024 };
+        using TaskDriver driver = new(_folder, spec, machines: 3);
+        driver.RunToEnd();
+        Assert.Equal(lines.Select((line, i) => $"{path}:{i * 6} {line}").Where(static line => line[^1] != 'r'), _folder.Lines);
+        Assert.Equal(Math.Max(1, driver.MapOutputs.Count), _folder.OutputFiles().Length);
+        _folder.AssertOnlyOutputIsLeft();
+    }
+
+    // Earlier programs read only version 1. They would sort and reduce.
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(1, 1)]
+    public void Plan_HasANewVersion_OnlyWithoutReducers(int reducers, byte version)
+    {
+        _folder.Add("a", "x\n");
+        using TaskDriver driver = new(_folder, TaskDriver.SpecOf(_folder, "grep", ("pattern", "x")) with { Reducers = reducers });
+        Assert.Equal(version, File.ReadAllBytes(driver.Plan().File)[0]);
+    }
+
+    [Fact]
+    public void NoReducers_FailAJobThatNeedsItsReducer()
+    {
+        _folder.Add("a", "x\n");
+        JobSpec spec = TaskDriver.SpecOf(_folder, ProgramApplication.Name, (ProgramApplication.ReducerArgument, "cat"));
+        using TaskDriver driver = new(_folder, spec with { Reducers = 0 });
+        AssertFailed(TaskFailureKind.Job, "cannot run with 0 reducers", RunPlan(driver));
+    }
+
     [Fact]
     public void Outcomes_SayWhatWasDone()
     {

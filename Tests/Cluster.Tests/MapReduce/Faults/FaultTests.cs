@@ -78,6 +78,25 @@ public sealed class FaultTests(FaultyCluster cluster, ITestOutputHelper output) 
     }
 
     [Fact]
+    public async Task JobWithoutReducers_HasEachLineOnceAndInOrder_AfterAMapOutputIsLost()
+    {
+        int lost = 0;
+        cluster.Faults.Ended = outcome =>
+        {
+            if (outcome.Map is { } map && Interlocked.Exchange(ref lost, 1) == 0) File.Delete(map.Index);
+        };
+        JobSpec spec = await SubmitAsync(Spec() with { Application = "grep", Arguments = [new("pattern", "word")], Reducers = 0 });
+        JobView view = await cluster.EndAsync(spec);
+        Assert.True(view.Phase == JobPhase.Done, view.Error);
+        Assert.NotEmpty(view.Failures);
+        Assert.Equal(LinesOf(_folders.RunLocally(spec.Application, spec.Arguments)), LinesOf(spec.Output));
+        await cluster.NothingIsLeftAsync(spec);
+
+        static IEnumerable<string> LinesOf(string folder) =>
+            Directory.EnumerateFiles(folder, "mr-out-*").Order(StringComparer.Ordinal).SelectMany(File.ReadAllLines);
+    }
+
+    [Fact]
     public async Task FullDiskOfOneNode_IsMadeUpForByOthers()
     {
         using TestDirectory small = FullDisk();
