@@ -30,6 +30,9 @@ internal interface ICluster : IAsyncDisposable
     /// <param name="cancellationToken">Ends the waiting.</param>
     Task<GetResult> GetFromAsync(string node, byte[] key, CancellationToken cancellationToken);
 
+    /// <summary>The time that a key has left; null if it does not expire, or if no node could tell.</summary>
+    Task<TimeSpan?> GetTimeToLiveAsync(ScanItem item, CancellationToken cancellationToken);
+
     /// <summary>MapReduce jobs.</summary>
     IJobs Jobs { get; }
 

@@ -59,6 +59,10 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
         return await new ReplicaReader(_client, options, gateways: _gateways).GetAsync(node, key, cancellationToken);
     }
 
+    /// <inheritdoc/>
+    public async Task<TimeSpan?> GetTimeToLiveAsync(ScanItem item, CancellationToken cancellationToken) =>
+        (await KeyLifetimes.ReadAsync(host.Services, [item], cancellationToken))[0];
+
     // Without a map, the first group is the best guess.
     private (string Group, IReadOnlyList<string> Nodes) FindGroup(ShardMap? map, byte[] key)
     {

@@ -54,6 +54,9 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
 
         public Task<Clerk.GetResult> GetFromAsync(string node, byte[] key, CancellationToken cancellationToken) => cluster.GetFromAsync(node, key, cancellationToken);
 
+        public Task<TimeSpan?> GetTimeToLiveAsync(Clerk.ScanItem item, CancellationToken cancellationToken) =>
+            cluster.GetTimeToLiveAsync(item, cancellationToken);
+
         public Task<IReadOnlyList<ReplicaReport>> GetReplicasAsync(CancellationToken cancellationToken) =>
             cluster.GetReplicasAsync(cancellationToken);
 

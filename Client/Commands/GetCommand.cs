@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Quorleans.Clerk;
+using Quorleans.Hosting;
 using Spectre.Console;
 
 namespace Quorleans.Client.Commands;
@@ -29,8 +30,9 @@ internal sealed class GetCommand : ClusterCommand
     public GetCommand(ClientContext context)
         : base(context, "get",
             "Read a key (linearizable).",
-            "On a terminal, control characters are escaped. Otherwise the command prints the value's bytes "
-            + "and a line end. The exit status is 3 if the key does not exist.",
+            "On a terminal, control characters are escaped, and the version and time to live follow. Otherwise the command prints the "
+            + "value's bytes and a line end. With --json, ttlMs is the remaining time of an expiring key. "
+            + "The exit status is 3 if the key does not exist.",
             "get greeting", "get greeting --json", "get greeting --from follower", "get picture --output picture.png")
     {
         Add(_key);
@@ -53,18 +55,22 @@ internal sealed class GetCommand : ClusterCommand
             return ExitCode.Ok;
         }
 
-        if (Json(parsed)) WriteJson(key, result);
+        TimeSpan? left = result.Found && (Json(parsed) || (Output.IsTerminal && !parsed.GetValue(_raw)))
+            ? await cluster.GetTimeToLiveAsync(new ScanItem(key, result.Value, result.Version), cancellationToken)
+            : null;
+        if (Json(parsed)) WriteJson(key, result, left);
         else if (!result.Found) Output.WriteError($"no key {TextEscaper.Quote(key)}");
-        else WriteText(result, parsed.GetValue(_raw));
+        else WriteText(result, left, parsed.GetValue(_raw));
         return result.Found ? ExitCode.Ok : ExitCode.NotMet;
     }
 
-    private void WriteText(GetResult result, bool raw)
+    private void WriteText(GetResult result, TimeSpan? left, bool raw)
     {
         if (!raw && Output.IsTerminal)
         {
             Output.Out.WriteLine(TextEscaper.Escape(result.Value.Span, keepLines: true));
-            Output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[dim]version {result.Version}[/]");
+            string end = left is null ? "" : $", expires in {KeyLifetimes.Format(left.Value)}";
+            Output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[dim]version {result.Version}{end}[/]");
             return;
         }
 
@@ -72,12 +78,13 @@ internal sealed class GetCommand : ClusterCommand
         if (!raw) Output.WriteRaw("\n"u8);
     }
 
-    private void WriteJson(byte[] key, GetResult result) => Output.WriteJson(line =>
+    private void WriteJson(byte[] key, GetResult result, TimeSpan? left) => Output.WriteJson(line =>
     {
         line.WriteBytes("key", key);
         line.WriteBoolean("found", result.Found);
         if (result.Found) line.WriteBytes("value", result.Value.Span);
         else line.WriteNull("value");
         line.WriteNumber("version", result.Version);
+        if (left is not null) line.WriteNumber("ttlMs", (long)left.Value.TotalMilliseconds);
     });
 }

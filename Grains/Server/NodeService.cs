@@ -294,6 +294,10 @@ public sealed class NodeService : IAsyncDisposable
     /// <inheritdoc cref="ReplicaReports.DescribeShardsAsync"/>
     public Task<ShardReport[]> DescribeShardsAsync(string group) => _replicaReports.DescribeShardsAsync(group);
 
+    /// <inheritdoc cref="ReplicaReports.ReadTimesToLiveAsync"/>
+    internal Task<long?[]> ReadTimesToLiveAsync(string[] groups, byte[][] keys, long[] versions) =>
+        _replicaReports.ReadTimesToLiveAsync(groups, keys, versions);
+
     /// <summary>Returns the node's status.</summary>
     public async Task<NodeDetails> DescribeNodeAsync() =>
         await _nodeReports.DescribeAsync(DescribeSecurity(), Findings).ConfigureAwait(false)

@@ -83,6 +83,23 @@ internal sealed class ReplicaReports(LocalReplicas replicas, StateMachines machi
         }
     }
 
+    /// <summary>Asks the local replicas of some groups for <see cref="KeyValueStateMachine.TimeToLiveOf"/> each key.</summary>
+    public async Task<long?[]> ReadTimesToLiveAsync(string[] groups, byte[][] keys, long[] versions)
+    {
+        long?[] found = new long?[keys.Length];
+        foreach (string group in groups)
+        {
+            if (replicas.Raft is not { } raft || machines.FindStore(group) is null) continue;
+            await ((Task)raft.LookAsync(group, (machine, _, _) =>
+            {
+                for (int i = 0; i < keys.Length; i++) found[i] ??= ((KeyValueStateMachine)machine).TimeToLiveOf(keys[i], versions[i]);
+                return true;
+            })).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return found;
+    }
+
     private static ReplicaCondition ConditionOf(ReplicaState state) => state switch
     {
         { Failure: not null } => ReplicaCondition.Failed,

@@ -47,6 +47,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>The client of the membership table.</summary>
     public MembersClient Members { get; }
 
+    /// <summary>Whether this process shows the browser to every signed-in user.</summary>
+    public bool HasOpenBrowser { get; set; }
+
     /// <summary>The users; null if the cluster has none.</summary>
     public Authenticator? Users { get; }
 

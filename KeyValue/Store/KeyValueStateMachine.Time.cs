@@ -26,6 +26,15 @@ public sealed partial class KeyValueStateMachine
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> PassTime(LogTime since, long elapsedMs) => new TimePassed(since.Milliseconds, elapsedMs).Encode();
 
+    /// <summary>The milliseconds that a key has left, to about a second. Must be called on the thread that applies entries.</summary>
+    /// <returns>0 if it does not expire; null if this replica does not serve the key, or has not reached that version.</returns>
+    internal long? TimeToLiveOf(ReadOnlySpan<byte> key, long version)
+    {
+        int shard = _shardFunction.Of(key).Value;
+        if (!_state.Serves(shard) || _state.Shards[shard].Revision < version) return null;
+        return _state.Shards[shard].Expiry?.Left(key) is { } left ? Math.Max(1, left) : 0;
+    }
+
     private ReadOnlyMemory<byte> ApplyTime(in LogEntry entry)
     {
         Invariant.Check(TimePassed.TryRead(entry.Payload.Span, out TimePassed passed), $"the committed entry {entry.Index}, which lets time pass, is malformed");

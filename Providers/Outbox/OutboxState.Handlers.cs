@@ -105,7 +105,8 @@ internal sealed partial class OutboxState<T>
                 // A write that has failed may have stored the mark nevertheless.
                 if (run.Mark is not null && await new Inbox(_storage.Clerk, _key).PlanAsync(subscription, position) is not null) return;
                 await subscription.Provider.SetAsideAsync(subscription, position, _grain.GrainId, "The write of another call had committed "
-                    + $"the event early, so a part of its effect may be stored. Then the handler threw {error.GetType()}: {error.Message}");
+                    + $"the event early, so a part of its effect may be stored. Then the handler threw {error.GetType()}: {error.Message}",
+                    error);
                 return;
             }
             catch (Exception e) when (((e as ClerkException)?.Error ?? (e as QuorleansStorageException)?.Error)

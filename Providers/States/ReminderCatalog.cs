@@ -27,6 +27,15 @@ internal sealed class ReminderCatalog(RangeReader read)
         }
     }
 
+    /// <summary>The reminders of all scopes from a key on, with their keys.</summary>
+    /// <exception cref="QuorleansStorageException">The store or a row cannot be read.</exception>
+    public IAsyncEnumerable<(ReadOnlyMemory<byte> Key, StateScope Scope, ReminderEntry Entry)> ListFromAsync(
+        ReadOnlyMemory<byte> from, int expected, CancellationToken cancellationToken) =>
+        read(KeyRange.OfPrefix(StateScope.RemindersRoot).Intersect(new KeyRange(from, default)), expected, cancellationToken)
+            .Select(static item => (
+                item.Key, StateScope.Parse(item.Key.Span, out _) ?? throw Unreadable(item),
+                ReminderRow.Decode(item.Value.Span, item.Version) ?? throw Unreadable(item)));
+
     /// <summary>The next time at which a reminder is due, in UTC; null if there is none.</summary>
     public static DateTime? NextOf(ReminderEntry reminder, DateTime now)
     {

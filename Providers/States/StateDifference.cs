@@ -11,7 +11,7 @@ namespace Quorleans.Providers.States;
 /// <param name="After">Its JSON in the second state; null if that lacks it.</param>
 internal sealed record StateDifference(string Path, string? Before, string? After)
 {
-    private const int MostDepth = 64;
+    private const int MostDepth = 64, ShortText = 80, Surroundings = 20;
 
     /// <summary>Compares two stored states as plain JSON. Other states are compared as a whole.</summary>
     /// <param name="before">The first state; null if it is cleared.</param>
@@ -31,6 +31,21 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
 
     /// <summary>The difference of two states whose content cannot be shown.</summary>
     public static StateDifference OfSizes(byte[]? before, byte[]? after) => new("", Describe(before), Describe(after));
+
+    /// <summary>Cuts two long texts down to the part that differs, with a little of its surroundings.</summary>
+    public StateDifference Focus()
+    {
+        if (Before is not ['"', .., '"'] old || After is not ['"', .., '"'] now || Math.Max(old.Length, now.Length) <= ShortText)
+            return this;
+        (int start, int end) = (old.AsSpan().CommonPrefixLength(now), 0);
+        while (end < Math.Min(old.Length, now.Length) - start && old[^(end + 1)] == now[^(end + 1)]) end++;
+        (start, end) = (Math.Max(0, start - Surroundings), Math.Max(0, end - Surroundings));
+        if (start > 0 && char.IsLowSurrogate(old[start])) start--;
+        if (end > 0 && char.IsLowSurrogate(old[^end])) end--;
+        return this with { Before = Cut(old), After = Cut(now) };
+
+        string Cut(string text) => $"{(start > 0 ? "\"…" : "")}{text[start..^end]}{(end > 0 ? "…\"" : "")}";
+    }
 
     private static string? Describe(byte[]? state) => state is null ? null : FormattableString.Invariant($"({state.Length} bytes)");
 

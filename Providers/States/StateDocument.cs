@@ -45,6 +45,20 @@ internal sealed class StateDocument : IDisposable
         }
     }
 
+    /// <summary>Reads a grain reference, which Orleans writes as <c>{"Id":{"Type":…,"Key":…},"Interface":…}</c>.</summary>
+    /// <param name="value">Any value.</param>
+    /// <param name="isId">Whether it is declared as a <see cref="GrainId"/>, which is written as the inner object.</param>
+    public static (string Type, string Key)? GrainOf(JsonElement value, bool isId = false)
+    {
+        JsonElement id = value;
+        bool isGrain = isId || (IsPair(value) && value.TryGetProperty("Interface"u8, out _) && value.TryGetProperty("Id"u8, out id));
+        return isGrain && IsPair(id) && id.TryGetProperty("Type"u8, out JsonElement type) && id.TryGetProperty("Key"u8, out JsonElement key)
+            ? (type.ToString(), key.ToString())
+            : null;
+
+        static bool IsPair(JsonElement element) => element.ValueKind == JsonValueKind.Object && element.GetPropertyCount() == 2;
+    }
+
     /// <summary>Replaces a reference with its object. Other objects stay.</summary>
     /// <returns>False for a reference that closes a cycle, or is broken.</returns>
     public bool TryResolve(ref JsonElement value)

@@ -49,6 +49,9 @@ internal sealed class EventReader(IServiceProvider services)
         }
     }
 
+    /// <inheritdoc cref="EventText.Of"/>
+    public string Describe(StreamRecord record) => EventText.Of(record, this, services);
+
     /// <summary>Reads the request context of a record.</summary>
     /// <exception cref="SerializationException">This process lacks a stored type.</exception>
     public Dictionary<string, object>? ReadContext(ReadOnlyMemory<byte> context) =>

@@ -191,14 +191,17 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
 
     /// <summary>Sets an event aside at its subscriber's request.</summary>
     /// <exception cref="ClerkException">The store failed.</exception>
-    public async Task SetAsideAsync(Subscription subscription, EventPosition position, GrainId subscriber, string error)
+    public async Task SetAsideAsync(Subscription subscription, EventPosition position, GrainId subscriber, string error, Exception cause)
     {
-        QueueLog queue = subscription.Queue.Log;
+        (QueueLog queue, EventReader reader) = (subscription.Queue.Log, _services.GetRequiredService<EventReader>());
         foreach (StreamRecord record in await queue.ReadAsync(position.Sequence - 1, position.Sequence, 1, CancellationToken.None))
         {
             SetAsideRecord failure = new(
-                record.Sequence, subscription.Id, $"{record.Stream}", $"{subscriber}", 1, record.SentAt, _store.Time.GetUtcNow(), error);
-            await queue.SetAsideAsync(new RecordPart(record, position.Index, 1), failure, CancellationToken.None);
+                record.Sequence, subscription.Id, $"{record.Stream}", $"{subscriber}", 1, record.SentAt, _store.Time.GetUtcNow(), error)
+            {
+                StackTrace = EventText.StackOf(cause),
+            };
+            await queue.SetAsideAsync(new RecordPart(record, position.Index, 1), failure, reader.Describe, CancellationToken.None);
             StreamMetrics.SetAside(Name, queue.Number, 1);
             QueueReceiver.LogSetAside(_logger, 1, record.Stream, Name, failure.Subscriber, error);
         }

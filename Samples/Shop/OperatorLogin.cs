@@ -11,6 +11,8 @@ namespace Quorleans.Samples.Shop;
 /// </summary>
 internal sealed class OperatorLogin(IConfiguration configuration) : IAuthenticationHandler
 {
+    public const string Role = "operators";
+
     private const string Name = "operator";
     private HttpContext _http = null!;
 
@@ -27,9 +29,9 @@ internal sealed class OperatorLogin(IConfiguration configuration) : IAuthenticat
         bool isOperator = configuration["Shop:OperatorPassword"] is { Length: > 0 } password && CryptographicOperations.FixedTimeEquals(
             Encoding.UTF8.GetBytes(_http.Request.Headers.Authorization.ToString()),
             Encoding.UTF8.GetBytes($"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Name}:{password}"))}"));
-        return Task.FromResult(isOperator
-            ? AuthenticateResult.Success(new AuthenticationTicket(new ClaimsPrincipal(new ClaimsIdentity(Name)), Name))
-            : AuthenticateResult.NoResult());
+        ClaimsPrincipal user = new(new ClaimsIdentity([new Claim(ClaimTypes.Role, Role)], Name));
+        return Task.FromResult(
+            isOperator ? AuthenticateResult.Success(new AuthenticationTicket(user, Name)) : AuthenticateResult.NoResult());
     }
 
     public Task ChallengeAsync(AuthenticationProperties? properties)

@@ -24,7 +24,7 @@ app.MapHealthChecks("/may-stop", new() { Predicate = check => check.Tags.Contain
 
 // The store's status page, and the browser for its data. Outside Development they need a policy.
 RouteGroupBuilder operators = app.MapGroup("");
-if (!app.Environment.IsDevelopment()) operators.RequireAuthorization();
+if (!app.Environment.IsDevelopment()) operators.RequireAuthorization(policy => policy.RequireRole(OperatorLogin.Role));
 operators.MapQuorleans();
 operators.MapQuorleansBrowser();
 app.UseDefaultFiles();

@@ -48,6 +48,8 @@ public sealed partial class StreamsCommandTests : IDisposable
         Assert.Matches(@"/orders +\| +0 \| +0 \| +0 bytes \| +\| +2 \| +3 \|", (await RunAsync(cluster, "streams")).Out);
         string failed = (await RunAsync(cluster, "streams", "failed")).Out;
         Assert.Contains("InvalidDataException: No such product.", failed, StringComparison.Ordinal);
+        Assert.Matches(@"content: +System.Int32 -1\n.*\n  stack trace: at .*StreamsCommandTests", failed);
+        Assert.Contains($"resend:      quorleans streams resend {failed.Split('\n')[0]} --gateway ", failed, StringComparison.Ordinal);
         string second = (await JsonAsync(cluster, "streams", "failed"))[1].GetProperty("id").GetString()!;
         Assert.Equal(ExitCode.Usage, (await RunAsync(cluster, "streams", "discard")).Status);
         Assert.Equal(ExitCode.Usage, (await RunAsync(cluster, "streams", "discard", "--all", "--provider", "other")).Status);
@@ -59,6 +61,11 @@ public sealed partial class StreamsCommandTests : IDisposable
         await Eventually.Holds("the event arrives", () => received.Count == 2);
         Assert.Equal([3, -1], received);
         Assert.Equal("no events are set aside\n", (await RunAsync(cluster, "streams", "failed")).Out);
+
+        await RunAsync(cluster, "put", "session", "1", "--ttl", "2h");
+        Assert.InRange(Assert.Single(await JsonAsync(cluster, "get", "session")).GetProperty("ttlMs").GetInt64(), 3_600_000, 7_300_000);
+        await RunAsync(cluster, "put", "session", "2");
+        Assert.False(Assert.Single(await JsonAsync(cluster, "get", "session")).TryGetProperty("ttlMs", out _));
 
         // The queue's keys are reserved.
         string visible = (await RunAsync(cluster, "scan")).Out + (await RunAsync(cluster, "export")).Out;

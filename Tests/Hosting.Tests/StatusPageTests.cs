@@ -20,6 +20,7 @@ public sealed class StatusPageTests(WebSilo silo) : IClassFixture<WebSilo>
     [InlineData("/quorleans")]
     [InlineData("/quorleans/status.json")]
     [InlineData("/quorleans/grains.json")]
+    [InlineData("/quorleans/streams.json")]
     [InlineData("/public/store")]
     [InlineData("/public/store/status.json")]
     public async Task Page_IsRefused_OutsideDevelopmentWithoutAPolicy(string path)

@@ -46,6 +46,13 @@ internal interface IOperatorGrain : IGrainWithStringKey
     /// <returns>The number of active ones; -1 if the cluster runs no application, whose grains it could reach.</returns>
     [AlwaysInterleave, Alias("Deactivate")]
     Task<OperatorReply> Deactivate(GrainId[] grains);
+
+    /// <summary>Answers the milliseconds that each key has left: 0 if it does not expire, null if the node cannot tell.</summary>
+    /// <param name="groups">The groups whose replicas on this node are asked.</param>
+    /// <param name="keys">Up to 100 keys.</param>
+    /// <param name="versions">The version of each that the caller has read.</param>
+    [AlwaysInterleave, Alias("ReadTimesToLive")]
+    Task<OperatorReply> ReadTimesToLive(string[] groups, byte[][] keys, long[] versions);
 }
 
 /// <summary>The result of an <see cref="IOperatorGrain"/>.</summary>

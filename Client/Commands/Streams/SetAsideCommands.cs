@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Quorleans.Client.States;
+using Quorleans.Hosting.Browsing;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Client.Commands;
@@ -31,7 +33,7 @@ internal abstract class SetAsideCommand : ClusterCommand
 
 /// <summary><c>streams failed</c>.</summary>
 internal sealed class StreamsFailedCommand(ClientContext context) : SetAsideCommand(
-    context, "failed", "List the events that were set aside, with the subscriber and its error.",
+    context, "failed", "List the events that were set aside, with their content, the subscriber and its error.",
     "The events of one OnNextBatchAsync that have failed share one id.", "streams failed", "streams failed --provider orders")
 {
     /// <inheritdoc/>
@@ -42,26 +44,37 @@ internal sealed class StreamsFailedCommand(ClientContext context) : SetAsideComm
         await foreach ((string provider, QueueLog queue, SetAsideRecord failure) in ListAsync(parsed, cluster, cancellationToken))
         {
             isEmpty = false;
-            if (Json(parsed)) WriteJson(queue.IdOf(failure), provider, failure);
-            else WriteText(queue.IdOf(failure), provider, store.Names.Of(failure.Subscriber), failure);
+            string id = queue.IdOf(failure), resend = $"quorleans streams resend {id}{Context.Options.Repeat(parsed)}";
+            if (Json(parsed)) WriteJson(id, provider, failure, resend);
+            else WriteText(id, provider, store.Names.Of(failure.Subscriber), failure, resend);
         }
 
         if (isEmpty && !Json(parsed)) Output.Out.WriteLine("no events are set aside");
         return ExitCode.Ok;
     }
 
-    private void WriteText(string id, string provider, string subscriber, SetAsideRecord failure)
+    private void WriteText(string id, string provider, string subscriber, SetAsideRecord failure, string resend)
     {
         Output.Out.WriteLine(id);
         Line("stream", $"{failure.Stream} of {provider}");
         Output.Out.WriteLine($"  subscriber:  {subscriber}");
         Line("events", FormattableString.Invariant($"{failure.Events}, sent {failure.SentAt:u}, set aside {failure.FailedAt:u}"));
+        Lines("content", failure.Content);
         Line("error", failure.Error);
+        Lines("stack trace", failure.StackTrace);
+        Output.Out.WriteLine($"  resend:      {resend}");
+
+        void Lines(string name, string? text)
+        {
+            string[] lines = text?.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+            foreach ((int i, string line) in lines.Index())
+                Output.Out.WriteLine($"  {(i == 0 ? name + ":" : ""),-12} {Show.Json(Encoding.UTF8.GetBytes(line), int.MaxValue)}");
+        }
 
         void Line(string name, string text) => Output.Out.WriteLine($"  {name + ":",-12} {JobReports.Escape(text)}");
     }
 
-    private void WriteJson(string id, string provider, SetAsideRecord failure) => Output.WriteJson(line =>
+    private void WriteJson(string id, string provider, SetAsideRecord failure, string resend) => Output.WriteJson(line =>
     {
         line.WriteString("id", id);
         line.WriteString("provider", provider);
@@ -71,6 +84,9 @@ internal sealed class StreamsFailedCommand(ClientContext context) : SetAsideComm
         line.WriteString("sentAt", failure.SentAt);
         line.WriteString("failedAt", failure.FailedAt);
         line.WriteString("error", failure.Error);
+        line.WriteString("content", failure.Content);
+        line.WriteString("stackTrace", failure.StackTrace);
+        line.WriteString("resendCommand", resend);
     });
 }
 

@@ -116,6 +116,7 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
         (nameof(IJobCoordinatorGrain), nameof(IJobCoordinatorGrain.Heartbeat)) => Node,
         (nameof(ITaskTrackerGrain), nameof(ITaskTrackerGrain.ReadLog) or nameof(ITaskTrackerGrain.GetState)) => UserRole.Read,
         (nameof(ITaskTrackerGrain), _) => Node,
+        (nameof(IOperatorGrain), nameof(IOperatorGrain.ReadTimesToLive)) => UserRole.Read,
         (nameof(IOperatorGrain), _) => UserRole.Operate,
         // A client asks for the list of grain types, and for the addresses that the peer ports also give without a user.
         ("IClusterManifestSystemTarget" or nameof(IDirectoryGrain), _) => null,

@@ -90,6 +90,12 @@ internal sealed partial class OperatorGrain(NodeHost host, SiloLocator silos, IL
             : (await Task.WhenAll(grains.Select(id => DeactivateAsync(services, factory, id)))).Count(static was => was));
     }
 
+    /// <inheritdoc/>
+    public Task<OperatorReply> ReadTimesToLive(string[] groups, byte[][] keys, long[] versions) => AnswerAsync(() =>
+        keys.Length <= KeyLifetimes.MostKeys && keys.Length == versions.Length && keys.All(static key => key is [_, ..])
+            ? host.RequireService().ReadTimesToLiveAsync([.. groups.Distinct()], keys, versions)
+            : throw Wrong($"Ask for up to {KeyLifetimes.MostKeys} keys, each with its version."));
+
     private static ClusterException Wrong(string message) => new(ClusterError.WrongState, message);
 
     private static Task<OperatorReply> ReplyAsync(Func<Task> action) => AnswerAsync(async () =>

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Authorization.Infrastructure;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -34,13 +35,15 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
         await http.Response.WriteAsync($"Outside Development, this page needs an authorization policy. {Remedy}\n", http.RequestAborted);
     };
 
-    /// <summary>Fails the application's start outside Development if a page has no policy.</summary>
+    /// <summary>Fails the application's start outside Development if a page has no policy, and warns of a weak one.</summary>
     /// <param name="routes">The routes to which the page was added. Its conventions are complete only at the start.</param>
     /// <param name="mark">An item of the page's metadata.</param>
     public void RequirePolicyAtStart(IEndpointRouteBuilder routes, object mark)
     {
         if (environment.IsDevelopment()) return;
         IServiceProvider services = routes.ServiceProvider;
+        IHostApplicationLifetime lifetime = services.GetRequiredService<IHostApplicationLifetime>();
+        lifetime.ApplicationStarted.Register(() => _ = WarnOfOpenPolicyAsync(services, mark));
         if (routes is IApplicationBuilder app)
         {
             EndpointDataSource page = routes.DataSources.Last();
@@ -49,7 +52,6 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
         }
 
         // A group has no part in building the pipeline, so this is the first moment at which the routes are known. The host logs the error.
-        IHostApplicationLifetime lifetime = services.GetRequiredService<IHostApplicationLifetime>();
         lifetime.ApplicationStarted.Register(() =>
         {
             if (FindProblem(services.GetRequiredService<EndpointDataSource>()) is not { } problem) return;
@@ -69,6 +71,22 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
         }
     }
 
+    // The usual default and fallback policies only ask for a login, which each customer has.
+    private async Task WarnOfOpenPolicyAsync(IServiceProvider services, object mark)
+    {
+        if (services.GetService<IAuthorizationPolicyProvider>() is not { } policies) return;
+        foreach (EndpointMetadataCollection data in services.GetRequiredService<EndpointDataSource>().Endpoints
+            .Select(static endpoint => endpoint.Metadata).Where(data => data.Any(item => ReferenceEquals(item, mark))))
+        {
+            IReadOnlyList<IAuthorizeData> own = data.GetOrderedMetadata<IAuthorizeData>();
+            if (await AuthorizationPolicy.CombineAsync(policies, own, data.GetOrderedMetadata<AuthorizationPolicy>()) is not { } policy
+                || !policy.Requirements.All(static requirement => requirement is DenyAnonymousAuthorizationRequirement)
+                || data.GetMetadata<IAuthorizationRequirementData>() is not null) continue;
+            services.GetService<NodeHost>()?.HasOpenBrowser = true;
+            LogOpen(logger);
+        }
+    }
+
     // Returns null if no policy applies.
     private static async Task<bool?> AuthorizeAsync(HttpContext http)
     {
@@ -85,4 +103,8 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
 
     [LoggerMessage(260, LogLevel.Warning, "The status page has no authorization policy, so it is refused in {Environment}. " + Remedy)]
     private static partial void LogUnprotected(ILogger logger, string environment);
+
+    [LoggerMessage(270, LogLevel.Warning, "The browser's policy only asks for a login, so every signed-in user sees all stored data. "
+        + "Call RequireAuthorization on the result of MapQuorleansBrowser, with a policy that asks for a role or a claim.")]
+    private static partial void LogOpen(ILogger logger);
 }

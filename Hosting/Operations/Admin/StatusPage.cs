@@ -55,6 +55,11 @@ public static class StatusPage
             http.Response.Headers.CacheControl = "no-store";
             return http.Response.WriteAsJsonAsync(observer.Grains.Look(), Json, http.RequestAborted);
         });
+        endpoints.MapGet("/streams.json", async http =>
+        {
+            http.Response.Headers.CacheControl = "no-store";
+            await http.Response.WriteAsJsonAsync(await observer.SetAside.LookAsync(), Json, http.RequestAborted);
+        });
         endpoints.MapGet("/archive.json", async http =>
         {
             http.Response.Headers.CacheControl = "no-store";

@@ -33,8 +33,8 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
 
     private static readonly (string Title, string[] Views)[] Tabs =
     [
-        ("Grains", ["grains", "type", "grain", "history", "download"]), ("Streams", ["streams", "aside"]), ("Keys", ["keys", "key"]),
-        ("Jobs", ["jobs", "job"]),
+        ("Grains", ["grains", "type", "grain", "history", "download"]), ("Reminders", ["reminders"]), ("Streams", ["streams", "aside"]),
+        ("Keys", ["keys", "key"]), ("Jobs", ["jobs", "job"]),
     ];
 
     /// <summary>Whether the process runs MapReduce jobs. Default: it does.</summary>
@@ -116,6 +116,7 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
         "type" => TypeViews.ShowTypeAsync(visit),
         "grain" => GrainViews.ShowAsync(visit),
         "history" => HistoryView.ShowAsync(visit, archive, Assess),
+        "reminders" => ReminderViews.ListAsync(visit),
         "streams" => StreamViews.ListAsync(visit),
         "aside" => StreamViews.ListAsideAsync(visit),
         "keys" => KeyViews.ListAsync(visit),

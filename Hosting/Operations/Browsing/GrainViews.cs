@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
@@ -51,7 +50,7 @@ internal static class GrainViews
         {
             Address To(string view) => place.To(view, grain).WithName("state", entry.Name);
             (long version, Html body) = states.Count < MostTrees
-                ? await ReadAsync(visit, entry, new ValueTree(To("grain"), place.ShapeOf(entry.Name)))
+                ? await ReadAsync(visit, entry, new ValueTree(To("grain"), place, entry.Name))
                 : (entry.Version, Html.Of($"<p>{Show.Link(To("grain"), "Show this state")}</p>"));
             Html? download = entry is { Record.Exists: true, Damage: null } ? Html.Of($" · {Show.Link(To("download"), "Download")}") : null;
             states.Add(Show.Section(
@@ -89,12 +88,7 @@ internal static class GrainViews
         {
             List<Html?[]> rows = await new ReminderCatalog(RangeReaders.Of(visit.Store))
                 .ListAsync(new ScopeFilter(place.Scope.ServiceId, null), grain, visit.Stop).Take(MostRows)
-                .Select(found => new Html?[]
-                {
-                    Html.Of($"{Show.Name(found.Entry.ReminderName)}"),
-                    Show.Cell(found.Entry.Period.ToString("c", CultureInfo.InvariantCulture)),
-                    Show.Cell(ReminderCatalog.NextOf(found.Entry, visit.Now.UtcDateTime) is { } next ? Show.Time(next) : "never"),
-                }).ToListAsync(visit.Stop);
+                .Select(found => ReminderViews.CellsOf(found.Entry, visit)).ToListAsync(visit.Stop);
             return Show.Section("Reminders", $"{Show.Table(["Name", "Period", "Next"], rows, "None.")}{MoreThan(rows.Count)}");
         }
         catch (Providers.QuorleansStorageException e) when (e.Error == ClerkError.Invalid)

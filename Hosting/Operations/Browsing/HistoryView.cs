@@ -58,10 +58,16 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
         if (found.Length == 0) return $"<span class=\"soft\">No difference.</span>";
         return $"<ul class=\"changes\">{found.Take(most).Select(Line)}{(found.Length > most ? Html.Of($"<li>and more</li>") : null)}</ul>";
 
-        Html Line(StateDifference one) =>
-            $"<li>{(one.Path.Length == 0 ? null : Html.Of($"<span class=\"name\">{Value(one.Path)}:</span> "))}"
-            + $"{(one.Before is { } old ? Html.Of($"<del>{Value(old)}</del> ") : null)}"
-            + $"{(one.After is { } added ? Html.Of($"<ins>{Value(added)}</ins>") : null)}</li>";
+        Html Line(StateDifference one)
+        {
+            Html? path = one.Path.Length == 0 ? null : Html.Of($"<span class=\"name\">{Value(one.Path)}:</span> ");
+            return one.Focus() switch
+            {
+                { Before: { } old, After: { } now } => Html.Of($"<li>{path}<del>{Value(old)}</del> → <ins>{Value(now)}</ins></li>"),
+                { Before: { } old } => Html.Of($"<li>{path}<del class=\"alone\">{Value(old)}</del></li>"),
+                _ => Html.Of($"<li>{path}<ins class=\"alone\">{Value(one.After!)}</ins></li>"),
+            };
+        }
 
         string Value(string json) => Show.Preview(json, valueBytes);
     }
@@ -130,8 +136,7 @@ internal sealed class HistoryView(Visit visit, ArchiveReader archive, Place plac
             Here, "Compare", Show.Field("From version", "from", FormattableString.Invariant($"{before?.Version}")),
             Show.Field("To version", "to", FormattableString.Invariant($"{after.Version}")));
         Html tree = after.Content is { } content
-            ? new ValueTree(Here.With("from", _first).With("to", after.Version), place.ShapeOf(after.Name))
-                .OfState(visit, content, isWhole: true)
+            ? new ValueTree(Here.With("from", _first).With("to", after.Version), place, after.Name).OfState(visit, content, isWhole: true)
             : Show.Note(IsKnown(after) ? "The state was cleared." : "It is too large to show. “quorleans grains history” compares it.");
         return $"{Show.Section("Difference", $"{form}<div id=\"difference\">{Compare(before, after, MostDifferences, ValueBytes)}</div>")}"
             + $"{Show.Section(FormattableString.Invariant($"Version {after.Version}"), tree)}"

@@ -13,24 +13,28 @@ internal static class KeyViews
     public static async Task<View> ListAsync(Visit visit)
     {
         string? prefix = visit.Text("prefix");
-        (List<Html?[]> rows, Address? next, long bytes) = ([], null, 0);
+        (List<ScanItem> items, Address? next, long bytes) = ([], null, 0);
         await foreach (ScanItem item in ScanAsync(visit.Store, TextEscaper.Unescape(prefix ?? ""), visit.Bytes("from"), visit.Stop))
         {
-            if (rows.Count == Visit.PageRows || bytes > Visit.PageBytes)
+            if (items.Count == Visit.PageRows || bytes > Visit.PageBytes)
             {
                 next = new Address("keys").With("prefix", prefix).With("from", item.Key.Span);
                 break;
             }
 
             bytes += item.Value.Length;
-            rows.Add(
-            [
-                Show.Link(To(item.Key.Span), Show.Name(item.Key.Span)), Show.Cell(Show.Size(item.Value.Length)), Show.Cell(item.Version),
-                Html.Of($"<code class=\"soft\">{Show.Name(item.Value.Span, PreviewBytes)}</code>"),
-            ]);
+            items.Add(item);
         }
 
-        Html table = Show.Table(["Key", "Size", "Version", "Value"], rows, "No key was found. The store's reserved keys are not shown.");
+        TimeSpan?[] lifetimes = await KeyLifetimes.ReadAsync(visit.Services, items, visit.Stop);
+        IEnumerable<Html?[]> rows = items.Zip(lifetimes, static Html?[] (item, left) =>
+        [
+            Show.Link(To(item.Key.Span), Show.Name(item.Key.Span)), Show.Cell(Show.Size(item.Value.Length)), Show.Cell(item.Version),
+            left is null ? null : Show.Cell(KeyLifetimes.Format(left.Value)),
+            Html.Of($"<code class=\"soft\">{Show.Name(item.Value.Span, PreviewBytes)}</code>"),
+        ]);
+        Html table = Show.Table(
+            ["Key", "Size", "Version", "Expires in", "Value"], rows, "No key was found. The store's reserved keys are not shown.");
         return new View("Keys", $"<section>{Show.Form(new Address("keys"), "Search", Show.Field("Prefix", "prefix", prefix))}</section>"
             + $"<section>{table}{Show.Next(next)}</section>");
     }
@@ -40,8 +44,12 @@ internal static class KeyViews
         byte[] key = visit.Bytes("key");
         GetResult found = key.Length == 0 || SystemKeys.Contains(key) ? default : await visit.Store.GetAsync(key, visit.Stop);
         if (found.Found && visit.Text("download") is not null) await visit.SendFileAsync("value.bin", found.Value);
+        string end = found.Found
+            && await KeyLifetimes.ReadAsync(visit.Services, [new(key, found.Value, found.Version)], visit.Stop) is [{ } left]
+                ? $" · expires in {KeyLifetimes.Format(left)}"
+                : "";
         View view = found.Found
-            ? new(Show.Name(key), $"<section><p class=\"soft\">{Show.Size(found.Value.Length)} · version {found.Version} · "
+            ? new(Show.Name(key), $"<section><p class=\"soft\">{Show.Size(found.Value.Length)} · version {found.Version}{end} · "
                 + $"{Show.Link(To(key).With("download", 1), "Download")}</p>{new ValueTree(To(key)).OfValue(visit, found.Value)}</section>")
             : new(Show.Name(key), Show.Note("The key is missing, or reserved.")) { Status = StatusCodes.Status404NotFound };
         return view with { Trail = Show.Link(new Address("keys"), "Keys") };

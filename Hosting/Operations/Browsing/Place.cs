@@ -9,7 +9,7 @@ internal sealed record Place(StateScope Scope, GrainType Type)
     // Servers refuse URLs of more than 8 KiB.
     private const int MostKeyBytes = 4 << 10;
 
-    public GrainNames Names { get; private init; } = GrainNames.None;
+    public GrainNames Names { get; init; } = GrainNames.None;
 
     public string Name => Show.Name(Type.AsSpan());
 
@@ -34,6 +34,9 @@ internal sealed record Place(StateScope Scope, GrainType Type)
 
     public Html LinkTo(GrainId grain) =>
         Show.Link(To("grain", grain), grain.Key.AsSpan().IsEmpty ? "(empty key)" : Names.ShortKeyOf(grain));
+
+    /// <summary>A link to a grain of any type in this scope, with its whole name.</summary>
+    public Html LinkToOther(GrainId grain) => Show.Link((this with { Type = grain.Type }).To("grain", grain), NameOf(grain));
 
     public string NameOf(GrainId grain) => Names.Of(grain);
 

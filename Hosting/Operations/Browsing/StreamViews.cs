@@ -56,8 +56,7 @@ internal static class StreamViews
             last = failure.Sequence;
         }
 
-        Html note =
-            Show.Note(failures.Count == 0 ? "No events are set aside." : "“quorleans streams resend” and “discard” take these ids.");
+        Html note = Show.Note(failures.Count == 0 ? "No events are set aside." : "“quorleans streams discard ID” deletes an event.");
         return new View(
             FormattableString.Invariant($"Set aside in queue {queue.Number} of {NameOf(provider)}"),
             $"<section>{note}{failures}{Show.Next(next)}</section>") { Trail = Show.Link(new Address("streams"), "Streams") };
@@ -67,11 +66,16 @@ internal static class StreamViews
 
     private static Address To(StreamStore provider, int queue) => new Address("aside").With("provider", provider.Name).With("queue", queue);
 
+    private static Html? StackOf(SetAsideRecord failure) =>
+        failure.StackTrace is [_, ..] stack ? Html.Of($"<details><summary>Stack trace</summary>{Show.Error(stack)}</details>") : null;
+
     private static Html Describe(GrainNames names, QueueLog queue, SetAsideRecord failure) => $"""
         <dl><dt>Id</dt><dd><code>{queue.IdOf(failure)}</code></dd><dt>Stream</dt><dd>{Show.Name(failure.Stream)}</dd>
         <dt>Subscriber</dt><dd>{names.Of(failure.Subscriber)}</dd>
         <dt>Sent</dt><dd>{Show.Count(failure.Events, "event")} at {Show.Time(failure.SentAt)}</dd>
         <dt>Set aside</dt><dd>{Show.Time(failure.FailedAt)}</dd>
-        <dt>Error</dt><dd class="bad">{Show.Error(failure.Error)}</dd></dl>
+        <dt>Content</dt><dd>{(failure.Content is { } content ? Show.Error(content) : Show.Note("The silo has not recorded it."))}</dd>
+        <dt>Error</dt><dd><div class="bad">{Show.Error(failure.Error)}</div>{StackOf(failure)}</dd>
+        <dt>Resend</dt><dd><code class="command">quorleans streams resend {queue.IdOf(failure)}</code></dd></dl>
         """;
 }

@@ -10,8 +10,9 @@ namespace Quorleans.Hosting.Browsing;
 /// that lead to an element, such as <c>0.3</c>, and <c>skip</c> is the number of its children to pass over.
 /// </summary>
 /// <param name="address">The view that shows the value.</param>
-/// <param name="shape">The class of a state.</param>
-internal sealed class ValueTree(Address address, ValueShape shape = default)
+/// <param name="place">The type of a state's grain; null for a key's value.</param>
+/// <param name="state">The state's name.</param>
+internal sealed class ValueTree(Address address, Place? place = null, string state = "")
 {
     /// <summary>The size above which only the beginning of a state is shown.</summary>
     public const int MostBytes = 4 << 20;
@@ -27,6 +28,7 @@ internal sealed class ValueTree(Address address, ValueShape shape = default)
     public Html OfState(Visit? visit, ReadOnlyMemory<byte> content, bool isWhole)
     {
         _isCut = !isWhole;
+        ValueShape shape = place?.ShapeOf(state) ?? default;
         if (isWhole && StateText.IsJson(content.Span)) return OfJson(visit, PlainState.Of(content, shape));
         if (!isWhole && StateText.Complete(content.Span) is { } completed) return OfJson(visit, PlainState.Of(completed, shape));
         return Show.Bytes(content.Span);
@@ -66,6 +68,8 @@ internal sealed class ValueTree(Address address, ValueShape shape = default)
     {
         _nodesLeft--;
         Html? label = name is null ? null : Html.Of($"<span class=\"name\">{name}:</span> ");
+        if (place is not null && StateDocument.GrainOf(element) is ({ Length: > 0 } type, { } key))
+            return $"<div>{label}{place.LinkToOther(new GrainId(GrainType.Create(type), IdSpan.Create(key)))}</div>";
         bool isArray = element.ValueKind == JsonValueKind.Array;
         int count = isArray ? element.GetArrayLength() : element.ValueKind == JsonValueKind.Object ? element.GetPropertyCount() : 0;
         if (count == 0)

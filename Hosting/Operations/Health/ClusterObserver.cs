@@ -30,10 +30,13 @@ public sealed class ClusterObserver
 
     /// <summary>Creates an observer that shares the results of a function.</summary>
     internal ClusterObserver(Func<TimeSpan, Task<ClusterOverview>> make, Func<IClerk?> store, TimeProvider time) =>
-        (_make, _time, Grains) = (make, time, new GrainCensus(store, time));
+        (_make, _time, Grains, SetAside) = (make, time, new GrainCensus(store, time), new SetAsideSurvey(store, time));
 
     /// <summary>The stored grain types.</summary>
     internal GrainCensus Grains { get; }
+
+    /// <summary>The events that are set aside.</summary>
+    internal SetAsideSurvey SetAside { get; }
 
     /// <summary>The overview, at most 300 ms old.</summary>
     public Task<ClusterOverview> LookAsync() => LookAsync(seconds: 1);

@@ -31,6 +31,8 @@ internal static class ProductionChecklist
             "the archive is on the file system of the data", "Use S3 or Azure, or mount its folder from another machine."),
         ("local-backups", static node => node.HasLocalBackups,
             "backups go to the file system of the data", "Mount the backup folder from another machine."),
+        ("open-browser", static node => node.Host.HasOpenBrowser, "the browser shows all data to every signed-in user",
+            "Call RequireAuthorization on the result of MapQuorleansBrowser, with a policy that asks for a role or a claim."),
         ("slow-detection", static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
             "Orleans is slow to move the grains of a frozen host", "Call UseQuorleansFailureDetection on all silos."),
     ];

@@ -32,6 +32,9 @@ internal sealed class FailureRound
     /// <summary>The type and message of the last exception.</summary>
     public string Error { get; private set; } = "";
 
+    /// <summary>The last exception.</summary>
+    public Exception? Last { get; private set; }
+
     /// <summary>Classifies an exception. A subscriber that passes on an outage from a call of its own is not to blame either.</summary>
     public static FailureKind KindOf(Exception exception) => exception switch
     {
@@ -49,7 +52,7 @@ internal sealed class FailureRound
     {
         if (kind > _worst) _worst = kind;
         string error = $"{exception.GetType().FullName}: {exception.Message}";
-        Error = error.Length > MostErrorLength ? error[..MostErrorLength] : error;
+        (Error, Last) = (error.Length > MostErrorLength ? error[..MostErrorLength] : error, exception);
     }
 
     /// <summary>Ends a round in which every attempt failed.</summary>

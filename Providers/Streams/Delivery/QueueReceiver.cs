@@ -177,12 +177,12 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     public async Task EndFailedRoundAsync(StreamId stream, Guid subscription)
     {
         if (Cache.IsStopping || Cache.FindFailed(stream, subscription) is not { } cursor) return;
-        if (cursor.EndRound() is { } error) await SetAsideAsync(cursor, subscription, error);
+        if (cursor.EndRound() is { } round) await SetAsideAsync(cursor, subscription, round.Error, round.Last);
     }
 
     /// <summary>Sets aside the events that a cursor is delivering, and moves it on.</summary>
     /// <returns>False if the store has refused.</returns>
-    public async Task<bool> SetAsideAsync(StreamCursor cursor, Guid subscription, string error)
+    public async Task<bool> SetAsideAsync(StreamCursor cursor, Guid subscription, string error, Exception? cause = null)
     {
         string subscriber = cursor.Subscriber.IsDefault ? "" : cursor.Subscriber.ToString();
         try
@@ -193,8 +193,8 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
                 if (record.Target != Guid.Empty && record.Target != subscription) continue;
                 SetAsideRecord failure = new(
                     record.Sequence, subscription, cursor.Stream.ToString(), subscriber, part.Count, record.SentAt,
-                    _time.GetUtcNow(), error);
-                await _queue.SetAsideAsync(part, failure, _stop.Token);
+                    _time.GetUtcNow(), error) { StackTrace = cause is null ? null : EventText.StackOf(cause) };
+                await _queue.SetAsideAsync(part, failure, Cache.Reader.Describe, _stop.Token);
                 StreamMetrics.SetAside(Provider, Queue, part.Count);
                 LogSetAside(_logger, part.Count, cursor.Stream, Provider, subscriber, error);
             }

@@ -146,13 +146,13 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
     }
 
     /// <summary>Ends a round of failed attempts. Several events are then delivered in parts, to find those that fail.</summary>
-    /// <returns>The last error, if <see cref="Returned"/> is to be set aside; null if it is to be delivered again.</returns>
-    public string? EndRound()
+    /// <returns>The round, if <see cref="Returned"/> is to be set aside; null if it is to be delivered again.</returns>
+    public FailureRound? EndRound()
     {
         lock (cache.Lock)
         {
             if (_round?.End() != true) return null;
-            if (Returned.Sum(static part => part.Count) <= 1) return _round.Error;
+            if (Returned.Sum(static part => part.Count) <= 1) return _round;
             RecordPart[] parts = [.. Returned.SelectMany(static part => part.Split())];
             _open.RemoveRange(0, _returned);
             _open.InsertRange(0, parts);

@@ -8,19 +8,30 @@ namespace Quorleans.Providers.Streams.Queues;
 internal sealed partial class QueueLog
 {
     /// <summary>Sets events aside for one subscription. They join those of the same record that are set aside already.</summary>
-    public async Task SetAsideAsync(RecordPart part, SetAsideRecord failure, CancellationToken cancellationToken)
+    /// <param name="part">The events.</param>
+    /// <param name="failure">Their description.</param>
+    /// <param name="describe">Returns the content of the copy that is set aside.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task SetAsideAsync(
+        RecordPart part, SetAsideRecord failure, Func<StreamRecord, string>? describe, CancellationToken cancellationToken)
     {
         byte[] key = _keys.Aside(failure.Sequence, failure.Subscription);
         for (bool isDone = false; !isDone;)
         {
             GetResult earlier = await clerk.GetAsync(key, cancellationToken).ConfigureAwait(false);
             StreamRecord copy = part.Copy(earlier.Found ? StreamRecord.Decode(failure.Sequence, earlier.Value.Span) : null);
-            Txn put = Txn.If(When.Version(key, CompareOperator.Equal, earlier.Found ? earlier.Version : 0)).Then(
-                Do.Put(key, copy.Value),
-                Do.Put(_keys.Failure(failure.Sequence, failure.Subscription), (failure with { Events = copy.Count }).Encode()));
+            byte[] description = (failure with { Events = copy.Count, Content = describe?.Invoke(copy) }).Encode();
+            Txn put = Txn.If(When.Version(key, CompareOperator.Equal, earlier.Found ? earlier.Version : 0))
+                .Then(Do.Put(key, copy.Value), Do.Put(_keys.Failure(failure.Sequence, failure.Subscription), description));
             try
             {
                 isDone = (await clerk.TransactAsync(put, cancellationToken).ConfigureAwait(false)).Succeeded;
+            }
+            catch (ClerkException e)
+                when (e.Error == ClerkError.ValueTooLarge && describe is not null && description.Length > copy.Value.Length)
+            {
+                // The store has a low limit for values.
+                (describe, failure) = (null, failure with { StackTrace = null });
             }
             catch (ClerkException e) when (e.Error == ClerkError.ValueTooLarge && copy != part.Record)
             {
@@ -32,6 +43,11 @@ internal sealed partial class QueueLog
 
     /// <summary>The id by which an operator names a record that is set aside for one subscription.</summary>
     public string IdOf(SetAsideRecord failure) => FormattableString.Invariant($"{Number}-{failure.Sequence:x}-{failure.Subscription:N}");
+
+    /// <summary>Whether any record is set aside.</summary>
+    public async Task<bool> HasAsideAsync(CancellationToken cancellationToken) => await clerk
+        .ScanAllAsync(new ScanRequest { Prefix = _keys.Failures, Limit = 1 }, cancellationToken).AnyAsync(cancellationToken)
+        .ConfigureAwait(false);
 
     /// <summary>Lists the records that are set aside, in the order in which they were sent.</summary>
     /// <param name="through">The last sequence number.</param>

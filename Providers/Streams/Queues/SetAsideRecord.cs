@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Quorleans.Providers.Streams.Queues;
 
@@ -15,6 +16,14 @@ internal sealed record SetAsideRecord(
     long Sequence, Guid Subscription, string Stream, string Subscriber, int Events, DateTimeOffset SentAt, DateTimeOffset FailedAt,
     string Error)
 {
+    /// <summary>The events as text; null if the silo has not recorded them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Content { get; init; }
+
+    /// <summary>The stack trace of the last exception; null if the silo has not recorded one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? StackTrace { get; init; }
+
     /// <summary>Reads a stored description.</summary>
     public static SetAsideRecord Decode(ReadOnlySpan<byte> value) =>
         JsonSerializer.Deserialize<SetAsideRecord>(value, OwnJson.Web)!;

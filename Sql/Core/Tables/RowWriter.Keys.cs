@@ -10,17 +10,8 @@ namespace Quorleans.Sql;
 // A key has the same form in its own row and in a reference, so that they join.
 internal sealed partial class RowWriter
 {
-    // Orleans writes a reference as {"Id":{"Type":…,"Key":…},"Interface":…}, and a GrainId as the inner object.
-    private static (string Type, string Key)? GrainOf(JsonElement value, Declared declared)
-    {
-        JsonElement id = value;
-        bool isGrain = declared.Type.Name == typeof(GrainId).FullName
-            || (value.GetPropertyCount() == 2 && value.TryGetProperty("Interface"u8, out _) && value.TryGetProperty("Id"u8, out id));
-        return isGrain && id.ValueKind == JsonValueKind.Object && id.GetPropertyCount() == 2
-            && id.TryGetProperty("Type"u8, out JsonElement type) && id.TryGetProperty("Key"u8, out JsonElement key)
-                ? (type.ToString(), key.ToString())
-                : null;
-    }
+    private static (string Type, string Key)? GrainOf(JsonElement value, Declared declared) =>
+        StateDocument.GrainOf(value, isId: declared.Type.Name == typeof(GrainId).FullName);
 
     /// <summary>An integer or Guid key as people write it; null for other keys.</summary>
     public static string? Print(ReadOnlySpan<byte> key, KeyKinds kinds) => kinds switch

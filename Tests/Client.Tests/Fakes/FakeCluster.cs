@@ -49,6 +49,8 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
         return Store.GetAsync(key, cancellationToken);
     }
 
+    public Task<TimeSpan?> GetTimeToLiveAsync(ScanItem item, CancellationToken cancellationToken) => Task.FromResult<TimeSpan?>(null);
+
     public List<ReplicaReport> Replicas { get; } = [];
 
     public List<ConnectOptions> Connects { get; } = [];

@@ -6,10 +6,12 @@ using Quorleans.Clerk;
 using Quorleans.Hosting.Browsing;
 using Quorleans.KeyValue;
 using Quorleans.MapReduce.Jobs;
+using Quorleans.Processes.Tests.Processes;
 using Quorleans.Providers;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Streams.Queues;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
@@ -199,14 +201,14 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
         for (int i = 0; i < 60; i++)
             await silo.WriteAsync(grain, $$"""{"Count":{{i}},"Pad":"{{new string('x', i == 59 ? 3 << 19 : 0)}}"}""");
         const string history = "?view=history&service=app&type=counter&key=c&state=state";
-        Seen newest = await (await silo.GetAsync(history)).AwaitAsync("Count: 58 59");
-        Seen older = (await newest.FollowAsync("Older changes")).Shows("Count: 8 9", """{"Count":0,"Pad":""}""");
+        Seen newest = await (await silo.GetAsync(history)).AwaitAsync("Count: 58 → 59");
+        Seen older = (await newest.FollowAsync("Older changes")).Shows("Count: 8 → 9", """{"Count":0,"Pad":""}""");
         string[] versions = [.. newest.Links.Concat(older.Links).Select(static link => link.Url.Split("&to="))
             .Where(static halves => halves.Length == 2 && !halves[1].Contains('&', StringComparison.Ordinal))
             .Select(static halves => halves[1])];
         Assert.Equal(60, versions.Distinct().Count());
 
-        (await silo.GetAsync($"{history}&from={versions[^1]}&to={versions[2]}")).Shows("Compare Count: 0 57");
+        (await silo.GetAsync($"{history}&from={versions[^1]}&to={versions[2]}")).Shows("Compare Count: 0 → 57");
         // Many of the writes share a restore point. Only the last one of each may have its command.
         List<string> commands = [];
         foreach (string version in versions.Distinct())
@@ -229,16 +231,69 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
         await queue.AppendAsync([Event("a", sent), Event("b", sent)], CancellationToken.None);
         await Task.WhenAll(Enumerable.Range(1, 55).Select(i => queue.SetAsideAsync(
             new RecordPart(Event("a", sent), 0, 1),
-            new SetAsideRecord(i, Guid.Empty, "a/k", "cart/ann", 1, sent, sent, $"{Markup} no. {i}."),
-            CancellationToken.None)));
+            new SetAsideRecord(i, Guid.Empty, "a/k", "cart/ann", 1, sent, sent, $"{Markup} no. {i}.") { StackTrace = $"at Pay{Markup}" },
+            static _ => $"Payment {Markup}", CancellationToken.None)));
 
         Seen streams = (await silo.GetAsync("?view=streams"))
             .Shows("Provider app/failing", "0 2 92 bytes 3 h 55 events", $"{Markup} no. 1.");
 
         Seen rest = await (await streams.FollowAsync("55 events")).Shows("no. 50.").FollowAsync("Next page");
-        rest.Shows("no. 51.", "no. 55.", $"0-37-{Guid.Empty:N}", "cart/ann");
+        rest.Shows("no. 51.", "no. 55.", $"quorleans streams resend 0-37-{Guid.Empty:N}", "cart/ann");
+        rest.Shows($"Content Payment {Markup}", $"Stack trace at Pay{Markup}");
         Assert.DoesNotContain("no. 50.", rest.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("<img", streams.Html + rest.Html, StringComparison.Ordinal);
+
+        await using Browser status =
+            await Browser.OpenAsync((await streams.FollowAsync("Status")).Address, Path.Combine(silo.Folder, "chromium-streams"));
+        await Eventually.Holds("the status page warns", async () => await status.EvaluateAsync(
+            "document.getElementById('alarms')?.innerText.includes('Events of app/failing are set aside')") == "true");
+        Assert.NotEqual("All is well", await status.EvaluateAsync("byId('summary').textContent"));
+    }
+
+    [Fact]
+    public async Task Reminders_AreListedPageByPage_WithLinksToTheirGrains()
+    {
+        string[] grains = [.. Enumerable.Range(100, 60).Select(static i => $"alarm/k{i}")];
+        IReminderTable table = silo.App.Services.GetRequiredService<IReminderTable>();
+        await Task.WhenAll(grains.Select(grain => table.UpsertRow(new ReminderEntry
+        {
+            GrainId = GrainId.Parse(grain), ReminderName = "ring", Period = TimeSpan.FromHours(2), StartAt = DateTime.UtcNow.AddYears(1),
+        })));
+        Seen list = (await (await silo.GetAsync("?")).FollowAsync("Reminders")).Shows("app ring 02:00:00");
+        List<string> listed = await list.ListAsync("grain");
+        Assert.Equal(grains, listed.Order(StringComparer.Ordinal));
+        (await list.FollowAsync(listed[0])).Shows(listed[0], "ring 02:00:00");
+    }
+
+    [Fact]
+    public async Task GrainReference_IsALink()
+    {
+        IBrowsedGrain target = silo.App.Services.GetRequiredService<IGrainFactory>().GetGrain<IBrowsedGrain>("far");
+        await silo.WriteAsync(target.GetGrainId(), """{"Name":"target"}""");
+        await silo.App.Services.GetRequiredService<IGrainStorage>()
+            .WriteStateAsync("state", GrainId.Create("holder", "h"), new GrainState<List<IBrowsedGrain>>([target]));
+        (await (await silo.GetAsync("?view=grain&service=app&type=holder&key=h")).FollowAsync("browsed/far")).Shows("Name: \"target\"");
+    }
+
+    [Fact]
+    public async Task Difference_ShowsTheChangedPartOfALongText()
+    {
+        (string start, string end) = (string.Concat(Enumerable.Repeat("a😀", 2_000)), new string('z', 2_000));
+        foreach (string word in (string[])["old", "newer"])
+            await silo.WriteAsync(GrainId.Create("letter", "l"), $$"""{"Text":"{{start}}{{word}}{{end}}"}""");
+        await (await silo.GetAsync("?view=history&service=app&type=letter&key=l"))
+            .AwaitAsync($"Text: \"…{start[^20..]}old{end[..20]}…\" → \"…{start[^20..]}newer{end[..20]}…\"");
+    }
+
+    [Fact]
+    public async Task Keys_ShowTheirTimesToLive()
+    {
+        await silo.Store.PutAsync("visit/short", "1", TimeSpan.FromHours(54.5));
+        await silo.Store.PutAsync("visit/forever", "2");
+        Seen list = await silo.GetAsync("?view=keys&prefix=visit/");
+        Assert.Matches(@"visit/forever 1 byte \d+ 2 visit/short 1 byte \d+ 2 d 6 h 1", list.Text);
+        (await list.FollowAsync("visit/short")).Shows("expires in 2 d 6 h");
+        Assert.DoesNotContain("expires", (await list.FollowAsync("visit/forever")).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -81,7 +81,7 @@ public sealed class ShopBrowserTests(ArchivedShop shop) : IClassFixture<Archived
         await using Browser page = await OpenAsync(copy: 2, $"{Home}?view=history&service=shop&type=cart&key=ada&state=cart", true);
         // Each change waits for its own restore point.
         foreach ((string product, string change) in ((string, string)[])
-            [("Tea", "Tea"), ("Coffee", "Items.Coffee: 1"), ("Tea", "Items.Tea: 1 2"), ("Bread", "Items.Bread: 1")])
+            [("Tea", "Tea"), ("Coffee", "Items.Coffee: 1"), ("Tea", "Items.Tea: 1 → 2"), ("Bread", "Items.Bread: 1")])
         {
             await PostAsync($"/carts/ada/items/{product}");
             await ShowsAsync(page, ".timeline > li", change);
@@ -96,7 +96,7 @@ public sealed class ShopBrowserTests(ArchivedShop shop) : IClassFixture<Archived
         string oldest = await page.EvaluateAsync(
             "new URL(document.querySelector('.timeline > li:last-child > a').href).searchParams.get('to')");
         await page.LeaveAsync(() => page.EnterAsync("e.name === 'from'", oldest));
-        Assert.Contains("Items.Tea: 1 2Items.Coffee: 1", await TextAsync(page, "#difference"), StringComparison.Ordinal);
+        Assert.Contains("Items.Tea: 1 → 2Items.Coffee: 1", await TextAsync(page, "#difference"), StringComparison.Ordinal);
 
         await RunAsync([.. command[1..], "--yes"]);
         Assert.Equal("""{"Tea":2,"Coffee":1}""", (await shop.Processes.GetAsync(0, "/carts/ada")).GetProperty("items").GetRawText());

@@ -47,7 +47,7 @@ public sealed class QueueLogTests(OneNode node)
     {
         QueueLog queue = Open();
         RecordPart part = new(StreamRecord.Create(Stream, _time.GetUtcNow(), 3, [], new byte[bytes]), 1, 1);
-        await queue.SetAsideAsync(part, new SetAsideRecord(1, Guid.NewGuid(), "", "", 1, default, default, ""), Cancel);
+        await queue.SetAsideAsync(part, new SetAsideRecord(1, Guid.NewGuid(), "", "", 1, default, default, ""), null, Cancel);
         Assert.Equal(expected, Assert.Single(await queue.ListAsideAsync(1, Cancel).ToListAsync(Cancel)).Events);
     }
 

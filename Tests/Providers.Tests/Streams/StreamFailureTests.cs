@@ -27,6 +27,8 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         SetAsideRecord failure = Assert.Single(await cluster.ListAsideAsync(Strict, stream));
         Assert.Equal("System.IO.InvalidDataException: No such product.", failure.Error);
         Assert.Contains(stream.GetKeyAsString(), failure.Subscriber, StringComparison.Ordinal);
+        Assert.Matches(@"^\S+Note \{.*""Number"":1\b", failure.Content);
+        Assert.Contains(nameof(StreamFailureTests), failure.StackTrace, StringComparison.Ordinal);
 
         failing.Handler = static _ => Task.CompletedTask;
         Assert.True(await cluster.QueueOf(Strict).ResendAsync(failure, toAll: false, Cancel));
@@ -54,6 +56,9 @@ public sealed class StreamFailureTests(StreamCluster cluster)
         Assert.Equal(all.Except([2, 38]), inbox.Numbers.Distinct());
         List<SetAsideRecord> failures = await cluster.ListAsideAsync(provider, stream);
         Assert.Equal(isOneCall ? [2] : [1, 1], failures.Select(static failure => failure.Events));
+        Assert.Collection(
+            failures.SelectMany(static failure => failure.Content!.Split('\n')),
+            static line => Assert.Matches(@"""Number"":2\b", line), static line => Assert.Matches(@"""Number"":38\b", line));
 
         int before = inbox.Numbers.Length;
         inbox.Handler = static _ => Task.CompletedTask;
