@@ -38,6 +38,27 @@ public sealed class CoreLock : IDisposable
         }
     }
 
+    // .ci/run has a file for each project that needs both cores, and locks it while a check of the packages runs.
+    private static FileStream? WaitForOtherChecks()
+    {
+        if (Environment.GetEnvironmentVariable("QUORLEANS_BUSY_LOCKS") is not { Length: > 0 } folder) return null;
+        string path = Path.Combine(folder, typeof(CoreLock).Assembly.GetName().Name!);
+        while (File.Exists(path))
+        {
+            try
+            {
+                return File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None);
+            }
+            catch (IOException)
+            {
+                // .NET cannot wait for a file's lock.
+                Thread.Sleep(200);
+            }
+        }
+
+        return null;
+    }
+
     private void Hold()
     {
         // The folder above PROJECT/bin/CONFIGURATION/FRAMEWORK.
@@ -47,6 +68,7 @@ public sealed class CoreLock : IDisposable
         {
             using Mutex mutex = new(initiallyOwned: false, FormattableString.Invariant($@"Global\Quorleans.Tests.{checkout}.{slot}"));
             if (!TryTake(mutex)) continue;
+            using FileStream? alone = WaitForOtherChecks();
             _held.SetResult();
             _done.Task.Wait();
             mutex.ReleaseMutex();
