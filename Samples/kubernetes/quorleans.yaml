@@ -2,6 +2,11 @@
 #   Samples/cluster/make-certs.sh quorleans-0 quorleans-1 quorleans-2
 #   kubectl create secret generic quorleans-certs --from-file=Samples/cluster/certs
 # The authority's key, ca.key, is better kept out of it: delete it from the folder first.
+# In production, turn on the archive (docs/archive.md) with this secret, before the pods start. Keep a copy of the key outside of the
+# cluster. Add the AWS keys unless a service account provides them.
+#   quorleans secret new archive.key
+#   kubectl create secret generic quorleans-archive --from-file=QUORLEANS_ARCHIVE_KEY=archive.key \
+#     --from-literal=Quorleans__Archive=s3://quorleans-archive/production
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: quorleans }
@@ -63,6 +68,7 @@ spec:
           # Built from Samples/container/Containerfile. A new tag starts a rolling upgrade; without one, any restart might change the program.
           image: quorleans:0.7.0
           args: [--config, /config/cluster.json, --node, $(POD)]
+          envFrom: [{ secretRef: { name: quorleans-archive, optional: true } }]
           env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
           readinessProbe: { httpGet: { path: /readyz, port: 8081, scheme: HTTPS }, periodSeconds: 5, timeoutSeconds: 5 }
           livenessProbe: { httpGet: { path: /healthz, port: 8081, scheme: HTTPS }, initialDelaySeconds: 60, periodSeconds: 10, timeoutSeconds: 5 }

@@ -3,6 +3,11 @@
 #   kubectl create secret generic shop --from-literal=secret="$(quorleans secret new)"
 #   kubectl apply -f Samples/kubernetes/shop.yaml
 #   kubectl scale statefulset shop --replicas 5
+# In production, turn on the archive (docs/archive.md). Build the image with the package Quorleans.Archive.S3, and create this secret
+# before the pods start. Keep a copy of the key outside of the cluster. Add the AWS keys unless a service account provides them.
+#   quorleans secret new archive.key
+#   kubectl create secret generic shop-archive --from-file=QUORLEANS_ARCHIVE_KEY=archive.key \
+#     --from-literal=Orleans__Quorleans__Archive=s3://shop-archive/production
 apiVersion: v1
 kind: Service
 metadata: { name: shop }
@@ -56,6 +61,7 @@ spec:
         - name: shop
           image: shop:0.7.0
           ports: [{ name: http, containerPort: 8080 }]
+          envFrom: [{ secretRef: { name: shop-archive, optional: true } }]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: Orleans__Endpoints__AdvertisedIPAddress, valueFrom: { fieldRef: { fieldPath: status.podIP } } }

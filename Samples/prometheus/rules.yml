@@ -44,6 +44,15 @@ groups:
         expr: min by (job) (quorleans_archive_age_seconds) > 300
         labels: { severity: critical }
         annotations: { summary: "The archive has got no restore point for five minutes. quorleans archive status shows the cause." }
+      - alert: QuorleansArchiveFailing
+        expr: increase(quorleans_archive_failures_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "Node {{ $labels.node }} keeps failing to write the archive. quorleans doctor shows the last error." }
+      - alert: QuorleansArchiveGap
+        expr: increase(quorleans_archive_gaps_total[1h]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "The archive has a new gap. quorleans archive status shows the times that it can restore." }
       - alert: QuorleansCertificateExpires
         expr: quorleans_tls_expires_in_seconds < 21 * 86400
         labels: { severity: warning }

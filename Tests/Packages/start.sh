@@ -51,10 +51,11 @@ machine() {
 # The page cannot change the number of this test's machines, or their disk. No other finding of `doctor --production` may last.
 passes_checklist() {
   local end=$((SECONDS + 120)) excused='few-machines|slow-disk|disk-space'
-  case $(stat -f -c %T .) in overlayfs) excused+='|temporary-data' ;; tmpfs) excused+='|temporary-data|local-backups' ;; esac
+  case $(stat -f -c %T .) in overlayfs) excused+='|temporary-data' ;; tmpfs) excused+='|temporary-data|local-backups|local-archive' ;; esac
   while true; do
     follow doctor --json > findings 2>&1 || true
     grep -q 'n1, n2, n3 share the machine' findings && grep -q 'the last backup is' findings &&
+      grep -q 'the newest restore point is' findings &&
       ! grep -vE "\"level\":\"ok\"|\"kind\":\"($excused)\"" findings >/dev/null && return
     ((SECONDS < end)) || fail "The checklist is not met: $(cat findings)"
     sleep 1
@@ -95,6 +96,8 @@ echo "Three secured processes keep the first one's data, and repair a lost disk 
 follow backup
 stop 1 2 3
 rm -r shop-[123]
+# Only a backup is left. The script archive.sh restores from an archive.
+rm -r "$backups/archive"
 omit=MayCreateStore
 for i in 1 2 3; do machine $i launch; done
 for i in 1 2 3; do counts $i; done
