@@ -12,7 +12,7 @@ namespace Quorleans.Providers.Shapes;
 internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions manifest)
 {
     // A generic class can contain ever larger types, and a collection its own type.
-    private const int MostTypes = 10_000, LongestName = 1000, DeepestItem = 8;
+    private const int MostTypes = 10_000, LongestName = 1000, DeepestItem = 8, MostNames = 64;
     private readonly ConcurrentDictionary<Type, ClassShape?> _shapes = [];
 
     private Type[] Serializable => field ??=
@@ -66,6 +66,18 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
     private static string[]? Sorted(IEnumerable<string> names) =>
         names.Distinct().Order(StringComparer.Ordinal).ToArray() is [_, ..] all ? all : null;
 
+    // The own name comes first. A generic class is also known by the aliases of its arguments.
+    private static IEnumerable<string> NamesOf(Type type)
+    {
+        if (type.GetElementType() is { } item) return NamesOf(item).Select(name => name + type.ToString()[item.ToString().Length..]);
+        IEnumerable<string> aliases = type.GetCustomAttributes<AliasAttribute>(inherit: false).Select(static alias => alias.Alias);
+        if (!type.IsConstructedGenericType) return aliases.Prepend(type.ToString());
+        string[] lists = [""];
+        foreach (string[] names in type.GenericTypeArguments.Select(static argument => NamesOf(argument).ToArray()))
+            lists = [.. lists.SelectMany(_ => names, static (list, name) => list == "" ? name : $"{list},{name}").Take(MostNames)];
+        return aliases.Prepend(type.GetGenericTypeDefinition().FullName!).SelectMany(_ => lists, static (name, list) => $"{name}[{list}]");
+    }
+
     private ReadPlan? PlanOf(Type type)
     {
         try
@@ -85,11 +97,7 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
     private ClassShape? Describe(Type type)
     {
         if (PlanOf(type) is not { Form: not JsonForm.Unknown } plan || plan.Type != type || GrainClasses.IsOfOrleans(type)) return null;
-        string name = type.ToString(), arguments = type.IsGenericType ? name[name.IndexOf('[', StringComparison.Ordinal)..] : "";
-        ClassShape shape = new(name)
-        {
-            Aliases = Sorted(type.GetCustomAttributes<AliasAttribute>(inherit: false).Select(alias => alias.Alias + arguments)),
-        };
+        ClassShape shape = new(type.ToString()) { Aliases = Sorted(NamesOf(type).Skip(1)) };
         if (type.IsEnum)
         {
             return shape with
@@ -111,13 +119,7 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
     private MemberShape Describe(StateMember member)
     {
         Type owner = member.Info.DeclaringType!;
-        Attribute[] attributes =
-        [
-            .. member.Info.GetCustomAttributes(), .. MemberReflection.FieldOf(member.Info)?.GetCustomAttributes() ?? [],
-            .. owner.GetConstructors().SelectMany(static constructor => constructor.GetParameters())
-                .Where(parameter => member.Info.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
-                .SelectMany(static parameter => parameter.GetCustomAttributes()),
-        ];
+        Attribute[] attributes = member.FindAttributes();
         string name = member.JsonName.TrimStart('#');
         return new(name, TypeOf(member.Type))
         {

@@ -139,7 +139,7 @@ internal sealed partial class ClassCheck(IServiceProvider services, Func<KeyRang
     private void Add(ClassChange change, Func<string> sample)
     {
         if (change.Kind is not { } kind) return;
-        ClassChange key = kind == ClassProblemKind.Unreadable ? new(kind, Details().Replace(change.Text, "")) : change;
+        ClassChange key = kind == ClassProblemKind.Unreadable ? change with { Text = Details().Replace(change.Text, "") } : change;
         if (_problems.Count >= MostProblems && !_problems.ContainsKey(key)) key = change = new(kind, "Further problems of this kind.");
         if (!_problems.TryGetValue(key, out ClassProblem? problem)) _problems[key] = problem = new(kind, change.Text);
         if (problem.Count++ < MostSamples) problem.Samples = [.. problem.Samples.Union([sample()])];

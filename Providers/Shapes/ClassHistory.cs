@@ -16,13 +16,15 @@ internal sealed class ClassHistory
         (_type, Own, _build) = (type, own, build);
         (ClassShape[] recorded, string hash) = (build.Catalog.VersionsOf(own), ShapeCatalog.HashOf(own));
         Recorded = Array.Find(recorded, version => ShapeCatalog.HashOf(version) == hash);
+        recorded = Array.FindAll(recorded, version => version == Recorded || version.FindReusedName() is null);
         Deployed = recorded.MaxBy(static version => version.Last);
         _versions = Recorded is null ? [.. recorded, own] : recorded;
 
         // An undeclared class is recorded at its first write, so an older build may come second.
         _newer = build.Declared.Contains(type) ? Array.FindAll(recorded, version => version.First >= Recorded?.First) : recorded;
         _renames = new MemberRenames(_versions, IsCertain);
-        _renumbered = [.. FindRenumbered()];
+        _renumbered = [.. FindRenumbered(Deployed)];
+        Getters = [.. _versions.SelectMany(FindGetters).Distinct()];
     }
 
     /// <summary>This build's version.</summary>
@@ -33,6 +35,34 @@ internal sealed class ClassHistory
 
     /// <summary>The version that was deployed last, or null.</summary>
     public ClassShape? Deployed { get; }
+
+    /// <summary>The computed properties that have kept a member's former name. A record with that member has no value in them.</summary>
+    public (string Getter, string Stored)[] Getters { get; }
+
+    /// <summary>Whether a stored name belongs to another member than one of this build that differs only in case.</summary>
+    public bool AreDistinct(string stored, string own) =>
+        HasBoth(stored, own) || Array.Exists(Own.Members, member => member.Former?.Contains(stored.TrimStart('#')) == true);
+
+    /// <summary>The error for a rename that is not certain.</summary>
+    public ClassChange Unclear(string stored, string member) =>
+        IsMarkedNew(stored) && IsMarkedNew(member)
+            ? ClassChange.NewTwice(_type, stored, member)
+            : ClassChange.Unclear(_type, stored, member);
+
+    /// <summary>The change of a stored name's id since the deployed version, or null.</summary>
+    public ClassChange? FindMove(string stored) =>
+        Deployed?.Find(stored) is { Id: not null } old && NamesakeOf(old) is { Id: not null } now
+        && now.Level == old.Level && now.Id != old.Id
+            ? ClassChange.Moved(_type, old, now)
+            : null;
+
+    /// <summary>The enum of a stored member or its items in the deployed version, or null.</summary>
+    public ClassShape? FormerEnumOf(string stored)
+    {
+        TypeShape? type = Deployed?.Find(stored)?.Type;
+        while (type?.Item is { } item) type = item;
+        return type is not null && _build.Catalog.Find(type.Name) is { Values: not null } shape ? shape : null;
+    }
 
     /// <summary>Whether a newer build stores a member.</summary>
     public bool IsNewer(string stored) => Array.Exists(_newer, version => version.Find(stored) is not null);
@@ -45,10 +75,13 @@ internal sealed class ClassHistory
     public IEnumerable<(string Name, bool IsCertain)> SuccessorsOf(string stored) => _renames.SuccessorsOf(stored, Own);
 
     /// <summary>The change of a stored number's meaning since the deployed version, or null.</summary>
-    public ClassChange? FindRenumbering(string stored)
+    /// <param name="stored">The number.</param>
+    /// <param name="former">The enum that its member had in that version; may be null.</param>
+    public ClassChange? FindRenumbering(string stored, ClassShape? former)
     {
         decimal number = decimal.Parse(stored, CultureInfo.InvariantCulture);
-        return Array.Find(_renumbered, one => one.Number == number
+        bool isOther = former is not null && former.Name != Own.Name;
+        return Array.Find(isOther ? [.. FindRenumbered(former)] : _renumbered, one => one.Number == number
             || (Own.IsFlags && one.Number != 0 && ((Int128)number & (Int128)one.Number) == (Int128)one.Number)).Change;
     }
 
@@ -56,23 +89,45 @@ internal sealed class ClassHistory
     public IEnumerable<ClassChange> FindDangers()
     {
         foreach ((_, ClassChange change) in _renumbered) yield return change;
+        if (Own.FindReusedName() is var (renamed, former))
+        {
+            yield return ClassChange.Reused(_type, renamed, former);
+            yield break;
+        }
+
+        foreach (MemberShape member in Deployed?.Members ?? [])
+            if (FindMove(member.Name) is { } move) yield return move;
 
         // Only the states show which members a conversion takes care of.
         if (Deployed is null || ConvertStoredAttribute.MethodsOf(_type).Any()) yield break;
         foreach (MemberShape old in Deployed.Members)
         {
-            (string? name, bool isCertain) =
-                Array.Find(Own.Members, member => member.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase)) is { } same
-                    ? (same.Name, true)
-                    : SuccessorsOf(old.Name).FirstOrDefault(one => Deployed.Find(one.Name) is null);
+            (string? name, bool isCertain) = NamesakeOf(old) is { } same
+                ? (same.Name, true)
+                : SuccessorsOf(old.Name).FirstOrDefault(one => Deployed.Find(one.Name) is null);
             if (name is null)
             {
                 if (!IsNewer(old.Name) || Own.Computed?.Contains(old.Name) == true) yield return ClassChange.Dropped(_type, old.Name);
             }
-            else if (!isCertain) yield return ClassChange.Unclear(_type, old.Name, name);
+            else if (!isCertain) yield return Unclear(old.Name, name);
             else if (Own.Find(name) is { } now && !_build.IsWidened(old.Type, now.Type)) yield return ClassChange.Narrowed(_type, old, now);
         }
     }
+
+    private MemberShape? NamesakeOf(MemberShape old) => Array.Find(Own.Members, member => member.Name == old.Name) ?? Array.Find(
+        Own.Members, member => member.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && !AreDistinct(old.Name, member.Name));
+
+    private bool HasBoth(string one, string other) =>
+        Array.Exists(_versions, version => version.Find(one) is { } first && version.Find(other) is { } second && first != second);
+
+    private bool IsMarkedNew(string stored) =>
+        _versions.Select(version => version.Find(stored)).LastOrDefault(static member => member is not null) is { IsNew: true };
+
+    private IEnumerable<(string, string)> FindGetters(ClassShape version) =>
+        from getter in version.Computed ?? []
+        from successor in _renames.SuccessorsOf(getter, version)
+        where successor.IsCertain && successor.Name != getter && !HasBoth(getter, successor.Name)
+        select (getter, successor.Name);
 
     private bool? IsCertain(MemberShape old, MemberShape member)
     {
@@ -81,9 +136,9 @@ internal sealed class ClassHistory
         return isSame || BuildHistory.AreSimilar(old.Type, member.Type) ? isSame : null;
     }
 
-    private IEnumerable<(decimal, ClassChange)> FindRenumbered()
+    private IEnumerable<(decimal, ClassChange)> FindRenumbered(ClassShape? former)
     {
-        if (Deployed?.Values is not { } before || Own.Values is not { } now) yield break;
+        if (former?.Values is not { } before || Own.Values is not { } now) yield break;
         foreach ((string name, decimal number) in before)
         {
             // A combination such as All may grow: its former number still means the same flags.

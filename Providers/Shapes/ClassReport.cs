@@ -8,7 +8,7 @@ public enum ClassProblemKind
     /// <summary>The read fails, so the grain does not activate or the event is not delivered.</summary>
     Unreadable,
 
-    /// <summary>The next write erases a stored member.</summary>
+    /// <summary>The next write erases a stored member, or a name has moved to another id and takes its value along.</summary>
     LosesMember,
 
     /// <summary>A stored number has another name in its enum than in the deployed build.</summary>

@@ -32,6 +32,18 @@ internal sealed record ClassShape(string Name)
         return Array.Find(Members, member => member.Name == name) ?? Array.Find(Members, member => member.Source == name);
     }
 
+    /// <summary>The first former name that another member has, with its own member; or null. Such a version stores nothing.</summary>
+    public (string Member, string Former)? FindReusedName()
+    {
+        foreach (MemberShape member in Members)
+        {
+            foreach (string former in member.Former ?? [])
+                if (former != member.Name && Array.Exists(Members, other => other.Name == former)) return (member.Name, former);
+        }
+
+        return null;
+    }
+
     /// <summary>The name of an enum's number, or those of its flags with commas; null if it has none.</summary>
     public string? NameOf(decimal number)
     {

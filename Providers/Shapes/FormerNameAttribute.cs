@@ -1,7 +1,10 @@
 namespace Quorleans.Providers;
 
 /// <summary>Gives a member of a state the value that is stored under another name.</summary>
-/// <remarks>A rename needs it only if the member has no <c>[Id]</c>, changes its type too, or is older than the store's catalog.</remarks>
+/// <remarks>
+/// A rename needs it only if the member has no explicit <c>[Id]</c>, changes its type too, or is older than the store's catalog.
+/// A class in which another stored member has the name is neither read nor written.
+/// </remarks>
 /// <param name="name">The name in the stored JSON.</param>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Parameter, AllowMultiple = true)]
 public sealed class FormerNameAttribute(string name) : Attribute

@@ -11,7 +11,7 @@ internal sealed class MemberRenames
     /// <param name="isCertain">Whether an old and a new member of one id are certainly the same; null if they are unrelated.</param>
     public MemberRenames(ClassShape[] versions, Func<MemberShape, MemberShape, bool?> isCertain)
     {
-        (_versions, _isCertain) = (versions, isCertain);
+        (_versions, _isCertain) = (Array.FindAll(versions, static version => version.FindReusedName() is null), isCertain);
         for (int i = 0; i < _versions.Length; i++)
             foreach (MemberShape member in _versions[i].Members) FindRenames(member, _versions[i], _versions[..i]);
         _renames = [.. _renames.Distinct().OrderBy(static rename => !rename.IsCertain)];
@@ -47,12 +47,18 @@ internal sealed class MemberRenames
         // A matching name wins over an id. An attribute in a later version corrects an earlier one.
         if (member.Id is null || earlier is [] || earlier[^1].Find(member.Name) is not null) return;
         MemberShape[] all = [.. _versions.Select(one => one.Find(member.Name)).OfType<MemberShape>()];
-        if (Array.Exists(all, static one => one.IsNew) || Array.FindLast(earlier, one => one.Members.Any(HasId)) is not { } before) return;
+        if (Array.FindLast(earlier, one => one.Members.Any(HasId)) is not { } before) return;
         MemberShape old = before.Members.First(HasId);
+
+        // An attribute that the previous member had already may be left over from it, or may mean a second reuse of the id.
+        bool isMarked = Array.Exists(all, static one => one.IsNew);
+        bool mayBeLeft = old.IsNew && before == earlier[^1] && all[^1].Id == member.Id
+            && _isCertain(old with { IsNew = false }, member) == true;
+        if (isMarked && !mayBeLeft) return;
         if (version.Members.Any(one => one.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && one != member)) return;
         if (version.Members.Any(one => one.Former?.Contains(old.Name) == true)) return;
         if (all.SelectMany(static one => one.Former ?? []).Append(member.Name).Any(name => before.Find(name) is not null)) return;
-        if (_isCertain(old, member) is { } isCertain) _renames.Add((old.Name, member.Name, isCertain));
+        if (_isCertain(old, member) is { } isCertain) _renames.Add((old.Name, member.Name, isCertain && !all[^1].IsNew));
 
         bool HasId(MemberShape other) => other.Id == member.Id && other.Level == member.Level;
     }

@@ -32,7 +32,7 @@ internal sealed class StateInspector(IServiceProvider services, string[] provide
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return [new(ClassProblemKind.Unreadable, e.Message)];
+            return [new(ClassProblemKind.Unreadable, e.Message) { Source = $"{state.Grain.Type}/{state.Name}" }];
         }
     }
 

@@ -84,6 +84,23 @@ internal sealed class DecimalWriter : WritingConverter
     }
 }
 
+/// <summary>Writes an enum of <see cref="ulong"/>. Json.NET reads one beyond <see cref="long.MaxValue"/> only from a string.</summary>
+internal sealed class WideEnumWriter : WritingConverter
+{
+    /// <summary>Whether a type is such an enum.</summary>
+    public static bool IsFor(Type type) => type.IsEnum && Type.GetTypeCode(type) == TypeCode.UInt64;
+
+    /// <summary>The number or the string to write.</summary>
+    public static object JsonOf(object value)
+    {
+        ulong number = Convert.ToUInt64(value, CultureInfo.InvariantCulture);
+        return number > long.MaxValue ? number.ToString(CultureInfo.InvariantCulture) : number;
+    }
+
+    /// <inheritdoc/>
+    public override void WriteJson(JsonWriter writer, object? value, JsonSerializer serializer) => writer.WriteValue(JsonOf(value!));
+}
+
 /// <summary>Writes a dictionary whose names are the JSON of its keys.</summary>
 internal sealed class ComplexKeyWriter(CollectionShape shape) : WritingConverter
 {

@@ -21,7 +21,7 @@ internal sealed record PlainType(string Name, bool HasAliases, PlainMember[] Mem
     /// <summary>Creates an object of a class, with the values that its members have before a read.</summary>
     public Func<object>? Create { get; init; }
 
-    /// <summary>The number of members that a record must have, because the others would get the defaults of parameters.</summary>
+    /// <summary>The number of members that a record must have, because the others may have defaults or former names.</summary>
     public int Required { get; init; }
 }
 
@@ -104,15 +104,19 @@ internal sealed class PlainTypes(
         if (model.ResolveContract(type) is not JsonObjectContract contract || !HasPlainMembers(type, contract)) return null;
         JsonPropertyCollection written = ((JsonObjectContract)writing.ResolveContract(type)).Properties;
         JsonPropertyCollection read = ((JsonObjectContract)reading.ResolveContract(type)).Properties;
+
+        // A computed property may have the former name of a member that the record lacks.
+        bool hasComputed = Array.Exists(model.MembersOf(type), static member => member.Role == MemberRole.Derived);
         plain = plain with
         {
+            Required = hasComputed ? MemberReflection.Fields(type).Length : 0,
             Members = [.. written.Select(one => Describe(one, read[one.PropertyName!]))], Create = contract.DefaultCreator,
         };
         if (StateModel.HasParameters(contract))
         {
             if (!OnlyAssigns(type)) return null;
             bool hasDefaults = type.GetConstructors()[0].GetParameters().Any(static parameter => parameter.HasDefaultValue);
-            int required = hasDefaults ? MemberReflection.Fields(type).Length : 0;
+            int required = hasDefaults ? MemberReflection.Fields(type).Length : plain.Required;
             return plain with { Create = () => RuntimeHelpers.GetUninitializedObject(type), Required = required };
         }
 
@@ -139,6 +143,8 @@ internal sealed class PlainTypes(
         if (levels.Concat(type.GetInterfaces()).SelectMany(static level => level.GetMembers(MemberReflection.Declared).Append(level))
             .SelectMany(static member => member.CustomAttributes).Any(ChangesJson)) return false;
         StateMember[] members = model.MembersOf(type);
+        if (StateMember.FindReusedName(members) is not null) return false;
+
         // Json.NET ignores case when it matches names.
         return members.DistinctBy(static member => member.Info.Name.ToUpperInvariant()).Count() == contract.Properties.Count
             && members.Count(static member => member.Role == MemberRole.Stored) == MemberReflection.Fields(type).Length

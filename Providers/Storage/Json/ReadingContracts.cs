@@ -62,6 +62,18 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
             }
         }
 
+        foreach (StateMember member in model.InitializedOf(type))
+        {
+            contract.Properties.Add(new JsonProperty
+            {
+                PropertyName = StateMember.InitialMark + member.JsonName,
+                PropertyType = typeof(bool),
+                Writable = true,
+                ValueProvider = new MemberAccess(
+                    member, (target, _) => member.Setter!.SetValue(target, member.Get(Activator.CreateInstance(type)!))),
+            });
+        }
+
         // Json.NET would otherwise match this name with a member Aliases, because it ignores case.
         if (!contract.Properties.Contains(TypeAliases.Member))
             contract.Properties.Add(new JsonProperty { PropertyName = TypeAliases.Member, PropertyType = typeof(object), Ignored = true });

@@ -118,12 +118,12 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
             throw new StateRefusedException(problem);
         }
 
-        if (types.Exists(type => Contracts.PlanOf(type).Conversions.Length > 0)) CheckConversions(json, typeof(T));
+        if (types.Exists(type => Contracts.PlanOf(type).NeverFits)) CheckAdapted(json, typeof(T));
         Recorder?.Meet(types);
         return json;
     }
 
-    private void CheckConversions(BinaryData json, Type type)
+    private void CheckAdapted(BinaryData json, Type type)
     {
         try
         {

@@ -41,6 +41,9 @@ internal sealed class StateMember(MemberInfo info, JsonProperty original)
     /// <summary>Begins the JSON names that Orleans' serializer must skip. No C# name has this character.</summary>
     public const string HiddenMark = "#";
 
+    /// <summary>Precedes the name of a struct's member that a record lacks, so that the read gives it its initializer.</summary>
+    public const string InitialMark = "#new:";
+
     /// <summary>The field or property.</summary>
     public MemberInfo Info => info;
 
@@ -93,6 +96,31 @@ internal sealed class StateMember(MemberInfo info, JsonProperty original)
     {
         ItemConverter: null, ItemIsReference: null, ItemTypeNameHandling: null, TypeNameHandling: null, IsReference: null,
     };
+
+    /// <summary>The first <see cref="FormerNameAttribute"/> that names another stored member, with its own member; or null.</summary>
+    public static (string Member, string Former)? FindReusedName(StateMember[] members)
+    {
+        StateMember[] stored = Array.FindAll(members, static member => member.Role != MemberRole.Derived);
+        foreach (StateMember member in stored)
+        {
+            foreach (string former in member.FindAttributes().OfType<FormerNameAttribute>().Select(static one => one.Name.TrimStart('#')))
+            {
+                string name = member.JsonName.TrimStart('#');
+                if (former != name && Array.Exists(stored, other => other.JsonName.TrimStart('#') == former)) return (name, former);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Its attributes, also those of its field and its parameter.</summary>
+    public Attribute[] FindAttributes() =>
+    [
+        .. info.GetCustomAttributes(), .. MemberReflection.FieldOf(info)?.GetCustomAttributes() ?? [],
+        .. info.DeclaringType!.GetConstructors().SelectMany(static constructor => constructor.GetParameters())
+            .Where(parameter => info.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
+            .SelectMany(static parameter => parameter.GetCustomAttributes()),
+    ];
 
     /// <summary>Reads its value.</summary>
     public object? Get(object target) => original.ValueProvider!.GetValue(target);

@@ -45,6 +45,15 @@ internal sealed class StateModel(JsonConverter[] converters, Serializer binary) 
     public StateMember[] MembersOf(Type type) =>
         _members.GetOrAdd(Nullable.GetUnderlyingType(type) ?? type, static (type, model) => model.FindMembers(type), this);
 
+    /// <summary>The members that each write stores, if a type is a struct whose parameterless constructor Json.NET skips.</summary>
+    public IEnumerable<StateMember> InitializedOf(Type type) => !type.IsValueType || IsFramework(type) || type.GetConstructor([]) is null
+        ? []
+        : MembersOf(type).Where(static member => member is
+        {
+            Role: MemberRole.Stored, Setter: not null,
+            Original: { ShouldSerialize: null, GetIsSpecified: null, DefaultValueHandling: null },
+        });
+
     /// <summary>Whether the application has excluded a member, with <c>[JsonIgnore]</c> or <c>[NonSerialized]</c>.</summary>
     public bool IsExcluded(MemberInfo member) =>
         base.CreateProperty(member, MemberSerialization.Fields).Ignored && !OrleansMembers.IsOnlyNoDataMember(member);

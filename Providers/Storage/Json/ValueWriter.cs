@@ -43,6 +43,7 @@ internal sealed class ValueWriter(Type declared, Visibility visibility, JsonConv
         writer.WritePropertyName("$type");
         writer.WriteValue(((WrittenTypes)serializer.SerializationBinder).Format(value.GetType()));
         writer.WritePropertyName("$value");
+        if (WideEnumWriter.IsFor(value.GetType())) value = WideEnumWriter.JsonOf(value);
         writer.WriteValue(value is decimal or float or double ? Convert.ToString(value, CultureInfo.InvariantCulture) : value);
         writer.WriteEndObject();
     }

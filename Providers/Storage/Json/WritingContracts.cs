@@ -14,7 +14,8 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
         if (objectType == typeof(decimal) || objectType == typeof(decimal?)) contract.Converter = new DecimalWriter();
         contract.Converter ??= model.OrleansConverterOf(objectType);
         if (model.HasConverter(objectType)) return contract;
-        if (contract is JsonObjectContract members) AdaptMembers(members);
+        if (WideEnumWriter.IsFor(Nullable.GetUnderlyingType(objectType) ?? objectType)) contract.Converter = new WideEnumWriter();
+        else if (contract is JsonObjectContract members) AdaptMembers(members);
         else if (contract is JsonArrayContract list) AdaptCollection(list, list.CollectionItemType);
         else if (contract is JsonDictionaryContract dictionary) AdaptCollection(dictionary, dictionary.DictionaryValueType);
         return contract;

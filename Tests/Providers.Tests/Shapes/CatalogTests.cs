@@ -85,6 +85,36 @@ public sealed class CatalogTests(OneNode node) : IDisposable
     }
 
     [Fact]
+    public async Task Check_FindsChangedNumbers_InARenamedEnum()
+    {
+        await (await _builds.DeployAsync("enum E { New, Paid } class S { public E V; }", "s.V = E.Paid")).RunAsync();
+        ClassReport report = await _builds.Compile("enum F { New, Held, Paid } class S { public F V; }").CheckAsync();
+        Assert.Contains("Paid, and is Held", Assert.Single(report.Problems).Message);
+    }
+
+    [Fact]
+    public async Task Check_TellsClassesWithTheSameShortNameApart()
+    {
+        const string Classes = """
+            class S; namespace A { class T { public @ V; } class OneGrain : Grain<T>; }
+            namespace B { class T { public @ V; } class TwoGrain : Grain<T>; }
+            """;
+        Build first = await _builds.DeployAsync(Classes.Replace("@", "string", StringComparison.Ordinal));
+        foreach ((string grain, string type) in new[] { ("one", "A.T"), ("two", "B.T") })
+            await first.Storage.WriteStateAsync("state", GrainId.Create(grain, "1"), new GrainState<object>(Make(first.TypeOf(type))));
+        ClassReport report = await _builds.Compile(Classes.Replace("@", "Guid", StringComparison.Ordinal)).CheckAsync();
+        Assert.Equal(["one/1", "two/1"], report.Problems.Select(static problem => Assert.Single(problem.Samples)).Order());
+        Assert.All(report.Problems, static problem => Assert.Equal(ClassProblemKind.Unreadable, problem.Kind));
+
+        static object Make(Type type)
+        {
+            object state = Activator.CreateInstance(type)!;
+            type.GetField("V")!.SetValue(state, "tea");
+            return state;
+        }
+    }
+
+    [Fact]
     public async Task Check_ReadsTheEventsThatWait()
     {
         string provider = StreamStore.NameOf(_builds.Scope.ServiceId, "events");

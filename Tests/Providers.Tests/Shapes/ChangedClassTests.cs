@@ -60,6 +60,95 @@ public sealed class ChangedClassTests(OneNode node) : IDisposable
         Assert.Equal("{Sum:500}", await unclear.ReadAsync());
     }
 
+    [Fact]
+    public async Task NameWithAnotherId_IsReported_AFormerNameInUseIsRefused_AndTheAdviceWorks()
+    {
+        await (await _builds.DeployAsync("class S { [Id(0)] public int A; [Id(1)] public int B; }", "s.A = 1; s.B = 2")).RunAsync();
+        const string Swapped = "class S { [Id(0)] public int B; [Id(1)] public int A; }", Moved = "S.A has moved from the id 0 to 1";
+        Assert.Contains(Moved, (await _builds.Compile(Swapped).CheckAsync()).ToString());
+        Build swapped = await _builds.DeployAsync(Swapped);
+        Assert.Contains(Moved, string.Concat(swapped.Messages));
+        Assert.Equal("{B:2,A:1}", await swapped.ReadAsync());
+
+        const string Marked = """class S { [Id(0), FormerName("A")] public int B; [Id(1), FormerName("B")] public int A; }""";
+        Build refused = await _builds.DeployAsync(Marked, "");
+        Assert.Contains("another member has that name", Assert.Single(refused.Messages));
+        Assert.Contains("Give S.A a name", (await Assert.ThrowsAsync<JsonSerializationException>(() => refused.ReadAsync())).Message);
+        Assert.Contains("Give S.A a name", (await Assert.ThrowsAsync<QuorleansStorageException>(() => refused.RunAsync("2"))).Message);
+        Build advised =
+            await _builds.DeployAsync("""class S { [Id(0), FormerName("A")] public int X; [Id(1), FormerName("B")] public int Y; }""");
+        Assert.Equal("{X:1,Y:2}", await advised.ReadAsync());
+    }
+
+    [Fact]
+    public async Task NamesThatDifferInCase_AreTwoMembers()
+    {
+        Build first = await _builds.DeployAsync("class S { [Id(0)] public int Url; }", "s.Url++");
+        Build second = await _builds.DeployAsync("class S { [Id(0)] public int Url; [Id(1)] public int URL; }", "s.Url = 1; s.URL = 7");
+        await second.RunAsync();
+        Assert.Equal("{Url:2}", await first.RunAsync());
+        Assert.Equal("{Url:2,URL:7}", await second.ReadAsync());
+        Assert.Equal("{Url:2}", await (await _builds.DeployAsync("class S { [Id(0)] public long Url; }")).ReadAsync());
+    }
+
+    [Fact]
+    public async Task FormerNameAsAGetter_KeepsTheValueInBothDirections()
+    {
+        Build first = await _builds.DeployAsync(Credit, "s.Credit += 500");
+        await first.RunAsync();
+        Build second = await _builds.DeployAsync("class S { [Id(0)] public int Sum { get; set; } public int Credit => -Sum; }", "s.Sum++");
+        Assert.Equal("{Sum:501,Credit:-501}", await second.RunAsync());
+        Assert.Equal("{Credit:1001}", await first.RunAsync());
+        Assert.Equal("{Sum:1001,Credit:-1001}", await second.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData("[Id(0), NewMember, FormerName(\"Age\")]", 7)]
+    [InlineData("[Id(0)]", 7)]
+    [InlineData("[Id(1), NewMember]", 0)]
+    public async Task NewMemberTwice_IsRefused_UntilTheClassTellsARenameFromAReuse(string attributes, int expected)
+    {
+        await (await _builds.DeployAsync("class S { [Id(0), NewMember] public int Age; }", "s.Age = 7")).RunAsync();
+        Build unclear = await _builds.DeployAsync("class S { [Id(0), NewMember] public int Years; }");
+        Assert.Matches("S.Age.*both have", (await Assert.ThrowsAsync<JsonSerializationException>(() => unclear.ReadAsync())).Message);
+        Build advised = await _builds.DeployAsync($"class S {{ {attributes} public int Years; }}");
+        Assert.Equal($"{{Years:{expected}}}", await advised.ReadAsync());
+    }
+
+    [Fact]
+    public async Task NewMembersOfAStruct_GetTheirInitializers_AndKeepWrittenZeros()
+    {
+        const string State = "class S { public P? V; } struct P { public P() { } public int A = 3; ";
+        await (await _builds.DeployAsync(State + "}", "s.V = new P { A = 0 }")).RunAsync();
+        Build second = await _builds.DeployAsync(
+            State + "public int B = 7; public List<int> L = [8]; }", "s.V = new P { B = 0, L = null }");
+        Assert.Equal("{V:{A:0,B:7,L:[8]}}", await second.ReadAsync());
+        Assert.Equal(await second.RunAsync(), await second.ReadAsync());
+    }
+
+    [Fact]
+    public async Task RenameInAGenericClass_SurvivesTheRenameOfItsArgument()
+    {
+        await (await _builds.DeployAsync(
+            "enum E { A, B } class Box<T> { [Id(0)] public T V; } class S { public Box<E> Box; }", "s.Box = new() { V = E.B }")).RunAsync();
+        Build second = await _builds.DeployAsync(
+            """[Alias("E")] enum F { A, B } class Box<T> { [Id(0)] public T Value; } class S { public Box<F> Box; }""");
+        Assert.Equal("{Box:{Value:1}}", await second.ReadAsync());
+    }
+
+    [Fact]
+    public async Task EnumWithItsHighestBit_IsWritten_AndOrleansReadsIt()
+    {
+        Build build = await _builds.DeployAsync(
+            "[Flags] enum F : ulong { A = 1, Hi = 1UL << 63 } class S { public F V; public List<F?> L; public object O; }",
+            "s.V = F.A | F.Hi; s.L = [F.A, F.Hi]; s.O = F.Hi");
+        Assert.Equal(await build.RunAsync(), await build.ReadAsync());
+        object state = (await build.UseAsync("S", "1"))!;
+        BinaryData json = build.Services.GetRequiredService<StateJsonSerializer>().Serialize(state);
+        object? copy = build.Services.GetRequiredService<Orleans.Storage.IGrainStorageSerializer>().Deserialize<object>(json);
+        Assert.Equal(JsonConvert.SerializeObject(state), JsonConvert.SerializeObject(copy));
+    }
+
     [Theory]
     [InlineData("decimal", "19.99m", "long", null)]
     [InlineData("decimal", "20.00m", "int", "20")]

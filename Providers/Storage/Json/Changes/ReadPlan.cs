@@ -47,6 +47,8 @@ internal sealed class ReadPlan
                 (Form, TakesAnyMember) = (JsonForm.Members, contract.ExtensionDataSetter is not null);
                 (Slots, Conversions) = ([.. SlotsOf(contract)], [.. ConvertStoredAttribute.MethodsOf(Type).Select(Bind)]);
                 Defaults = [.. DefaultsOf(contract)];
+                ReusedName = StateMember.FindReusedName(model.MembersOf(Type));
+                StoredCount = model.MembersOf(Type).Count(static member => member.Role == MemberRole.Stored);
                 break;
             case JsonContainerContract { ItemConverter: null } when (_collection = model.CollectionOf(Type)) is not null:
                 Form = _collection.KeyType is null ? JsonForm.Items : JsonForm.Entries;
@@ -78,8 +80,17 @@ internal sealed class ReadPlan
     /// <summary>The names that a class knows.</summary>
     public Slot[] Slots { get; } = [];
 
-    /// <summary>The members whose parameters have other defaults than their types, with the JSON of these.</summary>
-    public (StateMember Member, string Json)[] Defaults { get; } = [];
+    /// <summary>The number of members of the role <see cref="MemberRole.Stored"/>.</summary>
+    public int StoredCount { get; }
+
+    /// <summary>The members whose parameters have other defaults than their types, with their JSON; null for an initializer.</summary>
+    public (StateMember Member, string? Json)[] Defaults { get; } = [];
+
+    /// <summary>See <see cref="StateMember.FindReusedName"/>. Such a class is neither read nor written.</summary>
+    public (string Member, string Former)? ReusedName { get; }
+
+    /// <summary>Whether each record needs a <see cref="RecordAdapter"/>.</summary>
+    public bool NeverFits => Conversions.Length > 0 || ReusedName is not null;
 
     /// <summary>The methods with <see cref="ConvertStoredAttribute"/>.</summary>
     public Action<JsonObject>[] Conversions { get; } = [];
@@ -120,9 +131,14 @@ internal sealed class ReadPlan
             new(name, member.Original is { Converter: null, ItemConverter: null } ? member.Type : null, _contracts) { Member = member };
     }
 
-    private IEnumerable<(StateMember, string)> DefaultsOf(JsonObjectContract contract)
+    private IEnumerable<(StateMember, string?)> DefaultsOf(JsonObjectContract contract)
     {
-        if (!StateModel.HasParameters(contract)) yield break;
+        if (!StateModel.HasParameters(contract))
+        {
+            foreach (StateMember initialized in _contracts.Model.InitializedOf(Type)) yield return (initialized, null);
+            yield break;
+        }
+
         ParameterInfo[]? parameters = Type.GetConstructors(MemberReflection.Declared).Select(static one => one.GetParameters())
             .FirstOrDefault(all => all.Select(static one => one.ParameterType)
                 .SequenceEqual(contract.CreatorParameters.Select(static one => one.PropertyType)));

@@ -8,28 +8,53 @@ internal sealed partial class RecordAdapter
 {
     private void AdaptMembers(JsonObject node, ReadPlan plan)
     {
-        (string outer, string owner) = (_member, ClassChange.NameOf(plan.Type));
+        if (plan.ReusedName is var (renamed, former))
+            throw new JsonSerializationException(ClassChange.Reused(plan.Type, renamed, former).Text);
+        (string outer, ClassShape? outerEnum, string owner) = (_member, _formerEnum, ClassChange.NameOf(plan.Type));
         foreach (Action<JsonObject> conversion in plan.Conversions) Run(conversion, node, owner);
-        string[] names = [.. node.Select(static member => member.Key).Where(IsMember)];
-        HashSet<StateMember?> present = [.. names.Select(name => plan.Find(name)?.Member)];
-        foreach (string name in names)
+        ClassHistory? versions = history.Of(plan.Type);
+        foreach ((string getter, string stored) in versions?.Getters ?? [])
+            if (node.ContainsKey(stored) || node.ContainsKey(StateMember.HiddenMark + stored)) node.Remove(getter);
+        (string Name, Slot? Known)[] names =
+            [.. node.Select(static member => member.Key).Where(IsMember).Select(name => (name, Find(node, name, plan, versions)))];
+        HashSet<StateMember?> present = [.. names.Select(static one => one.Known?.Member)];
+        foreach ((string name, Slot? known) in names)
         {
-            Slot? known = plan.Find(name), slot = known ?? AdaptUnknown(node, name, plan, present);
+            Slot? slot = known is null ? AdaptUnknown(node, name, plan, present)
+                : known.Member?.Role == MemberRole.Derived ? AdaptComputed(node, name, plan, present)
+                : known;
             if (slot is null) continue;
-            string current = known is null ? slot.Name : name;
+            string current = slot == known ? name : slot.Name;
 
             // The members of a tuple have no names that help.
             if (!StateModel.IsFramework(plan.Type)) _member = $"{owner}.{slot.Name.TrimStart('#')}";
-            if (slot.Member?.Role == MemberRole.Derived) SkipComputed(node, name, plan);
-            else if (node[current] is { } value) node[current] = Adapt(value, slot.Plan);
+            if (IsCheck && versions?.FindMove(name) is { } move) Changes.Add(move);
+            if (IsCheck) _formerEnum = plan.Conversions is [] ? versions?.FormerEnumOf(name) : null;
+            if (node[current] is { } value) node[current] = Adapt(value, slot.Plan);
             else if (slot.RefusesNull) throw Refuse($"is null, which {ClassChange.NameOf(slot.Plan!.Type)} cannot hold");
         }
 
-        foreach ((StateMember member, string json) in plan.Defaults)
-            if (!IsOfOrleans && !present.Contains(member)) node[member.JsonName] = JsonNode.Parse(json);
-        _member = outer;
+        foreach ((StateMember member, string? json) in plan.Defaults)
+        {
+            if (IsOfOrleans || present.Contains(member)) continue;
+            if (json is null) node[StateMember.InitialMark + member.JsonName] = true;
+            else node[member.JsonName] = JsonNode.Parse(json);
+        }
 
-        static bool IsMember(string name) => RecordTree.IsContent(name) && name is not [RecordTree.Escape, ..];
+        (_member, _formerEnum) = (outer, outerEnum);
+
+        static bool IsMember(string name) => RecordTree.IsContent(name) && name is not [RecordTree.Escape, ..]
+            && !name.StartsWith(StateMember.InitialMark, StringComparison.Ordinal);
+    }
+
+    // Json.NET ignores case. That is wrong if the record or the catalog shows that the two names are two members.
+    private static Slot? Find(JsonObject node, string name, ReadPlan plan, ClassHistory? versions)
+    {
+        Slot? slot = plan.Find(name);
+        if (slot is null || slot.Name == name || versions is null) return slot;
+        bool hasOwn = Array.Exists(
+            plan.Slots, one => (one == slot || (one.Member is not null && one.Member == slot.Member)) && node.ContainsKey(one.Name));
+        return hasOwn || versions.AreDistinct(name, slot.Name) ? null : slot;
     }
 
     private void Run(Action<JsonObject> conversion, JsonObject node, string owner)
@@ -49,23 +74,30 @@ internal sealed partial class RecordAdapter
             throw new JsonSerializationException($"The method {owner}.{conversion.Method.Name} must leave the current JSON unchanged.");
     }
 
-    private void SkipComputed(JsonObject node, string name, ReadPlan plan)
+    /// <returns>The slot of a member whose former name a computed property has now; otherwise null.</returns>
+    private Slot? AdaptComputed(JsonObject node, string name, ReadPlan plan, HashSet<StateMember?> present)
     {
+        ClassHistory? versions = history.Of(plan.Type);
+        if (versions is not null && TryRename(node, name, plan, present, versions) is { } slot) return slot;
+
+        // The silo may not have read the catalog yet.
+        NeedsCatalog |= history.Catalog == ShapeCatalog.Empty && versions?.Own.Members.Any(static member => member.Id is not null) == true
+            && present.Count(static member => member?.Role == MemberRole.Stored) < plan.StoredCount;
         node.Remove(name);
-        if (IsCheck && history.Of(plan.Type)?.Deployed?.Find(name) is not null) Changes.Add(ClassChange.Dropped(plan.Type, name));
+        if (IsCheck && versions?.Deployed?.Find(name) is not null) Changes.Add(ClassChange.Dropped(plan.Type, name));
+        return null;
     }
 
-    /// <returns>The member's slot if it was renamed; otherwise null.</returns>
-    private Slot? AdaptUnknown(JsonObject node, string name, ReadPlan plan, HashSet<StateMember?> present)
+    private Slot? TryRename(JsonObject node, string name, ReadPlan plan, HashSet<StateMember?> present, ClassHistory versions)
     {
-        if (history.Of(plan.Type) is not { } versions) return null;
         (int index, JsonNode? value) = (node.IndexOf(name), node[name]);
         foreach ((string successor, bool isCertain) in versions.SuccessorsOf(name))
         {
-            if ((plan.Find(successor) ?? plan.Find(StateMember.HiddenMark + successor))?.Member is not { } member) continue;
-            if (!present.Add(member)) continue;
+            StateMember? member = plan.Slots.Select(static slot => slot.Member)
+                .FirstOrDefault(one => one is { Role: not MemberRole.Derived } && one.JsonName.TrimStart('#') == successor);
+            if (member is null || !present.Add(member)) continue;
             NeedsCatalog |= !isCertain;
-            if (!isCertain) throw new JsonSerializationException(ClassChange.Unclear(plan.Type, name, successor).Text);
+            if (!isCertain) throw new JsonSerializationException(versions.Unclear(name, successor).Text);
             string renamed = value is null && name[0] == '#' && member.HiddenNames is [var mark, ..] ? mark : member.JsonName;
             node.RemoveAt(index);
             node.Insert(index, renamed, value);
@@ -73,19 +105,29 @@ internal sealed partial class RecordAdapter
             return plan.Find(renamed);
         }
 
+        return null;
+    }
+
+    /// <returns>The member's slot if it was renamed; otherwise null.</returns>
+    private Slot? AdaptUnknown(JsonObject node, string name, ReadPlan plan, HashSet<StateMember?> present)
+    {
+        if (history.Of(plan.Type) is not { } versions) return null;
+        if (TryRename(node, name, plan, present, versions) is { } slot) return slot;
+        (JsonNode? value, bool differsInCase) = (node[name], plan.Find(name) is not null);
         bool isNewer = versions.IsNewer(name);
         NeedsCatalog |= !isNewer;
-        if (plan.TakesAnyMember) return null;
+        if (plan.TakesAnyMember && !differsInCase) return null;
         if (isNewer)
         {
-            node.RemoveAt(index);
+            node.Remove(name);
             tree.Newer.TryAdd(node, []);
             tree.Newer[node].Add(name, value);
             return null;
         }
 
         // Json.NET still sees the name, so MissingMemberHandling applies.
-        node[name] = null;
+        if (differsInCase) node.Remove(name);
+        else node[name] = null;
         if (!versions.WasComputed(name)) Changes.Add(ClassChange.Dropped(plan.Type, name));
         return null;
     }

@@ -22,6 +22,9 @@ internal sealed partial class RecordAdapter(StateContracts contracts, BuildHisto
     private string _member = "";
     private int _depth;
 
+    // In a check: the enum that the deployed version has declared for the current member, if that is another one.
+    private ClassShape? _formerEnum;
+
     public RecordTree Tree => tree;
 
     /// <summary>The changes that the application should know of.</summary>
@@ -80,7 +83,7 @@ internal sealed partial class RecordAdapter(StateContracts contracts, BuildHisto
 
         // The zeros of a postal code are part of its value.
         if (isString && number != text && text is ['0', >= '0' and <= '9', ..] or ['+' or ' ', ..]) throw WouldChange(plan);
-        if (IsCheck && plan.Type.IsEnum && history.Of(plan.Type)?.FindRenumbering(number) is { } change) Changes.Add(change);
+        if (IsCheck && plan.Type.IsEnum && history.Of(plan.Type)?.FindRenumbering(number, _formerEnum) is { } change) Changes.Add(change);
         return number == text ? value : JsonNode.Parse(number)!;
     }
 

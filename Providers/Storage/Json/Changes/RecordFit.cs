@@ -59,8 +59,8 @@ internal ref struct RecordFit(StateContracts contracts, ReadTypes types, ReadOnl
 
     private bool MembersFit(ReadPlan plan)
     {
-        if (plan.Conversions.Length > 0) return false;
-        (Slot[] slots, int next, int defaults) = (plan.Slots, 0, 0);
+        if (plan.NeverFits) return false;
+        (Slot[] slots, int next, int defaults, int stored, bool hasComputed) = (plan.Slots, 0, 0, 0, false);
         for (; _json.TokenType == JsonTokenType.PropertyName; _json.Read())
         {
             if (IsName("#aliases"u8) && _json.TrySkip()) continue;
@@ -69,12 +69,15 @@ internal ref struct RecordFit(StateContracts contracts, ReadTypes types, ReadOnl
             if (tried == slots.Length) return false;
             Slot slot = slots[(next + tried) % slots.Length];
             next += tried + 1;
+            stored += slot.Member?.Role == MemberRole.Stored ? 1 : 0;
+            hasComputed |= slot.Member?.Role == MemberRole.Derived;
             foreach ((StateMember member, _) in plan.Defaults) defaults += member == slot.Member ? 1 : 0;
             _json.Read();
             if (_json.TokenType == JsonTokenType.Null ? slot.RefusesNull : !ValueFits(slot.Plan)) return false;
         }
 
-        return defaults == plan.Defaults.Length;
+        // A computed property may have the former name of a member that the record lacks.
+        return defaults == plan.Defaults.Length && !(hasComputed && stored < plan.StoredCount);
     }
 
     private bool ItemsFit(ReadPlan plan)
