@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Data.Common;
 using Quorleans.Client.Sql;
 using Quorleans.Client.States;
+using Quorleans.Hosting;
 using Quorleans.Sql;
 
 namespace Quorleans.Client.Commands;
@@ -9,7 +10,7 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>sql [QUERY]</c>: asks a snapshot of the grains' states.</summary>
 internal sealed class SqlCommand : ClientCommand
 {
-    private const int MebibytesOfAThread = 128, RowsOfALongLoad = 500_000;
+    private const int MebibytesOfAThread = 128, RowsOfALongLoad = 500_000, MebibytesOfAResult = 1_024;
     private const string SchemaQuery = """
         from (select table_name as "table", column_name as "column", data_type as "type" from information_schema.columns
         order by table_name, ordinal_position)
@@ -35,6 +36,12 @@ internal sealed class SqlCommand : ClientCommand
         Description = "The engine's memory in MiB.", HelpName = "MIB", DefaultValueFactory = _ => GrainDatabaseOptions.DefaultMebibytes,
     };
 
+    private readonly Option<int> _maxResult = new("--max-result")
+    {
+        Description = "The most MiB of a result in the folder for temporary files.", HelpName = "MIB",
+        DefaultValueFactory = _ => MebibytesOfAResult,
+    };
+
     private readonly SqlSource _source;
 
     public SqlCommand(ClientContext context)
@@ -44,10 +51,11 @@ internal sealed class SqlCommand : ClientCommand
             "sql --schema", "sql --at \"1h ago\" 'select count(*) from cart'", "sql 'from \"order\"' --output orders.parquet")
     {
         Add(_query);
-        foreach (Option option in (Option[])[_schema, _types, _format, _output, _overwrite, _skip, _memory]) Add(option);
+        foreach (Option option in (Option[])[_schema, _types, _format, _output, _overwrite, _skip, _memory, _maxResult]) Add(option);
         _source = new SqlSource(this);
         _format.AcceptOnlyFromAmong(ResultWriter.Formats);
         _memory.InRange(GrainDatabaseOptions.LeastMebibytes, 1 << 22);
+        _maxResult.InRange(1, 1 << 30);
         OptionRules.RefuseEmpty(_output);
     }
 
@@ -62,20 +70,23 @@ internal sealed class SqlCommand : ClientCommand
         await EngineTool.LoadAsync(EngineTool.Folders, cancellationToken);
         Query? only = text is null ? null : await Query.ParseAsync(text, cancellationToken)
             ?? throw ClientException.Usage($"{GrainText.Quote(text)} is no query (see: sql --help)");
+        using SignalCleanup cleanup = new();
         await CommandFiles.WriteAsync(Context, path, parsed.GetValue(_overwrite), async file =>
         {
-            await using GrainDatabase database = await OpenAsync(parsed, only, cancellationToken);
+            if (path != "-") cleanup.PartFile = path + DurableFile.PartEnding;
+            await using GrainDatabase database = await OpenAsync(parsed, only, cleanup, cancellationToken);
             if (database.SkippedStates > 0) Warn($"{GrainText.Count(database.SkippedStates, "unreadable state")} left out");
             await (only is null ? new SqlPrompt(Context, AskAsync).RunAsync(cancellationToken) : RunAsync(only, cancellationToken));
 
             Task<int> AskAsync(string typed, CancellationToken stop) => ExplainAsync(async () =>
             {
+                if (!cancellationToken.IsCancellationRequested) cleanup.ForgetInterrupts();
                 if (await Query.ParseAsync(typed, stop) is { } query) await RunAsync(query, stop);
             });
 
             async Task RunAsync(Query query, CancellationToken stop)
             {
-                await new ResultWriter(database, format, isTerminal).WriteAsync(query, file, stop);
+                await new ResultWriter(database, format, isTerminal, parsed.GetValue(_maxResult), Warn).WriteAsync(query, file, stop);
                 foreach (string warning in query.WarningsOf(database)) Warn(warning);
             }
         });
@@ -95,12 +106,13 @@ internal sealed class SqlCommand : ClientCommand
         catch (Exception e) when (e is DbException or PlatformNotSupportedException)
         {
             // The rest quotes our own statement, or names settings that are locked.
-            string message = e.Message.Split("\n\n")[0].ReplaceLineEndings(" ").TrimEnd('.');
+            string message = string.Join(' ', e.Message.Split("\n\n")[0].Split('\n', StringSplitOptions.TrimEntries)).TrimEnd('.');
             throw new ClientException(GrainText.Escape(message) + message.Split(" Error")[0] switch
             {
                 "Catalog" or "Binder" => " (see: sql --schema)",
                 "Permission" => "; a query can only read the grains' states",
                 "Out of Memory" => "; raise --memory",
+                "IO" when message.Contains("negative intervals", StringComparison.Ordinal) => "; epoch_us(...) gives their microseconds",
                 "IO" or "FATAL" or "TransactionContext" => "; raise --memory, or let TMPDIR name a folder with more space",
                 _ => "",
             }, e);
@@ -116,7 +128,8 @@ internal sealed class SqlCommand : ClientCommand
             : throw ClientException.Usage($"{path} ends neither with .jsonl, .csv nor .parquet; add --format"));
     }
 
-    private async Task<GrainDatabase> OpenAsync(ParseResult parsed, Query? query, CancellationToken cancellationToken)
+    private async Task<GrainDatabase> OpenAsync(
+        ParseResult parsed, Query? query, SignalCleanup cleanup, CancellationToken cancellationToken)
     {
         (string[] types, int memory) = (parsed.GetValue(_types) ?? [], parsed.GetValue(_memory));
         GrainDatabaseOptions options = new()
@@ -126,7 +139,11 @@ internal sealed class SqlCommand : ClientCommand
         };
         try
         {
-            return await GrainDatabase.OpenAsync(options, ReadAsync, cancellationToken);
+            return await GrainDatabase.OpenAsync(options, spool =>
+            {
+                cleanup.Folder = spool.Folder;
+                return ReadAsync(spool);
+            }, cancellationToken);
         }
         catch (IOException e)
         {

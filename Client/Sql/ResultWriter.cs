@@ -11,10 +11,13 @@ namespace Quorleans.Client.Sql;
 /// <param name="database">The database.</param>
 /// <param name="format">One of <see cref="Formats"/>.</param>
 /// <param name="isTerminal">Whether a terminal gets the result, which must not interpret stored text.</param>
-internal sealed partial class ResultWriter(GrainDatabase database, string format, bool isTerminal)
+/// <param name="mostMebibytes">The limit of that file.</param>
+/// <param name="warn">Receives warnings.</param>
+internal sealed partial class ResultWriter(GrainDatabase database, string format, bool isTerminal, int mostMebibytes, Action<string> warn)
 {
     public const string Table = "table", Json = "jsonl", Csv = "csv", Parquet = "parquet";
     private const int WidestPadding = 60, BufferBytes = 1 << 16;
+    private static readonly TimeSpan SizePause = TimeSpan.FromMilliseconds(50);
 
     public static string[] Formats => [Table, Json, Csv, Parquet];
 
@@ -24,13 +27,21 @@ internal sealed partial class ResultWriter(GrainDatabase database, string format
             $"select to_json(list([column_name, column_type]))::varchar from (describe from {query.Source})", cancellationToken);
         Heading[] columns =
             [.. JsonElement.Parse((string)described!).EnumerateArray().Select(static one => new Heading($"{one[0]}", $"{one[1]}"))];
+        if (await HiddenRounding.FindAsync(database.Connection, query, cancellationToken) is var (longer, shorter))
+        {
+            throw new ClientException($"the engine would round from {longer} to {shorter} digits after the point, to combine two "
+                + $"decimals; cast the shorter one, as in sum(x)::decimal(38, {longer})");
+        }
+
         try
         {
-            await database.Connection.RunAsync(
+            await FillFileAsync(
                 $"copy (select {string.Join(", ", columns.Select(Select))} from {query.Source}) to {Engine.Text(database.ResultFile)} "
                 + $"(format {(format == Parquet ? "parquet" : "json")}, use_tmp_file false)", cancellationToken);
             if (format == Parquet)
             {
+                foreach (Heading column in columns.Where(static one => Interval().Matches(one.Type).Any(static m => !m.Groups[1].Success)))
+                    warn($"Parquet cuts the intervals of {column.Name} to milliseconds; epoch_us(...) gives their microseconds");
                 await using FileStream file = File.OpenRead(database.ResultFile);
                 await file.CopyToAsync(output, cancellationToken);
                 return;
@@ -66,11 +77,31 @@ internal sealed partial class ResultWriter(GrainDatabase database, string format
     [GeneratedRegex("""("[^"]*"|'[^']*')|\bU?HUGEINT\b""")]
     private static partial Regex HugeInteger();
 
+    [GeneratedRegex("""("[^"]*"|'[^']*')|\bINTERVAL\b""")]
+    private static partial Regex Interval();
+
     [GeneratedRegex("""("(?>[^"\\]+|\\.)*")|-?(?:NaN|Infinity)""")]
     private static partial Regex NotFinite();
 
     [GeneratedRegex(@"^(U?(TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\([0-9, ]*\))$")]
     private static partial Regex NumberType();
+
+    // The engine has no limit for a file that it writes.
+    private async Task FillFileAsync(string statement, CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task run = database.Connection.RunAsync(statement, stop.Token);
+        for (bool hasEnded = false; !hasEnded;)
+        {
+            hasEnded = await Task.WhenAny(run, Task.Delay(SizePause, CancellationToken.None)) == run;
+            if (new FileInfo(database.ResultFile) is not { Exists: true } file || file.Length <= (long)mostMebibytes << 20) continue;
+            await stop.CancelAsync();
+            await run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new ClientException($"the result needs more than {mostMebibytes} MiB in TMPDIR; select less, or raise --max-result");
+        }
+
+        await run;
+    }
 
     private string Select(Heading column, int index)
     {

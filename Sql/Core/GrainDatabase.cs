@@ -20,8 +20,9 @@ public sealed class GrainDatabase : IAsyncDisposable
     /// <summary>The number of states that <see cref="GrainDatabaseOptions.SkipUnreadable"/> has left out.</summary>
     public long SkippedStates { get; private set; }
 
-    /// <summary>Describes each column that some states lack, or whose numbers are rounded.</summary>
-    public IReadOnlyList<string> Warnings => [.. Tables.SelectMany(static table => table.Warnings).Select(static one => one.Text)];
+    /// <summary>Describes each column that some states lack, or whose numbers are rounded, and each name that hides another.</summary>
+    public IReadOnlyList<string> Warnings =>
+        [.. Tables.SelectMany(static table => table.NameWarnings.Concat(table.Warnings.Select(static one => one.Text)))];
 
     internal IReadOnlyList<Table> Tables { get; private set; } = [];
 

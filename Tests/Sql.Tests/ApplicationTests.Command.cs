@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
 using Parquet.Serialization;
 using Quorleans.GrainInterfaces;
 using Quorleans.Tests.Shared;
@@ -50,12 +51,62 @@ public sealed partial class ApplicationTests
     [InlineData("from nothing", 1, "--schema")]
     [InlineData("from read_text('SECRET')", 1, "only read the grains")]
     [InlineData("select if(range < 200000, 1, error('late')) from range(200001)", 1, "late")]
+    [InlineData("select abs('a'::varchar, 2)", 1, "functions: abs(")]
+    [InlineData("select least(sum(1.25), 4.555)", 1, "round from 3 to 2 digits")]
+    [InlineData("select sum(1.25) union all select sum(1.25 * 1.25)", 1, "::decimal(38, 4)")]
+    [InlineData("select [sum(1.25)] union all select [1.125]", 1, "round from 3 to 2 digits")]
     public async Task FailingQuery_PrintsNoRow(string query, int expected, string message)
     {
         (int status, string output, string error) =
             await app.RunAsync(["sql", query.Replace("SECRET", app.PathOf("secret"), StringComparison.Ordinal)]);
         Assert.Contains(message, error, StringComparison.Ordinal);
         Assert.Equal((expected, ""), (status, output));
+    }
+
+    [Theory]
+    [InlineData("least(sum(1.25)::decimal(38, 3), 1.125)", "1.125")]
+    [InlineData("sum(1.26)::decimal(38, 1)", "1.3")]
+    [InlineData("round(sum(1.26), 1) + 0.001", "1.301")]
+    [InlineData("sum(1.25) < 1.251 and 1e999 > 0", "true")]
+    public async Task Decimals_ThatAreExactOrRoundedOnPurpose_AreNotRefused(string value, string expected) =>
+        Assert.Equal($"{{\"x\":{expected}}}\n", await app.PrintAsync("sql", $"select {value} x", "--json"));
+
+    [Fact]
+    public async Task LargeResult_EndsAtItsLimit()
+    {
+        (int status, string output, string error) = await app.RunAsync(["sql", "from range(20000000)", "--max-result", "1"]);
+        Assert.Contains("more than 1 MiB", error, StringComparison.Ordinal);
+        Assert.Equal((1, ""), (status, output));
+    }
+
+    [Theory]
+    [InlineData("[to_microseconds(1234567)]", 0, "warning: Parquet cuts the intervals of x")]
+    [InlineData("to_seconds(-1)", 1, "negative intervals; epoch_us")]
+    public async Task Parquet_ExplainsItsIntervals(string value, int expected, string message)
+    {
+        (int status, _, string error) = await app.RunAsync(["sql", $"select {value} x", "--format", "parquet"]);
+        Assert.Contains(message, error, StringComparison.Ordinal);
+        Assert.Equal(expected, status);
+    }
+
+    [Fact]
+    public async Task GrainsAsMapKeys_HaveTheFormOfTheirKey()
+    {
+        ICustomerGrain buyer = app.Services.GetRequiredService<IGrainFactory>().GetGrain<ICustomerGrain>(255);
+        await app.WriteAsync(GrainId.Create("votes", "a"), new Dictionary<ICustomerGrain, int> { [buyer] = 7 });
+        Assert.Equal("{\"k\":[255]}\n", await app.PrintAsync("sql", "select map_keys(_value) k from votes", "--json"));
+    }
+
+    [SlowFact]
+    public async Task Hangup_LeavesNoFile()
+    {
+        using TestDirectory folder = TestDirectory.OnDisk();
+        await app.WriteAsync(GrainId.Create("held", "a"), new Customer("ann"));
+        await using ChildProcess cli = await StartAsync(folder, Endless);
+        await Eventually.Holds("the database", () => Directory.GetFiles(folder.Path, "*.db", SearchOption.AllDirectories).Length > 0);
+        await cli.SignalAsync("HUP");
+        Assert.NotEqual(0, await cli.WaitAsync());
+        Assert.Empty(Directory.GetFileSystemEntries(folder.Path));
     }
 
     [SlowFact]

@@ -1,7 +1,9 @@
 using System.Data.Common;
+using System.Runtime.InteropServices;
 using System.Text;
 using Dapper;
 using Quorleans.Clerk;
+using Quorleans.Client.Sql;
 using Quorleans.Providers;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
@@ -22,7 +24,7 @@ public sealed class TableTests : IDisposable
 
     [Theory]
     [InlineData("1|-9223372036854775808", "BIGINT", "1|-9223372036854775808")]
-    [InlineData("1|18446744073709551615", "DECIMAL(38,0)", "1|18446744073709551615")]
+    [InlineData("1|18446744073709551615", "HUGEINT", "1|18446744073709551615")]
     [InlineData("1|1234567890123456.78", "DECIMAL(38,2)", "1.00|1234567890123456.78")]
     [InlineData("1|1E+30", "DOUBLE", "1.0|1e+30")]
     [InlineData("true|null", "BOOLEAN", "true|")]
@@ -30,7 +32,7 @@ public sealed class TableTests : IDisposable
     [InlineData("'2024-05-06T07:08:09'", "TIMESTAMP", "2024-05-06 07:08:09")]
     [InlineData("'2024-05-06T07:08:09'|'2024-13-06T07:08:09'", "VARCHAR", "2024-05-06T07:08:09|2024-13-06T07:08:09")]
     [InlineData("1234567890123456.78|'1'|[1]", "JSON", "1234567890123456.78|\"1\"|[1]")]
-    [InlineData("{'$id':'1','$values':[]}|[1.5,null]", "DECIMAL(18,1)[]", "[]|[1.5, NULL]")]
+    [InlineData("{'$id':'1','$values':[]}|[1.5,null]", "DECIMAL(18,2)[]", "[]|[1.50, NULL]")]
     [InlineData("{" + Map + ",'tea':1,'Tea':2}", "MAP(VARCHAR, BIGINT)", "{tea=1, Tea=2}")]
     [InlineData("{'a':1,'A':2,'':3}", "STRUCT(a BIGINT, A_2 BIGINT, _ BIGINT)", "{'a': 1, 'A_2': 2, '_': 3}")]
     [InlineData("{'$type':'A, X'}|{'$type':'B, X'}", "STRUCT(_type VARCHAR)", "{'_type': A}|{'_type': B}")]
@@ -51,9 +53,72 @@ public sealed class TableTests : IDisposable
         for (int i = 0; i < 30_000; i++) Add("{'x':1}");
         Add("{'x':1.5,'_key':2,'a\\'\\u0027b':3}");
         await using GrainDatabase db = await OpenAsync();
-        Assert.Equal("30001.5 2 3", Ask(db, "select concat_ws(' ', sum(x), sum(_key_2), sum(\"a\"\"'b\")) from t"));
+        Assert.Equal("30001.50 2 3", Ask(db, "select concat_ws(' ', sum(x), sum(_key_2), sum(\"a\"\"'b\")) from t"));
         Assert.Contains("30000 of 30001", Assert.Single((await Query.ParseAsync("select _key_2 from T", Cancel))!.WarningsOf(db)));
         Assert.Empty((await Query.ParseAsync("select sum(x), count(*) from t", Cancel))!.WarningsOf(db));
+    }
+
+    [Theory]
+    [InlineData("select sum(whole) from t union all select sum(price) from u order by 1", "1.000|24.891")]
+    [InlineData("select case when count(*) = 0 then sum(whole) else sum(fee) end from t", "0.600")]
+    [InlineData("select least(sum(whole) * 9, 4.5) from t", "4.500")]
+    [InlineData("select count(*) from t where whole = '1.4'", "0")]
+    [InlineData("select case when fee = 0 then large else fee end from t", "0.600")]
+    [InlineData("select third from t", "0.3333333333333333333333333333")]
+    public async Task Decimals_ShareTheirScale_SoThatSumsAreNotRounded(string query, string expected)
+    {
+        Add("{'whole':{'$type':'System.Decimal, X','$value':'1'},'fee':0.6,'large':18446744073709551615,"
+            + "'third':0.3333333333333333333333333333}");
+        Add("{'price':24.891}", type: "u");
+        await using GrainDatabase db = await OpenAsync();
+        Assert.Equal(expected, Ask(db, $"select x::varchar from ({query}) q(x)"));
+    }
+
+    [Fact]
+    public async Task NamesThatHideOthers_AreWarnedOf()
+    {
+        ClassShape status = new("Status") { Values = new() { ["Open"] = 0, ["Canceled"] = 1, ["Cancelled"] = 1 } };
+        GrainShape grain = new("e", KeyKinds.Integer, new() { ["s"] = new("Status") });
+        Put(ShapeCatalog.KeyOf(Scope, grain), ShapeCatalog.Encode(grain));
+        Put(ShapeCatalog.KeyOf(Scope, status), ShapeCatalog.Encode(status));
+        Add("1", type: "e");
+        Add("{'id':1,'Id':2,'x':3}");
+        foreach (string state in (string[])["one", "One"]) Add("1", type: "multi", state: state);
+        await using GrainDatabase db = await OpenAsync();
+        Assert.Contains("'Canceled' in place of 'Cancelled'", Assert.Single(await WarningsAsync("from e")));
+        Assert.Contains("Id is named Id_2", Assert.Single(await WarningsAsync("select Id from t")));
+        Assert.Contains("\"multi/one_2\"", Assert.Single(await WarningsAsync("select count(*) from \"multi/one\"")));
+        Assert.Empty(await WarningsAsync("select x, Id_2 from t, \"multi/one_2\""));
+        Assert.Equal(3, db.Warnings.Count);
+
+        async Task<IEnumerable<string>> WarningsAsync(string query) => (await Query.ParseAsync(query, Cancel))!.WarningsOf(db);
+    }
+
+    [Fact]
+    public async Task MapKeys_OfSeveralGrainTypes_StayApart()
+    {
+        Add($"{{{Map},{KeyOf("a")}:1,{KeyOf("b")}:2,'{{':3}}");
+        await using GrainDatabase db = await OpenAsync();
+        Assert.Equal("a|b", Ask(db, "select k->>'$.Id.Type' from t, unnest(map_keys(_value)[:2]) u(k) order by 1"));
+
+        static string KeyOf(string type) =>
+            $"'{("{'Id':{'Type':'" + type + "','Key':'1'},'Interface':''}").Replace("'", "\\'", StringComparison.Ordinal)}'";
+    }
+
+    [Theory]
+    [InlineData(PosixSignal.SIGHUP, false)]
+    [InlineData(PosixSignal.SIGINT, true)]
+    public void SignalThatEndsTheProcess_RemovesTheFiles(PosixSignal signal, bool isSecond)
+    {
+        using WorkFolder work = new(_folder.Path);
+        using SignalCleanup cleanup = new() { Folder = work, PartFile = Path.Combine(_folder.Path, "out.part") };
+        File.WriteAllText(cleanup.PartFile, "");
+        cleanup.Handle(PosixSignal.SIGINT);
+        cleanup.ForgetInterrupts();
+        if (isSecond) cleanup.Handle(signal);
+        Assert.Equal(2, Directory.GetFileSystemEntries(_folder.Path).Length);
+        cleanup.Handle(signal);
+        Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
     }
 
     [Fact]
@@ -82,7 +147,7 @@ public sealed class TableTests : IDisposable
         Add("{'$type':'New, X','Total':2}");
         Add("{'$type':'New, X','#Total':null}");
         await using GrainDatabase db = await OpenAsync();
-        Assert.Equal("1.5|2.0|0.0", Ask(db, "select Total::varchar from \"t/s\" order by _key + 1"));
+        Assert.Equal("1.50|2.00|0.00", Ask(db, "select Total::varchar from \"t/s\" order by _key + 1"));
         Assert.Equal("_key|Total|Parts|_etag", Ask(db, "describe \"t/s\""));
         Assert.Equal("", Ask(db, "select sum(_value[1].Total)::varchar from \"t/empty\""));
     }
@@ -186,9 +251,9 @@ public sealed class TableTests : IDisposable
 
     private void Put(byte[] key, byte[] value) => _items.Add(new ScanItem(key, value, 1));
 
-    private void Add(string json, StateFlags flags = StateFlags.Exists)
+    private void Add(string json, StateFlags flags = StateFlags.Exists, string type = "t", string state = "s")
     {
-        StateKey key = Scope.StateOf(GrainId.Create("t", $"{0x10000 + _items.Count:X}"), "s");
+        StateKey key = Scope.StateOf(GrainId.Create(type, $"{0x10000 + _items.Count:X}"), state);
         Put(key.Record, StateRecord.Encode(key, flags, default, Encoding.UTF8.GetBytes(json.Replace('\'', '"'))));
     }
 

@@ -44,6 +44,9 @@ internal static class Engine
     /// <summary>A text in SQL.</summary>
     public static string Text(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 
+    /// <summary>Whether two different names are the same in SQL.</summary>
+    public static bool DifferInCase(string one, string other) => one != other && one.Equals(other, StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Takes a name that is not taken yet. SQL ignores case, and has no empty names.</summary>
     public static string TakeName(this HashSet<string> taken, string wanted)
     {

@@ -1,16 +1,19 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 
 namespace Quorleans.Sql;
 
 /// <summary>One statement that only reads, as the engine's parser sees it.</summary>
-internal sealed class Query
+internal sealed partial class Query
 {
     private const int MaxDepth = 4_000;
     private readonly HashSet<string> _tables = [], _columns = new(StringComparer.OrdinalIgnoreCase);
     private bool _needsAllTables, _hasStar;
 
-    private Query(string text) => Source = $"query({Engine.Text(text)})";
+    private Query(string text) => (Text, Source) = (text, $"query({Engine.Text(text)})");
+
+    public string Text { get; }
 
     /// <summary>The query as a table of another statement.</summary>
     public string Source { get; }
@@ -24,7 +27,7 @@ internal sealed class Query
     {
         using DuckDBConnection parser = Engine.Open(":memory:", new GrainDatabaseOptions(), isReadOnly: false);
         object? json = await parser.RunAsync($"select json_serialize_sql({Engine.Text(text)})::varchar", cancellationToken);
-        using JsonDocument tree = JsonDocument.Parse((string)json!, new JsonDocumentOptions { MaxDepth = MaxDepth });
+        using JsonDocument tree = ParseTree((string)json!);
         if (tree.RootElement.TryGetProperty("error_message", out JsonElement error))
         {
             if (!tree.RootElement.GetProperty("error_type").ValueEquals("parser"))
@@ -42,13 +45,21 @@ internal sealed class Query
         return statements.GetArrayLength() == 0 ? null : query;
     }
 
-    /// <summary>The warnings about the columns that it may use.</summary>
+    /// <summary>Reads the engine's JSON of a statement or a plan, which has Infinity and NaN without quotes.</summary>
+    public static JsonDocument ParseTree(string json) => JsonDocument.Parse(
+        NotFinite().Replace(json, static match => match.Groups[1].Success ? match.Value : "null"),
+        new JsonDocumentOptions { MaxDepth = MaxDepth });
+
+    /// <summary>The warnings about the tables and columns that it may use.</summary>
     public IEnumerable<string> WarningsOf(GrainDatabase database) =>
         from table in database.Tables
         where _needsAllTables || _tables.Contains(table.Name, StringComparer.OrdinalIgnoreCase)
-        from warning in table.Warnings
-        where _hasStar || _columns.Contains(warning.Column)
-        select warning.Text;
+        let ofColumns = from warning in table.Warnings where _hasStar || _columns.Contains(warning.Column) select warning.Text
+        from text in table.NameWarnings.Concat(ofColumns)
+        select text;
+
+    [GeneratedRegex("""("(?>[^"\\]+|\\.)*")|-?(?:NaN|Infinity)""")]
+    private static partial Regex NotFinite();
 
     private void Visit(JsonElement node)
     {

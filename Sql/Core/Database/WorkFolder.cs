@@ -6,10 +6,11 @@ internal sealed class WorkFolder : IDisposable
     private const string Prefix = "quorleans-sql-", LockName = "lock";
     private readonly string _path;
     private readonly FileStream? _lock;
+    private readonly Lock _removal = new();
 
     public WorkFolder(string parent)
     {
-        _path = PrivateFiles.CreateFolder(Path.Combine(parent, $"{Prefix}{Guid.NewGuid():N}")).FullName;
+        _path = PrivateFiles.CreateFolder(Path.Combine(parent, NewName())).FullName;
         try
         {
             foreach (string other in Directory.GetDirectories(parent, Prefix + new string('?', 32))) Try(() => RemoveIfAbandoned(other));
@@ -25,12 +26,26 @@ internal sealed class WorkFolder : IDisposable
 
     public string PathOf(string name) => Path.Combine(_path, name);
 
+    /// <summary>Removes the folder while it is in use, because the process is about to end.</summary>
+    public void Abort()
+    {
+        // Under another name, it gets no new files.
+        string moved = Path.Combine(Path.GetDirectoryName(_path)!, NewName());
+        lock (_removal)
+        {
+            Try(() => Directory.Move(_path, moved));
+            Try(() => Remove(Directory.Exists(moved) ? moved : _path));
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {
         _lock?.Dispose();
-        Try(() => Remove(_path));
+        lock (_removal) Try(() => Remove(_path));
     }
+
+    private static string NewName() => $"{Prefix}{Guid.NewGuid():N}";
 
     private static void RemoveIfAbandoned(string folder)
     {

@@ -11,7 +11,10 @@ internal sealed class Column
     private readonly int _depth;
     private readonly OrderedDictionary<string, Column> _fields = [];
     private readonly HashSet<string> _names;
+    private readonly List<(string Wanted, string Given)> _renamed = [];
     private int _digits = 1, _scale;
+    private string? _grainType;
+    private bool _hasSeveralGrainTypes;
 
     public Column(Table table, string name, int depth)
     {
@@ -29,6 +32,9 @@ internal sealed class Column
 
     /// <summary>The type for a column that has no values.</summary>
     public Declared Declared { get; set; } = Declared.Unknown;
+
+    /// <summary>The enum whose names it has.</summary>
+    public Declared? EnumType { get; set; }
 
     /// <summary>Whether it has keys, which become text if their forms differ.</summary>
     public bool IsKey { get; set; }
@@ -54,11 +60,27 @@ internal sealed class Column
 
     public Column Key => field ??= new(_table, Name, _depth + 1) { IsKey = true };
 
+    /// <summary>The digits after the point of each of its exact decimals, at all levels.</summary>
+    public IEnumerable<int> Scales =>
+        Forms.HasFlag(Form.Decimal) && !Forms.HasFlag(Form.Double) && !IsRounded ? [_scale] : Parts.SelectMany(static part => part.Scales);
+
+    private IReadOnlyList<Column> Parts => Forms switch { Form.List or Form.Map => [Item], Form.Struct => Fields, _ => [] };
+
+    private int Scale => Math.Max(_scale, Math.Min(_table.LeastScale, MaxDigits - _digits));
+
     private bool IsRounded => (Forms & Form.Numbers) != 0 && !IsKey && _digits + _scale > MaxDigits;
 
     /// <summary>Notes a value.</summary>
     /// <returns>False if the column has become JSON.</returns>
     public bool Accepts(Form form) => (Forms & form) != 0 || Widen(form);
+
+    /// <summary>Notes a grain that is the key of a map.</summary>
+    /// <returns>False if there are several grain types, whose keys alone may be equal.</returns>
+    public bool AcceptsKeyOf(string grainType)
+    {
+        if (!_hasSeveralGrainTypes && (_grainType ??= grainType) != grainType) _table.IsStale = _hasSeveralGrainTypes = true;
+        return !_hasSeveralGrainTypes;
+    }
 
     /// <summary>Notes the digits of a number before and after its point.</summary>
     public void Fit(int digits, int scale) => (_digits, _scale) = (Math.Max(_digits, digits), Math.Max(_scale, scale));
@@ -83,7 +105,12 @@ internal sealed class Column
     {
         if (_fields.TryGetValue(identity ?? name, out Column? known)) return known;
         if (_fields.Count < MaxFields && (_depth == 0 || _table.ColumnCount < MaxColumns))
-            return _fields[identity ?? name] = new Column(_table, _names.TakeName(name), _depth + 1);
+        {
+            string given = _names.TakeName(name);
+            if (given != name && Fields.Any(other => Engine.DifferInCase(other.Name, name))) _renamed.Add((name, given));
+            return _fields[identity ?? name] = new Column(_table, given, _depth + 1);
+        }
+
         BecomeJson();
         return this;
     }
@@ -131,16 +158,22 @@ internal sealed class Column
         Form.Interval => "INTERVAL",
         _ when IsKey || (Forms & Form.Texts) != 0 => "VARCHAR",
         _ when IsRounded || Forms.HasFlag(Form.Double) => "DOUBLE",
+        _ when !Forms.HasFlag(Form.Decimal) => "HUGEINT",
 
         // The short type is faster, but products need room in it.
-        _ => $"DECIMAL({(_digits + _scale <= ShortDigits ? 18 : MaxDigits)}, {_scale})",
+        _ => $"DECIMAL({(_digits + Scale <= ShortDigits ? 18 : MaxDigits)}, {Scale})",
     };
 
     /// <summary>Finds the parts whose values may differ from those that a grain sees.</summary>
     public IEnumerable<(string Column, string Text)> FindWarnings(string path)
     {
         if (IsRounded) yield return (Name, $"{path} is rounded to DOUBLE, because its numbers need more than {MaxDigits} digits together");
-        foreach (Column part in Forms switch { Form.List or Form.Map => [Item], Form.Struct => Fields, _ => [] })
+        if (Forms == Form.Json) yield break;
+        foreach ((string hidden, string shown) in EnumType?.HiddenNames ?? [])
+            yield return (Name, $"{path} has '{shown}' in place of '{hidden}', because the enum has one number for both");
+        foreach ((string wanted, string given) in _renamed)
+            yield return (wanted, $"{path}.{wanted} reads another member, because SQL ignores case; {wanted} is named {given}");
+        foreach (Column part in Parts)
         {
             string inner = Forms == Form.Struct ? $"{path}.{part.Name}" : path;
             if (Forms == Form.Struct && part.Present < Objects)

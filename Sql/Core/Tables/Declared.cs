@@ -46,6 +46,13 @@ internal sealed class Declared
 
     public bool IsEnum => Class?.Values is not null;
 
+    /// <summary>The names of an enum that no row shows, because their number has an earlier name.</summary>
+    public IEnumerable<(string Hidden, string Shown)> HiddenNames =>
+        from value in Class?.Values ?? []
+        let shown = Class!.NameOf(value.Value)
+        where shown != value.Key
+        select (value.Key, shown);
+
     public Declared Item => field ??= Of(Type.Item, Catalog);
 
     public Declared Key => field ??= Of(Type.Key, Catalog);

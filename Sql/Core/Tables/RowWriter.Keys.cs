@@ -13,6 +13,18 @@ internal sealed partial class RowWriter
     private static (string Type, string Key)? GrainOf(JsonElement value, Declared declared) =>
         StateDocument.GrainOf(value, isId: declared.Type.Name == typeof(GrainId).FullName);
 
+    private static (string Type, string Key)? GrainOfMapKey(ReadOnlySpan<byte> key, Declared declared)
+    {
+        try
+        {
+            return GrainOf(JsonElement.Parse(Layout.Unescape(key)), declared);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>An integer or Guid key as people write it; null for other keys.</summary>
     public static string? Print(ReadOnlySpan<byte> key, KeyKinds kinds) => kinds switch
     {
@@ -51,6 +63,12 @@ internal sealed partial class RowWriter
     private void WriteMapKey(ReadOnlySpan<byte> key, Column column, Declared type)
     {
         CheckUnicode(key);
+        if (type.Form == Form.None && key is [(byte)'{', ..] && GrainOfMapKey(key, type) is { } grain && column.AcceptsKeyOf(grain.Type))
+        {
+            WriteKey(Encoding.UTF8.GetBytes(grain.Key), catalog.KeysOf(GrainType.Create(grain.Type)), column);
+            return;
+        }
+
         column.Accepts((type.Form == Form.Integer && IsInteger(key)) || (type.Form == Form.Uuid && IsUuid(key)) ? type.Form : Form.Text);
         WriteQuoted(key);
     }

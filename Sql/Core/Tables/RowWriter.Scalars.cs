@@ -26,9 +26,13 @@ internal sealed partial class RowWriter
     [GeneratedRegex(@"^-?([0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?|NaN|Infinity)\z")]
     private static partial Regex Number();
 
-    private bool TryWriteNumber(JsonElement value, Column column, Declared type) => type.IsEnum && value.TryGetDecimal(out decimal number)
-        ? column.Accepts(Form.Text) && WriteQuoted(type.NameOf(number))
-        : TryWriteNumber(JsonMarshal.GetRawUtf8Value(value), column, type);
+    private bool TryWriteNumber(JsonElement value, Column column, Declared type)
+    {
+        if (!type.IsEnum || !value.TryGetDecimal(out decimal number))
+            return TryWriteNumber(JsonMarshal.GetRawUtf8Value(value), column, type);
+        column.EnumType = type;
+        return column.Accepts(Form.Text) && WriteQuoted(type.NameOf(number));
+    }
 
     private bool TryWriteNumber(ReadOnlySpan<byte> number, Column column, Declared type)
     {
@@ -36,7 +40,8 @@ internal sealed partial class RowWriter
             return column.Accepts(Form.Double) && WriteQuoted(number);
         int point = number.IndexOf((byte)'.');
         column.Fit((point < 0 ? number.Length : point) - (number[0] == '-' ? 1 : 0), point < 0 ? 0 : number.Length - point - 1);
-        return column.Accepts(type.Form != Form.Decimal && IsInteger(number) ? Form.Integer : Form.Decimal) && WriteQuoted(number);
+        Form form = type.Form == Form.Decimal || point >= 0 ? Form.Decimal : IsInteger(number) ? Form.Integer : Form.LargeInteger;
+        return column.Accepts(form) && WriteQuoted(number);
     }
 
     private bool TryWriteText(JsonElement value, Column column, Declared type)

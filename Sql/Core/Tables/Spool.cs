@@ -10,6 +10,9 @@ internal sealed class Spool(WorkFolder folder, GrainDatabaseOptions options) : I
 {
     // The engine holds several copies of a row while it loads it.
     private const int MostTables = 1_000, CopiesOfARow = 12;
+
+    // Longer fractions are not shared, because they would leave no room for the products of all other columns.
+    private const int LeastScale = 2, MostSharedScale = 4;
     private readonly Dictionary<(GrainType Type, string State), Table> _tables = [];
     private readonly Dictionary<GrainType, StateScope> _scopes = [];
     private readonly Dictionary<GrainType, long> _skipped = [];
@@ -27,6 +30,8 @@ internal sealed class Spool(WorkFolder folder, GrainDatabaseOptions options) : I
     /// <summary>Creates the error for a grain type that two scopes have.</summary>
     public Func<GrainType, StateScope[], Exception> Ambiguous { get; set; } =
         static (type, _) => Refuse($"The grain type '{type}' is stored under several services or prefixes.");
+
+    public WorkFolder Folder => folder;
 
     public long Skipped => _skipped.Values.Sum();
 
@@ -66,13 +71,27 @@ internal sealed class Spool(WorkFolder folder, GrainDatabaseOptions options) : I
         }
     }
 
-    /// <summary>Names the tables.</summary>
+    /// <summary>Names the tables, and completes their types.</summary>
     public Table[] Complete()
     {
         HashSet<string> taken = [];
         Table[] tables = [.. _tables.Values.OrderBy(static table => $"{table.Type}/{table.State}", StringComparer.Ordinal)];
         foreach (IGrouping<GrainType, Table> type in tables.GroupBy(static table => table.Type))
-            foreach (Table table in type) table.Name = taken.TakeName(type.Count() == 1 ? $"{type.Key}" : $"{type.Key}/{table.State}");
+        {
+            foreach (Table table in type)
+            {
+                string wanted = type.Count() == 1 ? $"{type.Key}" : $"{type.Key}/{table.State}";
+                Table? other = Array.Find(tables, one => Engine.DifferInCase(one.Name, wanted));
+                table.Name = taken.TakeName(wanted);
+                other?.NameWarnings.Add($"\"{wanted}\" reads {other.Name}, because SQL ignores case; {wanted} is named \"{table.Name}\"");
+                table.Value.Complete(table.Declared);
+            }
+        }
+
+        // Where a sum meets another decimal, as in UNION or CASE, the engine keeps the shorter fraction.
+        int scale = tables.SelectMany(static table => table.Value.Scales).Where(static one => one <= MostSharedScale)
+            .Append(LeastScale).Max();
+        foreach (Table table in tables) table.LeastScale = scale;
         return tables;
     }
 

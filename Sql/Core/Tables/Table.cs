@@ -46,6 +46,13 @@ internal sealed class Table : IDisposable
     /// <summary>Whether a column has changed so that earlier rows must be written again.</summary>
     public bool IsStale { get; set; }
 
+    /// <summary>The digits after the point that its decimals get at least.</summary>
+    public int LeastScale { get; set; }
+
+    /// <summary>The warnings about the whole table.</summary>
+    public List<string> NameWarnings { get; } = [];
+
+    /// <summary>The warnings about its columns.</summary>
     public IEnumerable<(string Column, string Text)> Warnings => Value.FindWarnings(Name);
 
     public static Form FormOf(KeyKinds keys) =>
@@ -74,7 +81,6 @@ internal sealed class Table : IDisposable
     {
         Flush();
         Dispose();
-        Value.Complete(Declared);
         IEnumerable<string> columns = Value.Forms == Form.Struct
             ? Value.Fields.Select(static field => $", v.{Engine.Name(field.Name)}::{field.TypeOf("JSON")} as {Engine.Name(field.Name)}")
             : [$", v::{Value.TypeOf("JSON")} as _value"];
