@@ -72,8 +72,12 @@ internal sealed class AzureStorage : IArchiveStorage
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken) =>
+        [.. (await ListSizesAsync(folder, cancellationToken)).Keys];
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
         await _container.GetBlobsAsync(BlobTraits.None, BlobStates.None, _prefix + folder, cancellationToken)
-            .Select(blob => blob.Name[_prefix.Length..]).ToListAsync(cancellationToken);
+            .ToDictionaryAsync(blob => blob.Name[_prefix.Length..], static blob => blob.Properties.ContentLength, null, cancellationToken);
 
     /// <inheritdoc/>
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) => Parallel.ForEachAsync(

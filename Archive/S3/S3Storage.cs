@@ -81,8 +81,13 @@ internal sealed class S3Storage : IArchiveStorage
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken) =>
+        [.. (await ListSizesAsync(folder, cancellationToken)).Keys];
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
         await _client.Paginators.ListObjectsV2(new ListObjectsV2Request { BucketName = _bucket, Prefix = _prefix + folder }).Responses
-            .SelectMany(static page => page.S3Objects ?? []).Select(found => found.Key[_prefix.Length..]).ToListAsync(cancellationToken);
+            .SelectMany(static page => page.S3Objects ?? [])
+            .ToDictionaryAsync(found => found.Key[_prefix.Length..], static found => found.Size, null, cancellationToken);
 
     /// <inheritdoc/>
     public async Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken)

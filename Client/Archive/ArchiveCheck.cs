@@ -1,4 +1,5 @@
 using Quorleans.Archive;
+using Quorleans.Client.States;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
@@ -28,6 +29,13 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
 
     /// <summary>The newest restore point's time and keys; null if it cannot be read.</summary>
     public (long TimeMs, long Keys)? Newest { get; private set; }
+
+    /// <summary>The result for people. Despite problems, it says whether the newest point restores.</summary>
+    public string Verdict => Newest is not { } newest ? "The newest point cannot be restored. `archive status` shows the times that can."
+        : _problems.Count > 0 ? $"The archive's newest point, {TimeRange.FormatExactly(newest.TimeMs)}, can be restored, "
+            + $"and has {GrainText.Count(newest.Keys, "key")}. `archive status` shows the gaps."
+        : $"ok, {GrainText.Count(Objects, "object")} read, {GrainText.Count(Comparisons, "base")} equal to a replay\n"
+            + $"The newest point, {TimeRange.FormatExactly(newest.TimeMs)}, has {GrainText.Count(newest.Keys, "key")}.";
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -38,25 +38,47 @@ internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvide
     }
 
     /// <summary>Lets a running cluster store a restore point that has all writes up to now.</summary>
-    /// <returns>The point's time; null if none arrives soon.</returns>
+    /// <returns>The point's time; null if none that can be restored arrives soon.</returns>
     public async Task<long?> AwaitPointAsync(IClerk store, CancellationToken cancellationToken)
     {
         byte[] key = ArchiveContent.Mark.ToArray(), mark = Guid.NewGuid().ToByteArray();
         await store.PutAsync(key, mark, cancellationToken);
-        for (long start = time.GetTimestamp(), seen = 0; time.GetElapsedTime(start) < PointTimeout;)
+        (long Newest, int Bases) seen = default;
+        for (long start = time.GetTimestamp(); time.GetElapsedTime(start) < PointTimeout;)
         {
             await Task.Delay(Pause, time, cancellationToken);
             ArchiveReader reader = await ReadAsync(cancellationToken);
-            if (reader.Listing.Newest == seen || reader.Listing.Bases.Count == 0) continue;
-            seen = reader.Listing.Newest;
-            RestorePoint point = await reader.FindAsync(null, cancellationToken);
-            // The value shows that the archive is this cluster's. A copy reads the archive of its original.
-            if (await point.ReadAsync(KeyRange.OfKey(key), cancellationToken)
-                .AnyAsync(item => item.Value.Span.SequenceEqual(mark), cancellationToken))
-                return point.Cut.TimeMs;
+            (long Newest, int Bases) listed = (reader.Listing.Newest, reader.Listing.Bases.Count);
+            if (listed == seen || listed.Bases == 0) continue;
+            seen = listed;
+            try
+            {
+                RestorePoint point = await reader.FindAsync(null, cancellationToken);
+                // The value shows that the archive is this cluster's. A copy reads the archive of its original.
+                if (reader.Listing.FindDamage(point) is null && await point.ReadAsync(KeyRange.OfKey(key), cancellationToken)
+                    .AnyAsync(item => item.Value.Span.SequenceEqual(mark), cancellationToken))
+                    return point.Cut.TimeMs;
+            }
+            catch (ArchiveException e) when (e.InnerException is null)
+            {
+                // The newest point is damaged, and the writer may heal it in time. Earlier points do not depend on it.
+            }
         }
 
         return null;
+    }
+
+    /// <summary>Adds the last time that restores to the error of the newest point.</summary>
+    /// <returns>Null if no time restores, or the cause is a failed request or a missing key.</returns>
+    public async Task<ArchiveException?> AdviseAsync(ArchiveException error, CancellationToken cancellationToken)
+    {
+        if (error.InnerException is not null || error.IsLocked) return null;
+        ArchiveListing listing = await ArchiveListing.ReadAsync(_objects.Storage, cancellationToken);
+        // A summary reads only headers, so it would not notice a damaged block.
+        ArchiveReader reader = new(_objects, error.ObjectName is { } name ? listing.WithDamaged(name) : listing);
+        return (await reader.SummarizeAsync(cancellationToken)).Times is [.., var last]
+            ? new($"{error.Message} To restore the last time that does not need it, add --at {TimeRange.FormatExactly(last.ToMs)}")
+            : null;
     }
 
     /// <inheritdoc/>

@@ -32,6 +32,9 @@ internal sealed class MemoryStorage : IArchiveStorage
         return Count<IReadOnlyList<string>>(names);
     }
 
+    public async Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
+        (await ListAsync(folder, cancellationToken)).ToDictionary(static name => name, name => Objects.GetValueOrDefault(name)?.LongLength);
+
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) =>
         Count(names.Count(name => Objects.TryRemove(name, out _)));
 

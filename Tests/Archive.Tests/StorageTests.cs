@@ -21,6 +21,7 @@ public sealed class StorageTests : IDisposable
         using FolderStorage amongOthers = new(_folder.Path);
         await amongOthers.CreateAsync("log/1", [1], Cancel);
         Assert.False(File.Exists(Path.Combine(_folder.Path, ".gitignore")));
+        Assert.Equal(KeyValuePair.Create("log/1", (long?)1), Assert.Single(await amongOthers.ListSizesAsync("log/", Cancel)));
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "file"), "", Cancel);
         await FailsAsync(Path.Combine(_folder.Path, "file"), "Cannot write log/1 in");
     }
@@ -136,6 +137,7 @@ public sealed class StorageTests : IDisposable
         Assert.Null(await storage.ReadAsync("race/none", 0, 1, Cancel));
         IReadOnlyList<string> names = await storage.ListAsync("race/", Cancel);
         Assert.Equal(races, names.Count);
+        Assert.Equal(3, (await storage.ListSizesAsync("race/", Cancel))["race/0"]);
         await storage.DeleteAsync([.. names, "race/none"], Cancel);
         Assert.Empty(await storage.ListAsync("race/", Cancel));
 

@@ -18,29 +18,46 @@ internal sealed record ArchiveListing(List<ObjectName> Segments, List<ObjectName
     /// <summary>The packs, and the segments that are in none, from the oldest base on.</summary>
     public List<ObjectName> Log => field ??= Cover(Bases is [var oldest, ..] ? oldest.First : long.MaxValue);
 
+    // The bytes of each listed object; null if the storage does not tell them.
+    private Dictionary<string, long?> Sizes { get; init; } = [];
+
     public static async Task<ArchiveListing> ReadAsync(IArchiveStorage storage, CancellationToken cancellationToken)
     {
         // In this order no change is missed: a base follows its parts and its first cut, and a segment is deleted after its pack exists.
-        List<string> leftovers = [];
-        List<ObjectName> bases = await ListAsync(storage, ObjectName.Bases, leftovers, cancellationToken);
-        List<ObjectName> segments = await ListAsync(storage, ObjectName.Segments, leftovers, cancellationToken);
-        List<ObjectName> packs = await ListAsync(storage, ObjectName.Packs, leftovers, cancellationToken);
-        List<ObjectName> parts = await ListAsync(storage, ObjectName.Data, leftovers, cancellationToken);
-        return new ArchiveListing(segments, packs, bases) { Leftovers = leftovers, Parts = [.. parts] };
+        Dictionary<string, long?> sizes = [];
+        List<ObjectName> bases = await AddAsync(ObjectName.Bases), segments = await AddAsync(ObjectName.Segments);
+        List<ObjectName> packs = await AddAsync(ObjectName.Packs), parts = await AddAsync(ObjectName.Data);
+        return new ArchiveListing(segments, packs, bases)
+        {
+            Leftovers = [.. sizes.Keys.Where(FolderStorage.IsUnfinished)], Parts = [.. parts], Sizes = sizes,
+        };
+
+        async Task<List<ObjectName>> AddAsync(string folder)
+        {
+            IReadOnlyDictionary<string, long?> found = await storage.ListSizesAsync(folder, cancellationToken);
+            foreach ((string name, long? size) in found) sizes[name] = size;
+            return Parse(found.Keys);
+        }
     }
 
-    /// <summary>Lists one folder. Foreign names are left out.</summary>
-    public static async Task<List<ObjectName>> ListAsync(
-        IArchiveStorage storage, string folder, List<string>? leftovers, CancellationToken cancellationToken)
-    {
-        IReadOnlyList<string> names = await storage.ListAsync(folder, cancellationToken);
-        leftovers?.AddRange(names.Where(FolderStorage.IsUnfinished));
-        return [.. names.Order(StringComparer.Ordinal).Select(ObjectName.Parse).OfType<ObjectName>()];
-    }
+    /// <summary>Reads and sorts listed names. Foreign ones are left out.</summary>
+    public static List<ObjectName> Parse(IEnumerable<string> names) =>
+        [.. names.Order(StringComparer.Ordinal).Select(ObjectName.Parse).OfType<ObjectName>()];
 
-    /// <summary>Returns the name of a part that a base lacks; null if it has all.</summary>
-    public string? FindMissingPart(BaseInfo info) =>
-        ObjectName.OfParts(info).FirstOrDefault(name => !Parts.Contains(ObjectName.Parse(name)!));
+    /// <summary>The same listing, in which an object counts as emptied.</summary>
+    public ArchiveListing WithDamaged(string name) => this with { Sizes = new(Sizes) { [name] = 0 } };
+
+    /// <summary>Whether an object is shorter than its header says.</summary>
+    public bool IsTruncated(StoredObject stored) => Sizes.GetValueOrDefault(stored.Name) < stored.Length;
+
+    /// <summary>Returns the error of a base's first part that is missing or has a wrong size; null if there is none.</summary>
+    public ArchiveException? FindDamage(BaseInfo info) => ObjectName.OfParts(info)
+        .Select((name, i) => Sizes.ContainsKey(name) ? CheckSize(name, info.Parts[i].Length) : ArchiveException.Missing(name))
+        .FirstOrDefault(static error => error is not null);
+
+    /// <summary>The same for the parts and the changes that a restore point needs.</summary>
+    public ArchiveException? FindDamage(RestorePoint point) => FindDamage(point.Base)
+        ?? point.Log.Select(stored => CheckSize(stored.Name, stored.Length)).FirstOrDefault(static error => error is not null);
 
     /// <summary>The fewest objects that have all listed segments from a number on.</summary>
     public List<ObjectName> Cover(long first)
@@ -61,4 +78,7 @@ internal sealed record ArchiveListing(List<ObjectName> Segments, List<ObjectName
             first = name.Last + 1;
         }
     }
+
+    private ArchiveException? CheckSize(string name, long bytes) =>
+        (Sizes.GetValueOrDefault(name) ?? bytes) == bytes ? null : ArchiveException.Damaged(name);
 }

@@ -77,7 +77,7 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
             try
             {
                 if (await TryOpenAsync(holder, cut, null, cancellationToken) is not { } point) continue;
-                if (timeMs is null || listing.FindMissingPart(point.Base) is null) return point;
+                if (timeMs is null || listing.FindDamage(point.Base) is null) return point;
                 partial ??= point;
             }
             catch (ArchiveException e) when (timeMs is not null && e.InnerException is null)
@@ -217,7 +217,18 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
         {
             if (next?.Run != stored.Header.Run || stored.Header.LastCut < next?.Cut.Number - 1) next = null;
             if (next is null && stored.Header.Times.All(one => timeMs < one.FromMs || one.ToMs + ReachMs < timeMs)) continue;
-            await foreach (Cut cut in objects.ReadCutsAsync([stored], cancellationToken).Reverse())
+            List<Cut> cuts = [];
+            try
+            {
+                cuts = await objects.ReadCutsAsync([stored], cancellationToken).Reverse().ToListAsync(cancellationToken);
+            }
+            catch (ArchiveException e) when (e.ObjectName is not null && timeMs == stored.Header.Times[0].FromMs)
+            {
+                // The object's times begin with the last cut of its predecessor, which does not need it.
+                next = null;
+            }
+
+            foreach (Cut cut in cuts)
             {
                 bool precedes = cut.Number + 1 == next?.Cut.Number && cut.TimeMs == next?.Cut.Before.FromMs;
                 if (precedes || timeMs - cut.TimeMs is null or (>= 0 and <= ReachMs)) yield return (stored, cut);
@@ -247,7 +258,12 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
     {
         try
         {
-            return await objects.OpenAsync(name.Text, cancellationToken);
+            StoredObject stored = await objects.OpenAsync(name.Text, cancellationToken);
+            if (!listing.IsTruncated(stored)) return stored;
+
+            // The cached header may be that of another archive in the same place.
+            objects.Forget(cached => cached == name.Text);
+            throw ArchiveException.Damaged(name.Text);
         }
         catch (ArchiveException e) when (e.ObjectName is not null)
         {

@@ -4,7 +4,7 @@ namespace Quorleans.Archive;
 /// <param name="Times">The restorable times, in the order in which they were written.</param>
 /// <param name="Bases">The readable bases, the oldest first.</param>
 /// <param name="Bytes">The stored bytes of bases and changes.</param>
-/// <param name="Problems">A sentence for each object that is missing, or whose header is damaged; one for all that are locked.</param>
+/// <param name="Problems">A sentence for each missing or truncated object, and each damaged header; one for all locked ones.</param>
 internal sealed record ArchiveSummary(TimeRange[] Times, List<StoredObject> Bases, long Bytes, List<string> Problems)
 {
     /// <summary>Whether its objects are encrypted; null if only some are.</summary>
@@ -18,8 +18,8 @@ internal sealed record ArchiveSummary(TimeRange[] Times, List<StoredObject> Base
         List<StoredObject> bases = await archive.OpenBasesAsync(errors, cancellationToken);
         IEnumerable<ObjectName> names = listing.Bases.Count > 0 ? listing.Log : listing.Segments.TakeLast(1);
         List<StoredObject> log = await archive.OpenReadableAsync(names, errors, cancellationToken).ToListAsync(cancellationToken);
-        ILookup<string?, StoredObject> byLoss = bases.ToLookup(one => listing.FindMissingPart(one.Header.Base!));
-        errors.AddRange(byLoss.Select(static loss => loss.Key).OfType<string>().Select(ArchiveException.Missing));
+        List<StoredObject> whole = bases.FindAll(one => listing.FindDamage(one.Header.Base!) is null);
+        errors.AddRange(bases.Except(whole).Select(one => listing.FindDamage(one.Header.Base!)!));
         if (listing.Bases is [var oldest, ..]) errors.AddRange(listing.FindHoles(oldest.First).Select(ArchiveReader.DescribeHole));
 
         (List<TimeRange> times, ClockReadings clocks) = ([], new(log, archive.NowMs));
@@ -27,7 +27,7 @@ internal sealed record ArchiveSummary(TimeRange[] Times, List<StoredObject> Base
         foreach (StoredObject stored in log)
         {
             if (previous is null || !stored.Continues(previous)) (firstCut, hasBegun) = (null, false);
-            firstCut ??= byLoss[null].FirstOrDefault(stored.Begins)?.Header.LastCut;
+            firstCut ??= whole.Find(stored.Begins)?.Header.LastCut;
             bool follows = hasBegun && stored.Numbers.First == previous!.Numbers.Last + 1;
             previous = stored;
             if (!(stored.Header.LastCut >= firstCut)) continue;

@@ -21,6 +21,9 @@ internal sealed class RestorePoint(ArchiveReader reader, StoredObject holder, Cu
     /// <summary>The object that describes the base.</summary>
     public StoredObject BaseObject => basis;
 
+    /// <summary>The objects with the changes from the base to the cut.</summary>
+    public IReadOnlyList<StoredObject> Log => log;
+
     /// <summary>The cluster's shard function.</summary>
     public ShardFunction Shards => field ??= ShardFunction.Parse(Base.ShardFunction);
 

@@ -65,26 +65,12 @@ internal sealed class FolderStorage(string root) : IArchiveStorage
         cancellationToken);
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken) => RunAsync<IReadOnlyList<string>>(
-        () =>
-        {
-            try
-            {
-                // An unfinished file that a killed process has left is listed, so that it is deleted.
-                return
-                [
-                    .. from path in Directory.EnumerateFiles(PathOf(folder))
-                       where !path.EndsWith(Unfinished, StringComparison.Ordinal)
-                           || DateTime.UtcNow - File.GetLastWriteTimeUtc(path) > AbandonedAfter
-                       select folder + Path.GetFileName(path),
-                ];
-            }
-            catch (DirectoryNotFoundException)
-            {
-                return [];
-            }
-        },
-        cancellationToken);
+    public async Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken) =>
+        [.. (await ListSizesAsync(folder, cancellationToken)).Keys];
+
+    /// <inheritdoc/>
+    public Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
+        RunAsync<IReadOnlyDictionary<string, long?>>(() => List(folder), cancellationToken);
 
     /// <inheritdoc/>
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) => RunAsync(
@@ -118,6 +104,27 @@ internal sealed class FolderStorage(string root) : IArchiveStorage
         {
             CreateFolder(root);
             if (!Directory.EnumerateFileSystemEntries(root).Any()) PrivateFiles.Write(PathOf(".gitignore"), "*\n"u8);
+        }
+    }
+
+    private Dictionary<string, long?> List(string folder)
+    {
+        Dictionary<string, long?> sizes = [];
+        try
+        {
+            foreach (FileInfo file in new DirectoryInfo(PathOf(folder)).EnumerateFiles())
+            {
+                // An unfinished file that a killed process has left is listed, so that it is deleted.
+                if (IsUnfinished(file.Name) && DateTime.UtcNow - file.LastWriteTimeUtc <= AbandonedAfter) continue;
+                // The file may be gone by now, and the length of a link is not that of its target.
+                sizes[folder + file.Name] = file.Exists && !file.Attributes.HasFlag(FileAttributes.ReparsePoint) ? file.Length : null;
+            }
+
+            return sizes;
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return [];
         }
     }
 

@@ -20,6 +20,10 @@ public interface IArchiveStorage : IDisposable
     /// <summary>Lists the names in a folder, such as <c>log/</c>, in any order. They include the folder.</summary>
     Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken);
 
+    /// <summary>Lists as <see cref="ListAsync"/> does, with the bytes of each object; null where they are unknown.</summary>
+    async Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
+        (await ListAsync(folder, cancellationToken)).Distinct().ToDictionary(static name => name, static _ => (long?)null);
+
     /// <summary>Deletes at most 1,000 objects. A missing one is no error.</summary>
     Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken);
 }

@@ -33,6 +33,10 @@ internal sealed class RetryingStorage(IArchiveStorage storage, TimeSpan timeout,
         RepeatAsync(() => storage.ListAsync(folder, cancellationToken), cancellationToken);
 
     /// <inheritdoc/>
+    public Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
+        RepeatAsync(() => storage.ListSizesAsync(folder, cancellationToken), cancellationToken);
+
+    /// <inheritdoc/>
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) => RepeatAsync(
         async () =>
         {

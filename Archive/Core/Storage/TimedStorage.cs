@@ -35,6 +35,10 @@ internal sealed class TimedStorage(Func<IArchiveStorage> open, string location, 
         CallAsync($"list {folder}", PatienceOfLists, (storage, limit) => storage.ListAsync(folder, limit), cancellationToken);
 
     /// <inheritdoc/>
+    public Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
+        CallAsync($"list {folder}", PatienceOfLists, (storage, limit) => storage.ListSizesAsync(folder, limit), cancellationToken);
+
+    /// <inheritdoc/>
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) => CallAsync(
         $"delete {names[0]}", PatienceOfLists,
         async (storage, limit) =>

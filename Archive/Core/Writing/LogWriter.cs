@@ -88,7 +88,7 @@ internal sealed class LogWriter
     }
 
     private static async Task<long> FindNewestAsync(ArchiveObjects objects, CancellationToken cancellationToken) =>
-        await ArchiveListing.ListAsync(objects.Storage, ObjectName.Segments, null, cancellationToken) is [.., var last] ? last.Last : 0;
+        ArchiveListing.Parse(await objects.Storage.ListAsync(ObjectName.Segments, cancellationToken)) is [.., var last] ? last.Last : 0;
 
     private (ObjectHeader Header, byte[] Bytes, int Batches) Build(string name, ObjectHeader last, IReadOnlyList<Batch> batches)
     {

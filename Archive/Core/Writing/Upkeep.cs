@@ -36,7 +36,7 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
     /// <param name="cancellationToken">Gives up.</param>
     public async Task<ReadBack> ReadBackAsync(ArchiveListing listing, LogWriter.Position last, CancellationToken cancellationToken)
     {
-        // Objects never change, so the listing vouches for cached headers. Both ends are read again, because they tell archives apart.
+        // Objects never change, so the listed sizes vouch for cached headers. Both ends are read again: they tell archives apart.
         string newest = ObjectName.OfSegment(Math.Max(listing.Newest, last.Number)).Text;
         objects.Forget(name => name == newest || name == listing.Bases.LastOrDefault()?.Text);
         bool? isOwn = null;
@@ -46,10 +46,10 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
             ArchiveReader reader = new(objects, listing);
             (StoredObject? holder, Cut? cut) = await reader.FindCutsAsync(null, cancellationToken).FirstOrDefaultAsync(cancellationToken);
             if (isOwn == false || holder?.Header.Run != last.Header.Run || cut.Number < last.Header.LastCut
-                || await reader.TryOpenAsync(holder, cut, null, cancellationToken) is not { BaseObject: var basis })
+                || await reader.TryOpenAsync(holder, cut, null, cancellationToken) is not { BaseObject: var basis } point)
                 return new(isOwn, null, null);
 
-            if (listing.FindMissingPart(basis.Header.Base!) is { } part) throw ArchiveException.Missing(part);
+            if (listing.FindDamage(point) is { } damage) throw damage;
             if (listing.FindHoles(basis.Numbers.First).FirstOrDefault() is ( > 0, _) hole) throw ArchiveReader.DescribeHole(hole);
             if (listing.Cover(basis.Numbers.First).Find(IsDamaged) is { } damaged) throw ArchiveException.Damaged(damaged.Text);
             return new(isOwn, basis, null);
@@ -102,7 +102,8 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         foreach (ObjectName pack in listing.Packs)
         {
             ObjectName[] segments = [.. listing.Segments.Where(name => pack.Contains(name.First) && name.First < newest)];
-            if (segments.Length == 0 || await TryOpenAsync(pack, cancellationToken) is not { } stored) continue;
+            if (segments.Length == 0 || await TryOpenAsync(pack, cancellationToken) is not { } stored || listing.IsTruncated(stored))
+                continue;
 
             // A pack that was copied in from another archive has only the same numbers.
             ObjectName[] plain = [.. segments.Where(name => !stored.Header.Takeovers.Contains(name.First))];
@@ -129,9 +130,10 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         foreach (StoredObject? basis in await OpenAsync(Enumerable.Reverse(listing.Bases), cancellationToken))
         {
             // A base that restores nothing cannot replace the earlier ones.
-            if (basis is null || listing.FindMissingPart(basis.Header.Base!) is not null
+            if (basis is null || listing.FindDamage(basis.Header.Base!) is not null
                 || listing.Log.Find(name => name.Contains(basis.Numbers.First)) is not { } start
-                || (await TryOpenAsync(start, cancellationToken))?.Begins(basis) != true)
+                || await TryOpenAsync(start, cancellationToken) is not { } changes || !changes.Begins(basis)
+                || listing.IsTruncated(changes))
                 continue;
 
             // The step to a wrong year, and the step back, count as no time.

@@ -109,8 +109,8 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
         }
 
         foreach (string problem in check.Problems) Output.WriteError(problem);
-        if (check.Problems.Any() || check.Newest is not { } newest) return ExitCode.Error;
-        if (Json(parsed))
+        if (!Json(parsed)) Output.Out.WriteLine(check.Verdict);
+        else if (check.Newest is { } newest)
         {
             Output.WriteJson(line =>
             {
@@ -118,16 +118,11 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
                 line.WriteNumber("comparedBases", check.Comparisons);
                 line.WriteString("newest", TimeRange.FormatExactly(newest.TimeMs));
                 line.WriteNumber("keys", newest.Keys);
+                line.WriteNumber("problems", check.Problems.Count());
             });
         }
-        else
-        {
-            Output.Out.WriteLine($"ok, {GrainText.Count(check.Objects, "object")} read, {GrainText.Count(check.Comparisons, "base")} "
-                + $"equal to a replay\nThe newest point, {TimeRange.FormatExactly(newest.TimeMs)}, "
-                + $"has {GrainText.Count(newest.Keys, "key")}.");
-        }
 
-        return ExitCode.Ok;
+        return check.Problems.Any() || check.Newest is null ? ExitCode.Error : ExitCode.Ok;
     }
 }
 

@@ -103,8 +103,16 @@ internal sealed class ArchiveRestoreCommand : ClientCommand
             node.RequireEmpty();
             using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
             ArchiveReader reader = await archive.ReadAsync(cancellationToken);
-            point = await FindAsync(Output, reader, timeMs, cancellationToken);
-            (keys, bytes) = await node.WriteAsync(reader, point, cancellationToken);
+            try
+            {
+                point = await FindAsync(Output, reader, timeMs, cancellationToken);
+                (keys, bytes) = await node.WriteAsync(reader, point, cancellationToken);
+            }
+            catch (ArchiveException e) when (timeMs is null)
+            {
+                if (await archive.AdviseAsync(e, cancellationToken) is { } advised) throw advised;
+                throw;
+            }
         }
 
         if (Json(parsed))

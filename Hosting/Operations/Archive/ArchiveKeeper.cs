@@ -12,8 +12,11 @@ internal sealed partial class ArchiveKeeper
     /// <summary>The longest time between two rounds.</summary>
     public static readonly TimeSpan Round = TimeSpan.FromMinutes(15);
 
+    /// <summary>The time between two readings of a folder, whose requests cost no money.</summary>
+    public static readonly TimeSpan FolderRound = TimeSpan.FromSeconds(10);
+
     private const string Reading = "the archive's newest point";
-    private const int SegmentsBetweenPaidProbes = 30, MostFutileBases = 3;
+    private const int SegmentsBetweenPaidProbes = 30, MostFutileBases = 3, PausesOfAReading = 20;
     private readonly ArchiveSite _site;
     private readonly ArchiveFeed _feed;
     private readonly ArchiveRetention _retention;
@@ -46,7 +49,9 @@ internal sealed partial class ArchiveKeeper
 
     private TimeSpan UntilPacking => _packedAt is { } at ? Round - _site.Time.GetElapsedTime(at) : TimeSpan.Zero;
 
-    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_rounds, _bases], stopping);
+    public Task RunAsync(CancellationToken stopping) => ArchiveLocation.IsFolder(_site.Options.Location)
+        ? _site.RunAsync([_rounds, _bases, _site.CreateLoop("the check of the archive's folder", WatchAsync)], stopping)
+        : _site.RunAsync([_rounds, _bases], stopping);
 
     /// <summary>Resolves the newest point. If another writer's segment is the newest, this one must take over again.</summary>
     public async Task<(ArchiveListing Listing, ReadBack Found)> ReadBackAsync(LogWriter.Position last, CancellationToken stopping)
@@ -92,6 +97,24 @@ internal sealed partial class ArchiveKeeper
         return Round;
     }
 
+    // It leaves the alarm and the healing to a round, which reads again: a deletion beside this reading may look like damage.
+    private async Task<TimeSpan> WatchAsync(CancellationToken stopping)
+    {
+        if (_feed.IsFenced || !HasBase) return FolderRound;
+        long start = _site.Time.GetTimestamp();
+        try
+        {
+            if ((await ReadBackAsync(_feed.Last, stopping)).Found.Base is null) _rounds.Wake();
+        }
+        catch (ArchiveException)
+        {
+            _rounds.Wake();
+        }
+
+        // A slow share is read less often.
+        return TimeSpan.FromTicks(Math.Clamp(_site.Time.GetElapsedTime(start).Ticks * PausesOfAReading, FolderRound.Ticks, Round.Ticks));
+    }
+
     private void Note(ReadBack found, LogWriter.Position last)
     {
         StoredObject? before = Interlocked.Exchange(ref _base, found.Base);
@@ -100,7 +123,8 @@ internal sealed partial class ArchiveKeeper
             _futileBases = 0;
             _site.Report(Reading, null);
         }
-        else if (before?.Header.Run == last.Header.Run || _futileBases >= MostFutileBases)
+        else if (before?.Header.Run == last.Header.Run || _futileBases >= MostFutileBases
+            || (found.Damage is not null && !_site.HasFailed(Reading)))
         {
             string damage = found.Damage ?? "The archive has lost its newest base, or the changes after it.";
             LogDamage(damage);

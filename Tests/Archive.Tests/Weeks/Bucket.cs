@@ -27,6 +27,12 @@ internal sealed class Bucket(World world, TimeProvider clock, Func<Trouble> trou
     public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellationToken) => CallAsync<IReadOnlyList<string>>(
         Trouble.NoLists, () => [.. world.Objects.Keys.Where(name => name.StartsWith(folder, StringComparison.Ordinal))]);
 
+    public Task<IReadOnlyDictionary<string, long?>> ListSizesAsync(string folder, CancellationToken cancellationToken) =>
+        CallAsync<IReadOnlyDictionary<string, long?>>(
+            Trouble.NoLists,
+            () => world.Objects.Where(pair => pair.Key.StartsWith(folder, StringComparison.Ordinal))
+                .ToDictionary(static pair => pair.Key, static pair => (long?)pair.Value.Length));
+
     public Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellationToken) =>
         CallAsync(Trouble.NoDeletions, () => names.Count(world.Objects.Remove));
 

@@ -43,7 +43,7 @@ internal sealed class Operator(World world)
         [
             KillAsync, StopAsync, DeployAsync, BeginTroubleAsync, StopAfterOutageAsync, FillAsync, ShortenRetentionAsync, MountLateAsync,
             DeleteObjectsAsync, CopyObjectsInAsync, ChangeKeyAsync, DropOldKeysAsync, StartWithWrongDateAsync, AdoptAsync,
-            InterruptRestoreAsync,
+            InterruptRestoreAsync, TruncateObjectsAsync, PutCopyBackAsync,
         ];
         Func<Task>[] steps = [WorkAsync, SleepAsync, SleepAsync, RepairAsync, .. all.Where(_ => Random.Next(5) < 2)];
         world.Options = world.Options with { Retention = TimeSpan.FromDays(Pick(2, 7)) };
@@ -182,6 +182,20 @@ internal sealed class Operator(World world)
         string[] names = Choose(world.Objects);
         foreach (string name in names) world.Objects.Remove(name);
         return HarmAsync($"{names.Length} deleted: {string.Join(' ', names.Take(5))}");
+    }
+
+    /// <summary>A copy of the archive was interrupted.</summary>
+    public Task TruncateObjectsAsync()
+    {
+        string[] names = Choose(world.Objects);
+        foreach (string name in names) world.Objects[name] = world.Objects[name][..Pick(0, Math.Max(0, world.Objects[name].Length - 1))];
+        return HarmAsync($"{names.Length} truncated: {string.Join(' ', names.Take(5))}");
+    }
+
+    public Task PutCopyBackAsync()
+    {
+        world.Objects = new(Pick([world.Objects, .. _copies]));
+        return HarmAsync("an earlier copy replaces the archive");
     }
 
     /// <summary>They come from an earlier copy of the archive, or from another archive.</summary>

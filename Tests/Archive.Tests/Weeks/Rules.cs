@@ -99,7 +99,7 @@ internal sealed class Rules(World world)
         {
             return await (await archive.ReadAsync(default)).SummarizeAsync(default);
         }
-        catch (ClientException e)
+        catch (Exception e) when (e is ClientException or ArchiveException { IsLocked: true })
         {
             return new([], [], 0, [e.Message]);
         }

@@ -38,6 +38,82 @@ public sealed class WriterTests
         Assert.Contains("cannot write it", Assert.Single(await VerifyAsync(world)));
     });
 
+    [Theory]
+    [InlineData(0, ObjectName.Data, true, false)]
+    [InlineData(1, ObjectName.Data, false, false)]
+    [InlineData(1, ObjectName.Data, true, true)]
+    [InlineData(0, ObjectName.Segments, false, false)]
+    [InlineData(1, ObjectName.Segments, true, false)]
+    [InlineData(1, ObjectName.Segments, false, true)]
+    public void TruncatedObject_IsNotOffered_AndIsHealed(int seed, string folder, bool isEmptied, bool restarts) =>
+        Run(seed, async (world, user) =>
+        {
+            if (restarts) await world.StopAsync();
+            string name = folder == ObjectName.Segments ? RecentSegmentOf(world)
+                : world.Objects.Keys.First(static one => one.StartsWith(ObjectName.Data, StringComparison.Ordinal));
+            world.Objects[name] = isEmptied ? [] : world.Objects[name][..^1];
+            Assert.Contains($"{name} is damaged", Assert.Single((await user.Rules.SummarizeAsync()).Problems));
+            await user.Rules.CheckOffersAsync();
+            if (restarts) world.Start();
+            await world.RestAsync(restarts || seed == 0 ? 20 * Second : 16 * Minute);
+            Assert.Contains(world.Trace, line => line.Contains($"[9404] The archive's object {name} is damaged", StringComparison.Ordinal));
+            await user.Rules.RequireNewestAsync("a new base heals it");
+            Assert.Null(world.Alarm);
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Folder_ThatLosesRecentChanges_IsHealedWithinSeconds(bool isEarlierCopy) => Run(0, async (world, user) =>
+    {
+        Dictionary<string, byte[]> copy = new(world.Objects);
+        await world.WorkAsync(10 * Second);
+        await world.WaitAsync(2 * Second);
+        if (isEarlierCopy) world.Objects = copy;
+        else world.Objects.Remove(RecentSegmentOf(world));
+        await world.WaitAsync(15 * Second);
+        Assert.Contains(world.Trace, static line => line.Contains("[9404]", StringComparison.Ordinal));
+        await user.Rules.RequireNewestAsync("a new base heals it");
+    });
+
+    [Fact]
+    public void UndoPoint_IsNone_WhileTheNewestPointIsDamaged() => Run(1, static async (world, _) =>
+    {
+        world.Objects.Remove(RecentSegmentOf(world));
+        using OpenArchive archive = world.Open();
+        Assert.Null(await archive.AwaitPointAsync(world.Cluster.Clerk, default));
+    });
+
+    [Theory]
+    [InlineData("missing")]
+    [InlineData("truncated")]
+    [InlineData("changed")]
+    public void DamagedNewestPoint_NamesTheLastTimeThatRestores(string fault) => Run(1, async (world, user) =>
+    {
+        world.Kill();
+        string name = fault == "changed" ? ObjectName.OfSegment(world.Writer.Describe().Segment).Text : RecentSegmentOf(world);
+        using OpenArchive before = world.Open(), archive = world.Open();
+        long lastMs = (await (await before.ReadAsync(default)).Objects.OpenAsync(name, default)).Header.Times[0].FromMs;
+        string content = await user.Rules.RestoreAsync(lastMs);
+        if (fault == "missing") world.Objects.Remove(name);
+        else if (fault == "truncated") world.Objects[name] = world.Objects[name][..^1];
+        else world.Objects[name][^1] ^= 1;
+        ArchiveException error = await Assert.ThrowsAsync<ArchiveException>(() => Rules.ReadAsync(archive, null));
+        Assert.Matches($"{name} .* --at {TimeRange.FormatExactly(lastMs)}$", (await archive.AdviseAsync(error, default))?.Message);
+        Assert.Equal(content, await user.Rules.RestoreAsync(lastMs));
+    });
+
+    [Fact]
+    public void Verify_OfAnArchiveWithAHole_SaysWhetherTheNewestPointRestores() => Run(0, static async (world, _) =>
+    {
+        world.Objects.Remove(RecentSegmentOf(world));
+        Assert.Contains("cannot be restored", (await CheckAsync(world)).Verdict);
+        await world.WaitAsync(15 * Second);
+        ArchiveCheck check = await CheckAsync(world);
+        Assert.NotEmpty(check.Problems);
+        Assert.Contains("can be restored", check.Verdict);
+    });
+
     [Fact]
     public void Stop_AfterAnOutage_UploadsTheLastWrites() => Run(1, static (_, user) => user.StopAfterOutageAsync());
 
@@ -183,11 +259,15 @@ public sealed class WriterTests
     private static string[] BasesOf(World world) =>
         [.. world.Objects.Keys.Where(static name => name.StartsWith(ObjectName.Bases, StringComparison.Ordinal))];
 
-    private static async Task<IEnumerable<string>> VerifyAsync(World world)
+    private static string RecentSegmentOf(World world) => ObjectName.OfSegment(world.Writer.Describe().Segment - 3).Text;
+
+    private static async Task<IEnumerable<string>> VerifyAsync(World world) => (await CheckAsync(world)).Problems;
+
+    private static async Task<ArchiveCheck> CheckAsync(World world)
     {
         using OpenArchive archive = world.Open();
         ArchiveCheck check = new(await archive.ReadAsync(default), static (_, _) => { }) { Writer = world.Writer.Describe() };
         await check.RunAsync(default);
-        return check.Problems;
+        return check;
     }
 }
