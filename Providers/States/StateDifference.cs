@@ -26,7 +26,7 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
         }
 
         using JsonDocument? first = Parse(before, shape), second = Parse(after, shape);
-        foreach (StateDifference found in Compare("", first?.RootElement, second?.RootElement, 0)) yield return found;
+        foreach (StateDifference found in Compare("", first?.RootElement, second?.RootElement, shape, 0)) yield return found;
     }
 
     /// <summary>The difference of two states whose content cannot be shown.</summary>
@@ -53,28 +53,31 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
         ? null
         : JsonDocument.Parse(PlainState.Of(state, shape), new JsonDocumentOptions { MaxDepth = 2 * StateText.MaxDepth });
 
-    private static IEnumerable<StateDifference> Compare(string path, JsonElement? before, JsonElement? after, int depth)
+    private static IEnumerable<StateDifference> Compare(string path, JsonElement? before, JsonElement? after, ValueShape shape, int depth)
     {
         if (before is not { } one || after is not { } other)
-            return before is null && after is null ? [] : [new(path, Text(before), Text(after))];
+            return before is null && after is null ? [] : [new(path, Text(before, shape), Text(after, shape))];
         if (AreEqual(one, other)) return [];
         return (one.ValueKind, other.ValueKind) switch
         {
-            (JsonValueKind.Object, JsonValueKind.Object) when depth < MostDepth => CompareObjects(path, one, other, depth + 1),
-            (JsonValueKind.Array, JsonValueKind.Array) when depth < MostDepth => CompareArrays(path, one, other, depth + 1),
-            _ => [new(path, Text(one), Text(other))],
+            (JsonValueKind.Object, JsonValueKind.Object) when depth < MostDepth && GrainOf(one, shape) is null =>
+                CompareObjects(path, one, other, shape, depth + 1),
+            (JsonValueKind.Array, JsonValueKind.Array) when depth < MostDepth => CompareArrays(path, one, other, shape, depth + 1),
+            _ => [new(path, Text(one, shape), Text(other, shape))],
         };
     }
 
-    private static IEnumerable<StateDifference> CompareObjects(string path, JsonElement before, JsonElement after, int depth)
+    private static IEnumerable<StateDifference> CompareObjects(
+        string path, JsonElement before, JsonElement after, ValueShape shape, int depth)
     {
         (Dictionary<string, JsonElement?> first, Dictionary<string, JsonElement?> second) = (MembersOf(before), MembersOf(after));
-        return first.Keys.Union(second.Keys).SelectMany(name =>
-            Compare(path.Length == 0 ? name : $"{path}.{name}", first.GetValueOrDefault(name), second.GetValueOrDefault(name), depth));
+        return first.Keys.Union(second.Keys).SelectMany(name => Compare(
+            path.Length == 0 ? name : $"{path}.{name}", first.GetValueOrDefault(name), second.GetValueOrDefault(name), shape, depth));
     }
 
     // Equal elements at the end are left out, so that an insertion or a removal does not shift all others.
-    private static IEnumerable<StateDifference> CompareArrays(string path, JsonElement before, JsonElement after, int depth)
+    private static IEnumerable<StateDifference> CompareArrays(
+        string path, JsonElement before, JsonElement after, ValueShape shape, int depth)
     {
         (JsonElement[] first, JsonElement[] second) = ([.. before.EnumerateArray()], [.. after.EnumerateArray()]);
         (int start, int firstEnd, int secondEnd) = (0, first.Length, second.Length);
@@ -83,7 +86,7 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
             (firstEnd, secondEnd) = (firstEnd - 1, secondEnd - 1);
         return Enumerable.Range(start, Math.Max(firstEnd, secondEnd) - start).SelectMany(i => Compare(
             string.Create(CultureInfo.InvariantCulture, $"{path}[{i}]"),
-            i < firstEnd ? first[i] : null, i < secondEnd ? second[i] : null, depth));
+            i < firstEnd ? first[i] : null, i < secondEnd ? second[i] : null, shape, depth));
     }
 
     private static Dictionary<string, JsonElement?> MembersOf(JsonElement value)
@@ -102,5 +105,10 @@ internal sealed record StateDifference(string Path, string? Before, string? Afte
     private static bool AreEqual(JsonElement one, JsonElement other) => JsonMarshal.GetRawUtf8Value(one)
         .SequenceEqual(JsonMarshal.GetRawUtf8Value(other));
 
-    private static string? Text(JsonElement? value) => value?.GetRawText();
+    private static GrainId? GrainOf(JsonElement value, ValueShape shape) => shape.Catalog is null ? null : shape.GrainOf(value);
+
+    // A stored integer key is hexadecimal, and would name another grain to its reader.
+    private static string? Text(JsonElement? value, ValueShape shape) => value is { } some && GrainOf(some, shape) is { } grain
+        ? $"{grain.Type}/{StoredKeys.Print($"{grain.Key}", shape.Catalog!.KeysOf(grain.Type)) ?? $"{grain.Key}"}"
+        : value?.GetRawText();
 }

@@ -27,6 +27,14 @@ internal readonly record struct ValueShape(ShapeCatalog? Catalog, TypeShape? Typ
         return this with { Type = Type.Key is null ? null : Type.Name == Pair && name == "Key" ? Type.Key : Type.Item };
     }
 
+    /// <summary>The grain that a reference or a <see cref="GrainId"/> names; null for all other values.</summary>
+    public GrainId? GrainOf(JsonElement value) =>
+        (StateDocument.GrainOf(value) ?? StateDocument.GrainOf(value, isId: true)) is ({ Length: > 0 } type, { } key)
+        // An id has no mark of its own, so its type must be known.
+        && (value.TryGetProperty("Interface"u8, out _) || Catalog?.KeysOf(GrainType.Create(type)) is not (null or KeyKinds.None))
+            ? new GrainId(GrainType.Create(type), IdSpan.Create(key))
+            : null;
+
     /// <summary>The name of an enum's value; null for all other values.</summary>
     public string? NameOf(JsonElement value) =>
         Type is not null && value.ValueKind == JsonValueKind.Number && value.TryGetDecimal(out decimal number)

@@ -2,6 +2,7 @@ using System.Text;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Converters;
 using Orleans.Serialization;
+using Quorleans.Providers.States;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Streams;
@@ -21,7 +22,7 @@ internal static class EventText
             (settings.TypeNameHandling, settings.PreserveReferencesHandling) = (TypeNameHandling.None, PreserveReferencesHandling.None);
             (settings.DefaultValueHandling, settings.NullValueHandling) = (DefaultValueHandling.Include, NullValueHandling.Include);
             (settings.ReferenceLoopHandling, settings.Formatting) = (ReferenceLoopHandling.Ignore, Formatting.None);
-            settings.Converters.Add(new StringEnumConverter());
+            settings.Converters = [new GrainName(), new StringEnumConverter(), .. settings.Converters];
             JsonSerializer json = JsonSerializer.Create(settings);
             foreach (object? item in reader.ReadEvents(record.Events, 0, record.Count - 1))
             {
@@ -46,6 +47,21 @@ internal static class EventText
         MostChars);
 
     private static string Cut(string text, int most) => text.Length > most ? text[..most] + "…" : text;
+
+    /// <summary>Writes a grain reference with its key as the application does.</summary>
+    private sealed class GrainName : JsonConverter<IGrain>
+    {
+        public override void WriteJson(JsonWriter writer, IGrain? value, JsonSerializer serializer)
+        {
+            GrainId id = value!.GetGrainId();
+            string? key = value is IGrainWithIntegerKey or IGrainWithIntegerCompoundKey ? StoredKeys.AsInteger($"{id.Key}") : null;
+            writer.WriteValue($"{id.Type}/{key ?? $"{id.Key}"}");
+        }
+
+        public override IGrain ReadJson(
+            JsonReader reader, Type objectType, IGrain? existingValue, bool hasExistingValue, JsonSerializer serializer) =>
+            throw new NotSupportedException();
+    }
 
     /// <summary>Ends the serialization at the limit, so that a computed member cannot go on without end.</summary>
     private sealed class LimitedWriter : TextWriter

@@ -75,7 +75,8 @@ public sealed class LossRepairTests : IDisposable
         await store.Outboxes[0].EnableAsync(Cancel);
         await AppendAsync(3);
         StreamRecord first = (await queue.ReadAsync(0, long.MaxValue - 1, 1, Cancel))[0];
-        await queue.SetAsideAsync(new(first, 0, 1), new(first.Sequence, Guid.NewGuid(), "orders/ann", "", 1, default, default, ""), Cancel);
+        SetAsideRecord failure = new(first.Sequence, Guid.NewGuid(), "orders/ann", "", 1, default, default, "");
+        await queue.SetAsideAsync(new(first, 0, 1), failure, null, Cancel);
         await Clerk.PutAsync(keys.Delivered, default(QueuePosition).After(first).Encode(), Cancel);
         await BackupAsync();
         await AppendAsync(1);

@@ -25,6 +25,10 @@ internal static partial class Show
     public static string Preview(string json, int most) =>
         Json(Encoding.UTF8.GetBytes(ClassName().Replace(json[..Math.Min(json.Length, TextBytes)], "")), most);
 
+    /// <summary>Short lines of JSON, whose own escapes stay as they are.</summary>
+    public static Html JsonLines(string text) =>
+        $"<pre>{string.Join('\n', text.Split('\n').Select(static line => Json(Encoding.UTF8.GetBytes(line), TextBytes)))}</pre>";
+
     /// <summary>An error, which may have stored text and several lines.</summary>
     public static Html Error(string text) => Lines(Encoding.UTF8.GetBytes(text), 4 << 10);
 

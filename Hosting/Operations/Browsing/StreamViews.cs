@@ -74,7 +74,7 @@ internal static class StreamViews
         <dt>Subscriber</dt><dd>{names.Of(failure.Subscriber)}</dd>
         <dt>Sent</dt><dd>{Show.Count(failure.Events, "event")} at {Show.Time(failure.SentAt)}</dd>
         <dt>Set aside</dt><dd>{Show.Time(failure.FailedAt)}</dd>
-        <dt>Content</dt><dd>{(failure.Content is { } content ? Show.Error(content) : Show.Note("The silo has not recorded it."))}</dd>
+        <dt>Content</dt><dd>{(failure.Content is { } content ? Show.JsonLines(content) : Show.Note("The silo has not recorded it."))}</dd>
         <dt>Error</dt><dd><div class="bad">{Show.Error(failure.Error)}</div>{StackOf(failure)}</dd>
         <dt>Resend</dt><dd><code class="command">quorleans streams resend {queue.IdOf(failure)}</code></dd></dl>
         """;

@@ -18,6 +18,7 @@ internal sealed class ValueTree(Address address, Place? place = null, string sta
     public const int MostBytes = 4 << 20;
 
     private const int MostChildren = 100, MostLevels = 12, OpenLevels = 3, ShortText = 300, LongText = 64 << 10;
+    private readonly ValueShape _shape = place?.ShapeOf(state) ?? default;
     private int _nodesLeft = 1_000;
     private bool _isCut; // the last text may be incomplete, so its size is unknown
 
@@ -28,9 +29,8 @@ internal sealed class ValueTree(Address address, Place? place = null, string sta
     public Html OfState(Visit? visit, ReadOnlyMemory<byte> content, bool isWhole)
     {
         _isCut = !isWhole;
-        ValueShape shape = place?.ShapeOf(state) ?? default;
-        if (isWhole && StateText.IsJson(content.Span)) return OfJson(visit, PlainState.Of(content, shape));
-        if (!isWhole && StateText.Complete(content.Span) is { } completed) return OfJson(visit, PlainState.Of(completed, shape));
+        if (isWhole && StateText.IsJson(content.Span)) return OfJson(visit, PlainState.Of(content, _shape));
+        if (!isWhole && StateText.Complete(content.Span) is { } completed) return OfJson(visit, PlainState.Of(completed, _shape));
         return Show.Bytes(content.Span);
     }
 
@@ -68,8 +68,7 @@ internal sealed class ValueTree(Address address, Place? place = null, string sta
     {
         _nodesLeft--;
         Html? label = name is null ? null : Html.Of($"<span class=\"name\">{name}:</span> ");
-        if (place is not null && StateDocument.GrainOf(element) is ({ Length: > 0 } type, { } key))
-            return $"<div>{label}{place.LinkToOther(new GrainId(GrainType.Create(type), IdSpan.Create(key)))}</div>";
+        if (place is not null && _shape.GrainOf(element) is { } grain) return $"<div>{label}{place.LinkToOther(grain)}</div>";
         bool isArray = element.ValueKind == JsonValueKind.Array;
         int count = isArray ? element.GetArrayLength() : element.ValueKind == JsonValueKind.Object ? element.GetPropertyCount() : 0;
         if (count == 0)

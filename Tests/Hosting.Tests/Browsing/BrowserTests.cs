@@ -49,6 +49,12 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
         Assert.Equal([id], await (await TypeAsync("guid", "&search=0F8FAD5B-D9")).ListAsync("grain"));
         Seen grain = (await (await TypeAsync("number", "&search=0x42")).FollowAsync("66")).Shows("number/66");
         await (await grain.FollowAsync("History")).AwaitAsync("--grain number/66 --key-type integer");
+
+        foreach (string key in (string[])["2A", "42"])
+            await silo.WriteAsync(GrainId.Create("owner", "o"), $$$"""{"Id":{"Type":"number","Key":"{{{key}}}"}}""");
+        Seen owner = await silo.GetAsync("?view=grain&service=app&type=owner&key=o");
+        Assert.Contains(owner.Links, static link => link.Text == "number/66");
+        await (await owner.FollowAsync("History")).AwaitAsync("Id: number/42 → number/66");
     }
 
     [Fact]
