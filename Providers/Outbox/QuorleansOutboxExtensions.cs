@@ -38,7 +38,7 @@ public static class QuorleansOutboxExtensions
         return subscription.ResumeAsync(handle, (item, at) => inbox.HandleAsync(subscription, at, handler, item), token);
     }
 
-    /// <summary>Subscribes with a handler that takes effect once for each event. Later activations resume the subscription.</summary>
+    /// <summary>Subscribes with a handler that takes effect once for each event. Each later activation must resume it.</summary>
     /// <inheritdoc cref="ResumeWithInboxAsync" path="/param"/>
     public static async Task<StreamSubscriptionHandle<T>> SubscribeWithInboxAsync<TState, T>(
         this IAsyncStream<T> stream, IPersistentState<TState> state, Func<T, Task> handler, StreamSequenceToken? token = null)

@@ -27,7 +27,7 @@ public interface IAtomicState<TState> : IStateUpdater<TState>
     Task<StreamSubscriptionHandle<T>> ResumeAsync<T>(
         StreamSubscriptionHandle<T> handle, Func<T, IStateUpdater<TState>, Task> handler, StreamSequenceToken? token = null);
 
-    /// <summary>Subscribes with a handler that takes effect once for each event. Later activations resume the subscription.</summary>
+    /// <summary>Subscribes with a handler that takes effect once for each event. Each later activation must resume it.</summary>
     /// <inheritdoc cref="ResumeAsync" path="/param|/exception"/>
     Task<StreamSubscriptionHandle<T>> SubscribeAsync<T>(
         IAsyncStream<T> stream, Func<T, IStateUpdater<TState>, Task> handler, StreamSequenceToken? token = null);

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Orleans.Streams;
 using Orleans.TestingHost;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
@@ -77,9 +78,26 @@ public sealed class CallFilterTests
         }
     }
 
-    private static Task Login(IGrainCallContext call) => call.InterfaceName.StartsWith("Orleans.", StringComparison.Ordinal)
-        ? call.Invoke()
-        : throw new UnauthorizedAccessException("Log in first.");
+    [Fact]
+    public async Task FilterOfTheManual_LetsStreamsDeliver()
+    {
+        await using InProcessTestCluster cluster = await TestSilos.StartAsync(
+            1,
+            static silo => silo.UseQuorleans().AddQuorleansStreams("events")
+                .AddIncomingGrainCallFilter(static call => call.IsQuorleansCall() ? call.Invoke() : Login(call)),
+            static client => client.AddQuorleansStreams("events"));
+        IAsyncStream<int> stream = cluster.Client.GetStreamProvider("events").GetStream<int>("filtered", "k");
+        TaskCompletionSource<int> received = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await stream.SubscribeAsync((number, _) => Task.FromResult(received.TrySetResult(number)));
+        await stream.OnNextAsync(20);
+        Assert.Equal(20, await received.Task.WaitAsync(Eventually.Timeout));
+    }
+
+    // The InterfaceName of a timer's tick has no namespace.
+    private static Task Login(IGrainCallContext call) =>
+        call.Request.GetInterfaceType().FullName!.StartsWith("Orleans.", StringComparison.Ordinal)
+            ? call.Invoke()
+            : throw new UnauthorizedAccessException("Log in first.");
 
     private static async Task<HealthReportEntry> CheckAsync(IServiceProvider silo) =>
         (await silo.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["quorleans"];
