@@ -281,6 +281,13 @@ internal sealed partial class NodeHost
         }
     }
 
+    /// <summary>Adds <see cref="HasOpenBrowser"/> to the checklist. The routes are known only after the silo has started.</summary>
+    public void ReportOpenBrowser(IServiceProvider silo)
+    {
+        HasOpenBrowser = true;
+        if (Service is { } node) node.Checklist = ProductionChecklist.Inspect(this, silo);
+    }
+
     private async Task JoinSiloAsync(IServiceProvider silo, CancellationToken cancellationToken)
     {
         if (Plan.Profile.OwnsNode) await PrepareToJoinAsync(cancellationToken).ConfigureAwait(false);

@@ -48,7 +48,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public MembersClient Members { get; }
 
     /// <summary>Whether this process shows the browser to every signed-in user.</summary>
-    public bool HasOpenBrowser { get; set; }
+    public bool HasOpenBrowser { get; private set; }
 
     /// <summary>The users; null if the cluster has none.</summary>
     public Authenticator? Users { get; }

@@ -82,7 +82,7 @@ internal sealed partial class PageGuard(IHostEnvironment environment, ILogger<Pa
             if (await AuthorizationPolicy.CombineAsync(policies, own, data.GetOrderedMetadata<AuthorizationPolicy>()) is not { } policy
                 || !policy.Requirements.All(static requirement => requirement is DenyAnonymousAuthorizationRequirement)
                 || data.GetMetadata<IAuthorizationRequirementData>() is not null) continue;
-            services.GetService<NodeHost>()?.HasOpenBrowser = true;
+            services.GetService<NodeHost>()?.ReportOpenBrowser(services);
             LogOpen(logger);
         }
     }

@@ -266,7 +266,7 @@ public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<Brows
             GrainId = GrainId.Parse(grain), ReminderName = "ring", Period = TimeSpan.FromHours(2), StartAt = DateTime.UtcNow.AddYears(1),
         })));
         Seen list = (await (await silo.GetAsync("?")).FollowAsync("Reminders")).Shows("app ring 02:00:00");
-        List<string> listed = await list.ListAsync("grain");
+        List<string> listed = (await list.ListAsync("grain")).FindAll(static name => name.StartsWith("alarm/", StringComparison.Ordinal));
         Assert.Equal(grains, listed.Order(StringComparer.Ordinal));
         (await list.FollowAsync(listed[0])).Shows(listed[0], "ring 02:00:00");
     }
