@@ -171,13 +171,19 @@ internal sealed class Model(GrainProgram program)
                 null => !takesName && !throws && changes.All(id => _changes[id].IsStored),
                 UniqueIndexException => takesName,
                 InvalidDataException => throws,
-                InconsistentStateException => program.Steps.Any(static step => step.Fate == Fate.Late || step.Kind == StepKind.Rewind),
+                InconsistentStateException => program.Steps.Any(static step => step.Fate == Fate.Late || step.Kind == StepKind.Rewind)
+                    || IsHandledByAnEndedSubscription(),
                 _ => true,
             };
             if (!isRight) Fail(Alone, $"The update {Show(changes)} has ended with {error?.Message ?? "success"}.");
             if (error is null or QuorleansStorageException { Outcome: OperationOutcome.Unknown }) return;
             foreach (int id in changes) _changes[id].HasFailed = true;
         }
+
+        // A new subscription may get an event whose handler still runs. The later update must then be refused.
+        bool IsHandledByAnEndedSubscription() => error!.Message.EndsWith("the event is handled.", StringComparison.Ordinal)
+            && program.Steps.Any(static step => step.Kind == StepKind.Unsubscribe)
+            && _handlers.CountBy(static attempt => attempt.Input!.Value).Any(static attempts => attempts.Value > 1);
     }
 
     /// <summary>Checks the items that an atomic state shows.</summary>
