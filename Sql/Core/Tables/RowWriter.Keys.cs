@@ -26,12 +26,8 @@ internal sealed partial class RowWriter
     }
 
     /// <summary>An integer or Guid key as people write it; null for other keys.</summary>
-    public static string? Print(ReadOnlySpan<byte> key, KeyKinds kinds) => kinds switch
-    {
-        KeyKinds.Integer or KeyKinds.IntegerCompound => StoredKeys.AsInteger(Encoding.UTF8.GetString(key)),
-        KeyKinds.Guid or KeyKinds.GuidCompound => StoredKeys.AsGuid(Encoding.UTF8.GetString(key)),
-        _ => null,
-    };
+    public static string? Print(ReadOnlySpan<byte> key, KeyKinds kinds) =>
+        kinds is KeyKinds.None or KeyKinds.Text ? null : StoredKeys.Print(Encoding.UTF8.GetString(key), kinds);
 
     private bool TryWriteReference((string Type, string Key) grain, Column column)
     {
