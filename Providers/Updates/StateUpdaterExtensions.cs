@@ -37,7 +37,8 @@ public static class StateUpdaterExtensions
         await state.ReplaceAsync((copy, outbox) => (result = update(copy, outbox)) is not TState other || other == copy
             ? copy
             : throw new ArgumentException("The function returns another state, which would not be stored. Use ReplaceAsync to store it, "
-                + "or read State after the update. If the function only assigns a member, put its body in braces.", nameof(update)), cancellationToken);
+                + "or read State after the update. If the function only assigns a member, put its body in braces.", nameof(update)),
+            cancellationToken);
         return result;
     }
 
