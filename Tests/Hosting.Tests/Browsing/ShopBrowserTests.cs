@@ -63,7 +63,7 @@ public sealed class ShopBrowserTests(ArchivedShop shop) : IClassFixture<Archived
         await File.WriteAllTextAsync(file, state.Replace("\"Parcels\": 1", "\"Parcels\": 7", StringComparison.Ordinal));
         await RunAsync(["grains", "put", .. order, "--file", file, "--force"]);
         await FollowAsync(page, "History");
-        await ShowsAsync(page, ".timeline", "Parcels: 1 7");
+        await ShowsAsync(page, ".timeline", "Parcels: 1 → 7");
         Assert.Contains("\"Customer\":\"ann\"", await TextAsync(page, ".timeline > li:last-child ins"), StringComparison.Ordinal);
         await FollowAsync(page, "Streams");
         await ShowsAsync(page, "h2", "Provider shop/orders");
