@@ -13,7 +13,7 @@ stop() { for i in "$@"; do { kill -9 "${pids[$i]}" && wait "${pids[$i]}"; } 2>/d
 trap 'stop "${!pids[@]}"; rm -rf "$folder" "$backups"' EXIT
 cd "$folder"
 
-fail() { echo "$1"; tail -n 20 output*; exit 1; }
+fail() { echo "$1"; for log in output*; do echo "==> $log"; grep -v '^ *at ' "$log" | tail -n 20 || true; done; exit 1; }
 console() { "$cli" --gateway "127.0.0.1:$((port + 10 + $1))" "${@:2}"; }
 # launch PROCESS FOLDER [SETTING...] starts a process.
 launch() {
