@@ -6,7 +6,9 @@ namespace Quorleans.Providers.Outbox;
 internal sealed class GrainCall
 {
     private static readonly AsyncLocal<GrainCall?> Ambient = new();
-    private readonly List<(StateUsers State, StateUse Use)> _uses = [];
+
+    // Most calls use one state or none, and a list would take one more object for each call.
+    private (StateUsers State, StateUse Use)[] _uses = [];
 
     /// <summary>The running call; null during activation and deactivation, which interleave with nothing.</summary>
     public static GrainCall? Current
@@ -29,9 +31,10 @@ internal sealed class GrainCall
     {
         foreach ((StateUsers known, StateUse use) in _uses)
             if (known == state) return use;
-        _uses.Add((state, new StateUse(this)));
+        StateUse added = new(this);
+        _uses = [.. _uses, (state, added)];
         if (!HasEnded) state.Running++;
-        return _uses[^1].Use;
+        return added;
     }
 
     /// <summary>Records that the call has returned.</summary>

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace Quorleans.Providers;
@@ -6,6 +7,9 @@ namespace Quorleans.Providers;
 public static class StateUpdaterExtensions
 {
     private const string MustBeSynchronous = "The function of an update must be synchronous. Await before the update.";
+
+    // The search for an attribute is too slow for each update.
+    private static readonly ConditionalWeakTable<MethodInfo, object?> Synchronous = [];
 
     /// <summary>Lets a function change a private copy of the state, and commits the copy with the function's events.</summary>
     /// <inheritdoc cref="IStateUpdater{TState}.ReplaceAsync" path="/param|/exception"/>
@@ -44,8 +48,10 @@ public static class StateUpdaterExtensions
 
     internal static void RequireSynchronous(Delegate? update)
     {
-        if (update?.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false) == true)
+        if (update?.Method is not { } method || Synchronous.TryGetValue(method, out _)) return;
+        if (method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false))
             throw new ArgumentException(MustBeSynchronous, nameof(update));
+        Synchronous.TryAdd(method, null);
     }
 
     private static class Result<T>
