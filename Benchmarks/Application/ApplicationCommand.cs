@@ -2,52 +2,48 @@ using System.CommandLine;
 using Quorleans.Benchmarks.Peers;
 using Quorleans.Benchmarks.Peers.Servers;
 using Quorleans.Tests.Shared;
-using Quorleans.Tests.Shared.Databases;
-using Quorleans.Tests.Shared.Processes;
 using Spectre.Console;
 
 namespace Quorleans.Benchmarks.Application;
 
-/// <summary><c>application</c>: one or three processes of a web application, with Quorleans, Redis and PostgreSQL as its storage.</summary>
+/// <summary><c>application</c>: a web application with Quorleans beside one with Redis, PostgreSQL or an earlier version.</summary>
 internal sealed class ApplicationCommand : Command
 {
-    private const string Cluster = "cluster", Cold = "cold", Single = "single", Leases = "leases", Streams = "streams";
-    private readonly Option<int> _rounds = Number("--rounds", "How many rounds; each starts the application with each storage.", 5, 1);
-    private readonly Option<int> _warmUp = Number("--warm-up", "Seconds of writes before the early figure.", 60, 1);
-    private readonly Option<int> _seconds = Number("--seconds", "Seconds of one figure, and of one step of a warm-up.", 5, 1);
+    private static readonly string[] Stores = [Store.Quorleans, Store.Redis, Store.PostgreSQL];
+    private readonly Option<int> _rounds = Number("--rounds", "The counted slices of each store in a row.", 5, 1);
+    private readonly Option<int> _warmUp = Number("--warm-up", "The most seconds of a store's warm-up. Each row adds a tenth.", 180, 1);
+    private readonly Option<int> _seconds = Number("--seconds", "Seconds of one slice.", 3, 1);
     private readonly Option<int> _cold = Number("--cold", "Thousands of cold grains.", 100, 1);
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
-    private readonly Option<FileInfo> _chart = new("--chart") { Description = "Draws a chart into this SVG file.", HelpName = "FILE" };
-    private readonly Option<string[]> _only = Names("--only", "The groups of rows.", Cluster, Cold, Single, Leases);
-    private readonly Option<string[]> _stores = Names("--stores", "The storages.", "quorleans", "redis");
-
-    private readonly Option<FileInfo> _redis = new Option<FileInfo>("--redis")
-    {
-        Description = "The program of Redis, instead of redis-server on the PATH.", HelpName = "FILE",
-    }.AcceptExistingOnly();
-
-    private readonly Option<DirectoryInfo> _packages = new Option<DirectoryInfo>("--packages")
-    {
-        Description = "The output of `dotnet pack -c Release`. By default the command makes the packages.", HelpName = "FOLDER",
-    }.AcceptExistingOnly();
-
+    private readonly Option<string[]> _only = Names("--only", "The groups of rows.", Group.Standard);
+    private readonly Option<string[]> _rows = Names("--rows", "Only the rows of these groups whose titles contain one of these texts.");
+    private readonly Option<string[]> _stores = Names("--stores", "The storages of rows without a fixed peer.", "quorleans", "redis");
+    private readonly Option<FileInfo> _chart = new("--chart") { Description = "Adds the group cluster, and draws it into this SVG file." };
+    private readonly Option<FileInfo> _redis = ExistingFile("--redis", "The program of Redis, instead of redis-server on the PATH.");
+    private readonly Option<FileInfo> _silo = ExistingFile("--silo", "A published silo for the puts, instead of the built one.");
     private readonly Option<FileInfo> _program = NewProgramOption();
 
+    private readonly Option<DirectoryInfo> _packages =
+        ExistingFolder("--packages", "The output of `dotnet pack -c Release`. By default the command makes the packages.");
+
+    private readonly Option<DirectoryInfo> _baseline =
+        ExistingFolder("--baseline", "The packages of an earlier version. By default the command builds those of 0.6 once.");
+
     public ApplicationCommand()
-        : base("application", "Measure a web application with Quorleans, Redis or PostgreSQL as its storage, and its streams: "
-            + "about 11 minutes a round. Status 1 when a mark is missed.")
+        : base("application", "Measure a web application beside Redis, PostgreSQL and version 0.6, and puts beside etcd: "
+            + "about 45 minutes. Status 1 when a mark is missed.")
     {
-        _only.AcceptOnlyFromAmong(Cluster, Cold, Single, Leases, Streams);
-        _stores.AcceptOnlyFromAmong("quorleans", "redis", "postgresql");
-        Option[] options = [_rounds, _warmUp, _seconds, _cold, _only, _stores, _redis, _chart, _packages, _program, _folder];
+        _only.AcceptOnlyFromAmong(Group.All);
+        _stores.AcceptOnlyFromAmong([.. Stores.Select(static store => store.ToLowerInvariant())]);
+        _chart.HelpName = "FILE";
+        Option[] options =
+            [_only, _rows, _rounds, _seconds, _warmUp, _cold, _stores, _redis, _chart, _packages, _baseline, _program, _silo, _folder];
         foreach (Option option in options) Add(option);
         SetAction(RunAsync);
     }
 
-    public static Option<FileInfo> NewProgramOption() => new Option<FileInfo>("--program")
-    {
-        Description = "A build of Benchmarks/Carts to measure, instead of one against the packages.", HelpName = "FILE",
-    }.AcceptExistingOnly();
+    public static Option<FileInfo> NewProgramOption() =>
+        ExistingFile("--program", "A build of Benchmarks/Carts to measure, instead of one against the packages.");
 
     public static Option<int> Number(string name, string description, int standard, int least)
     {
@@ -63,28 +59,41 @@ internal sealed class ApplicationCommand : Command
     private static Option<string[]> Names(string name, string description, params string[] standard) =>
         new(name) { Description = description, DefaultValueFactory = _ => standard, AllowMultipleArgumentsPerToken = true };
 
-    private static bool IsInstalled(Store store, FileInfo? redis)
+    private static Option<FileInfo> ExistingFile(string name, string description) =>
+        new Option<FileInfo>(name) { Description = description, HelpName = "FILE" }.AcceptExistingOnly();
+
+    private static Option<DirectoryInfo> ExistingFolder(string name, string description) =>
+        new Option<DirectoryInfo>(name) { Description = description, HelpName = "FOLDER" }.AcceptExistingOnly();
+
+    private static async Task MeasureAsync(Setup setup, Turns turns, CancellationToken cancellationToken)
     {
-        string? missing = store switch
-        {
-            Store.Redis when redis is null => StoreKind.Of(StoreKind.Redis).Missing(),
-            Store.PostgreSQL when OrleansPostgres.Folder is null => "PostgreSQL is not installed: apt install postgresql",
-            _ => null,
-        };
-        if (missing is not null) AnsiConsole.Console.MarkupLineInterpolated($"[yellow]{missing}[/]");
-        return missing is null;
+        if (setup.Stores.Contains(Store.Redis))
+            Turns.Say((await Repository.RunAsync([setup.Redis ?? RedisServer.Program, "--version"], cancellationToken)).Trim());
+        (PostgresRows postgres, CartRows carts) = (new(setup, turns, cancellationToken), new(setup, turns, cancellationToken));
+        await RunAsync(new SizeRows(setup, turns, cancellationToken).MeasureAsync, Group.Baseline, Group.Small, Group.Medium, Group.Large);
+        await RunAsync(postgres.MeasureDelaysAsync, Group.Cloud, Group.Far);
+        await RunAsync(postgres.MeasureEventsAsync, Group.Events, Group.Streams);
+        await RunAsync(new PutRows(setup, turns, cancellationToken).MeasureAsync, Group.Puts);
+        await RunAsync(carts.MeasureClusterAsync, Group.Cluster, Group.Cold);
+        await RunAsync(carts.MeasureSingleAsync, Group.Single);
+        await RunAsync(carts.MeasureLeasesAsync, Group.Leases);
+
+        Task RunAsync(Func<Task> measure, params string[] groups) =>
+            setup.Wants(groups) ? turns.TryAsync(string.Join(", ", groups.Intersect(setup.Groups)), measure) : Task.CompletedTask;
     }
 
     private async Task<int> RunAsync(ParseResult parsed)
     {
-        Report.Begin("the processes of the application and its database share them");
+        Report.Begin("the stores that take turns and their callers share them");
         using Interruption interruption = new();
         DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
         try
         {
-            Figures figures = await MeasureAsync(parsed, folder, interruption.Token);
-            int status = Report.End([.. figures.ToMarks()]);
-            if (parsed.GetValue(_chart) is { } chart) await File.WriteAllTextAsync(chart.FullName, Chart.Draw(figures) + "\n");
+            TimeSpan slice = TimeSpan.FromSeconds(parsed.GetValue(_seconds)), warmUp = TimeSpan.FromSeconds(parsed.GetValue(_warmUp));
+            Turns turns = new(parsed.GetValue(_rounds), slice, warmUp, parsed.GetValue(_rows)!, interruption.Token);
+            await MeasureAsync(Choose(parsed, folder, interruption.Token), turns, interruption.Token);
+            int status = Report.End(turns.Figures.Marks);
+            if (parsed.GetValue(_chart) is { } chart) await File.WriteAllTextAsync(chart.FullName, Chart.Draw(turns.Figures) + "\n");
             return status;
         }
         catch (Exception e) when (e is InvalidOperationException || interruption.IsRequested)
@@ -99,43 +108,23 @@ internal sealed class ApplicationCommand : Command
         }
     }
 
-    private async Task<Figures> MeasureAsync(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)
+    private Setup Choose(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)
     {
-        bool Wants(string group) => parsed.GetValue(_only)!.Contains(group);
-        Store[] stores = [.. parsed.GetValue(_stores)!.Select(static name => Enum.Parse<Store>(name, ignoreCase: true))];
-        stores = Array.FindAll(stores, store => IsInstalled(store, parsed.GetValue(_redis)));
-        string redis = parsed.GetValue(_redis)?.FullName ?? RedisServer.Program;
-        if (stores.Contains(Store.Redis))
+        string? redis = parsed.GetValue(_redis)?.FullName;
+        return new Setup(folder, cancellationToken)
         {
-            await using ChildProcess version = await ChildProcess.StartAsync(redis, ["--version"]);
-            await version.WaitAsync();
-            AnsiConsole.Console.MarkupLineInterpolated($"[grey]{version.Output.Trim()}[/]");
-        }
+            Groups = [.. parsed.GetValue(_only)!, .. parsed.GetValue(_chart) is null ? [] : (string[])[Group.Cluster]],
+            Stores = [.. Stores.Intersect(parsed.GetValue(_stores)!, StringComparer.OrdinalIgnoreCase).Where(IsInstalled)],
+            ColdGrains = 1000 * parsed.GetValue(_cold), Redis = redis, Silo = parsed.GetValue(_silo)?.FullName,
+            Program = parsed.GetValue(_program)?.FullName, Packages = parsed.GetValue(_packages)?.FullName,
+            Baseline = parsed.GetValue(_baseline)?.FullName,
+        };
 
-        SlowSyncs? syncs = await SlowSyncs.CompileAsync(folder.FullName);
-        if (syncs is null) AnsiConsole.Console.MarkupLine("[yellow]Syncs of 1 ms are not measured: they need Linux and cc.[/]");
-        string? program = parsed.GetValue(_program)?.FullName;
-        if (program is null)
+        bool IsInstalled(string store)
         {
-            AnsiConsole.Console.MarkupLine("[grey]Building the application against the packages. That takes some minutes.[/]");
-            program = await PackagedCarts.MakeAsync(
-                folder.CreateSubdirectory("build").FullName, parsed.GetValue(_packages)?.FullName, cancellationToken);
+            if (Stage.Missing(store, redis) is not { } missing) return true;
+            AnsiConsole.Console.MarkupLineInterpolated($"[yellow]{missing}[/]");
+            return false;
         }
-
-        (int count, int cold) = (parsed.GetValue(_rounds), Wants(Cold) ? 1000 * parsed.GetValue(_cold) : 0);
-        TimeSpan warmUp = TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), time = TimeSpan.FromSeconds(parsed.GetValue(_seconds));
-        ApplicationRounds rounds = new(program, folder, warmUp, time) { Redis = redis, Syncs = syncs };
-        for (int round = 0; round < count; round++)
-        {
-            AnsiConsole.Console.MarkupLineInterpolated($"Round {round + 1} of {count}");
-            Store[] order = round % 2 == 0 ? stores : [.. stores.Reverse()];
-            foreach (Store store in order.Where(store => Wants(Cluster) || cold > 0 || (Wants(Leases) && store != Store.Quorleans)))
-                await rounds.MeasureClusterAsync(store, Wants(Cluster), cold, cancellationToken);
-            foreach (Store store in Wants(Single) ? order : []) await rounds.MeasureAloneAsync(store, cancellationToken);
-        }
-
-        if (Wants(Leases) && stores.Contains(Store.Quorleans)) await rounds.MeasureLeasesAsync(count, cancellationToken);
-        if (Wants(Streams)) await rounds.MeasureEventsAsync(count, cancellationToken);
-        return rounds.Figures;
     }
 }

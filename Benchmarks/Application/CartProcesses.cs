@@ -12,8 +12,8 @@ namespace Quorleans.Benchmarks.Application;
 /// <param name="count">Their number. A single process has no secret and no list of nodes, as in the README.</param>
 internal sealed class CartProcesses(int count = 3) : IPeerServers
 {
-    private const int Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4;
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50), Timeout = TimeSpan.FromMinutes(2);
+    private const int Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4, ShownCharacters = 4000;
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20), Timeout = TimeSpan.FromMinutes(2);
     private readonly int _firstPort = Ports.FindRun(count * PortsOfOne);
     private readonly List<ChildProcess> _processes = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
@@ -25,6 +25,9 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     public IReadOnlyList<int> ProcessIds => [.. _processes.Select(static process => process.Id)];
 
     public IEnumerable<int> All => Enumerable.Range(0, count);
+
+    /// <summary>Further variables of the processes.</summary>
+    public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 
     public ChildProcess this[int process] => _processes[process];
 
@@ -38,7 +41,10 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         string program, DirectoryInfo folder, string? database, string[] features, CancellationToken cancellationToken)
     {
         // These are .NET's defaults, which QuickStart has changed.
-        Dictionary<string, string> environment = new() { ["DOTNET_TieredPGO"] = "1", ["DOTNET_EnableWriteXorExecute"] = "1" };
+        Dictionary<string, string> environment = new(Variables)
+        {
+            ["DOTNET_TieredPGO"] = "1", ["DOTNET_EnableWriteXorExecute"] = "1", ["DOTNET_TC_CallCountingDelayMs"] = "64",
+        };
         if (database is null && count > 1)
             environment["Orleans__Quorleans__Secret"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         foreach (int i in All)
@@ -73,12 +79,12 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
             : throw Failure($"A call failed in {load}.");
     }
 
-    /// <summary>The calls a second of one caller, who works in each process for an equal time.</summary>
-    public async Task<double> RunAloneAsync(Work work, TimeSpan time, bool isBesideLeader, CancellationToken cancellationToken)
+    /// <summary>Runs the load of one caller, who works in each process for an equal time.</summary>
+    public async Task<Latencies> RunAloneAsync(Load load, CancellationToken cancellationToken)
     {
         List<Latencies> parts = [];
-        foreach (int i in All) parts.Add(await RunAsync(i, new Load(work, 1, time / count, isBesideLeader), cancellationToken));
-        return parts.Sum(static part => part.Calls()) / parts.Sum(static part => part.Seconds);
+        foreach (int i in All) parts.Add(await RunAsync(i, load with { Time = load.Time / count }, cancellationToken));
+        return Latencies.Sum([.. parts]) with { Seconds = parts.Sum(static part => part.Seconds) };
     }
 
     /// <summary>Keeps up a load until the autopilot has given each process a group to lead.</summary>
@@ -90,13 +96,14 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
             (await Task.WhenAll(All.Select(i => RunAsync(i, load, cancellationToken)))).All(static one => one.Calls() > 0);
     }
 
-    /// <summary>The events a second of a load that sends one with each call, counted until the last is delivered.</summary>
-    public async Task<double> RunUntilDeliveredAsync(Load load, CancellationToken cancellationToken)
+    /// <summary>Runs a load that sends an event with each call. Its time lasts until the last one is delivered.</summary>
+    public async Task<Latencies> RunUntilDeliveredAsync(Load load, CancellationToken cancellationToken)
     {
         long before = await DeliveredAsync(), start = Stopwatch.GetTimestamp();
-        int sent = (await RunAsync(load, cancellationToken)).Calls();
+        Latencies calls = await RunAsync(load, cancellationToken);
+        int sent = calls.Calls();
         return await Poll.UntilAsync(async () => await DeliveredAsync() >= before + sent, Look, Timeout, cancellationToken)
-            ? sent / Stopwatch.GetElapsedTime(start).TotalSeconds
+            ? calls with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds }
             : throw Failure($"Only {await DeliveredAsync() - before} of {sent} events were delivered.");
 
         async Task<long> DeliveredAsync() =>
@@ -128,7 +135,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         }
     }
 
-    private InvalidOperationException Failure(string what) => new($"{what}\n{string.Join('\n', _processes)}");
+    private InvalidOperationException Failure(string what) =>
+        new($"{what}\n{string.Join('\n', _processes.Select(static one => string.Concat(one.ToString().TakeLast(ShownCharacters))))}");
 
     private int Port(int process, int kind) => _firstPort + (process * PortsOfOne) + kind;
 

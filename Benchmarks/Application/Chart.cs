@@ -15,14 +15,14 @@ internal static class Chart
         int y = 0;
         foreach (Figure figure in (Figure[])[Figure.Writes, Figure.FirstWrites, Figure.SingleWrites])
         {
-            (Store Store, double Median)[] medians = figures.MediansOf(figure);
+            (string Store, double Median)[] medians = figures.MediansOf(figure);
             shapes.Add(Element("text", $"Grain state {figure.Name}", ("x", Margin), ("y", y += Line + 8), ("font-weight", "bold")));
-            foreach ((Store store, double median) in medians)
+            foreach ((string store, double median) in medians)
             {
                 int length = (int)(LongestBar * median / medians.Max(static one => one.Median));
                 string colour = store == Store.Quorleans ? "#2563eb" : "#9ca3af";
                 string value = median.ToString("N0", CultureInfo.InvariantCulture) + figure.Unit;
-                shapes.Add(Element("text", Figures.NameOf(store), ("x", Margin), ("y", y += Line)));
+                shapes.Add(Element("text", store, ("x", Margin), ("y", y += Line)));
                 shapes.Add(Element("rect", null, ("x", BarsLeft), ("y", y - 12), ("width", length), ("height", 15), ("fill", colour)));
                 shapes.Add(Element("text", value, ("x", BarsLeft + length + 6), ("y", y)));
             }

@@ -16,13 +16,14 @@ internal sealed class Callers(IGrainFactory grains)
         string type = (load.IsBesideLeader ? typeof(LeaderCartGrain) : typeof(LocalCartGrain)).FullName!;
         // An active grain stays when its shard moves, so each load with the placement has new carts.
         Guid owner = load.IsBesideLeader ? Guid.NewGuid() : _owner;
-        string kind = load.ColdCarts > 0 ? "cold-" : "";
+        string kind = load.ColdCarts > 0 ? "cold" : "cart";
         List<ICartGrain> carts = [];
         for (int i = 0; i < count; i++)
         {
-            ICartGrain cart = grains.GetGrain<ICartGrain>(FormattableString.Invariant($"{owner}-{kind}{i}"), type);
-            if (load.IsBesideLeader && await cart.GetProcessAsync() != Environment.ProcessId) continue;
-            if (load.Work == Work.Read) await cart.RunAsync(Work.Write);
+            ICartGrain cart = grains.GetGrain<ICartGrain>(FormattableString.Invariant($"{owner}-{kind}{load.Lines}-{i}"), type);
+            // This call also activates the cart, which is not measured.
+            if (load.ColdCarts == 0 && await cart.GetProcessAsync() != Environment.ProcessId && load.IsBesideLeader) continue;
+            if (load.Work == Work.Read) await cart.RunAsync(Work.Write, load.Lines);
             carts.Add(cart);
         }
 
@@ -38,7 +39,7 @@ internal sealed class Callers(IGrainFactory grains)
             for (int next = caller; GoesOn(next); next += load.Callers)
             {
                 long sent = Stopwatch.GetTimestamp();
-                await carts[next % carts.Count].RunAsync(load.Work);
+                await carts[next % carts.Count].RunAsync(load.Work, load.Lines);
                 Interlocked.Increment(ref histogram[Latencies.BucketOf(Stopwatch.GetElapsedTime(sent))]);
             }
         }

@@ -6,7 +6,7 @@ namespace Quorleans.Benchmarks.Carts;
 
 public interface ICartGrain : IGrainWithStringKey
 {
-    Task RunAsync(Work work);
+    Task RunAsync(Work work, int lines);
 
     Task<int> GetProcessAsync();
 }
@@ -26,26 +26,27 @@ public sealed record CartLine(Guid Product, string Name, int Quantity, decimal P
 
 public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
 {
-    private const int Lines = 5;
+    // A cart that grows or shrinks stays this near to its number of lines. So one write in twenty undoes the others.
+    private const int Slack = 10;
     private static readonly string Text = new('x', 1000);
     private long _sent;
     private bool _isUsed;
 
-    private IAsyncStream<CartEvent> Stream => field ??= StreamOf(Events.Quorleans);
+    private IAsyncStream<CartEvent> Stream => field ??= StreamOf(Events.Durable);
 
     private IAsyncStream<CartEvent> MemoryStream => field ??= StreamOf(Events.Memory);
 
     public Task<int> GetProcessAsync() => Task.FromResult(Environment.ProcessId);
 
-    public async Task RunAsync(Work work)
+    public async Task RunAsync(Work work, int lines)
     {
         if (work == Work.Read) await cart.ReadStateAsync();
         if (work == Work.WriteWithOutbox) cart.AddToOutbox(Stream, NextEvent());
         if (work == Work.Activate && (_isUsed || !cart.RecordExists)) throw new InvalidOperationException("The cart was not cold.");
         _isUsed = true;
-        if (work is Work.Write or Work.WriteAndLeave or Work.WriteWithOutbox or Work.WriteThenSend)
+        if (work is not (Work.Read or Work.Activate or Work.Send or Work.SendInMemory))
         {
-            Change(cart.State);
+            Change(cart.State, work, lines);
             await cart.WriteStateAsync();
         }
 
@@ -54,11 +55,39 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
         if (work == Work.SendInMemory) await SendInMemoryAsync(NextEvent());
     }
 
-    private void Change(Cart state)
+    private static CartLine NewLine()
+    {
+        Span<byte> product = stackalloc byte[16];
+        Random random = Random.Shared;
+        random.NextBytes(product);
+        return new CartLine(new Guid(product), random.GetHexString(16), random.Next(1, 10), random.Next(100, 1000) * 0.01m);
+    }
+
+    private void Change(Cart state, Work work, int size)
     {
         (state.Customer, state.Changed) = (this.GetPrimaryKeyString(), DateTime.UtcNow);
-        while (state.Lines.Count < Lines) state.Lines.Add(new CartLine(Guid.NewGuid(), "Green tea, 250 g", 1, 7.95m));
-        state.Lines[0] = state.Lines[0] with { Quantity = state.Lines[0].Quantity + 1 };
+        List<CartLine> lines = state.Lines;
+        if (lines.Count == 0 || work == Work.ReplaceLines)
+        {
+            lines.Clear();
+            Fill(size);
+        }
+        else if (work == Work.AppendLine)
+        {
+            if (lines.Count < size + Slack) lines.Add(NewLine());
+            else lines.RemoveRange(size - Slack, 2 * Slack);
+        }
+        else if (work == Work.RemoveFirstLine)
+        {
+            if (lines.Count > size - Slack) lines.RemoveAt(0);
+            else Fill(size + Slack);
+        }
+        else lines[0] = lines[0] with { Quantity = lines[0].Quantity + 1 };
+
+        void Fill(int count)
+        {
+            while (lines.Count < count) lines.Add(NewLine());
+        }
     }
 
     private async Task SendInMemoryAsync(CartEvent next)

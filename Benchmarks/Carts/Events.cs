@@ -6,7 +6,7 @@ namespace Quorleans.Benchmarks.Carts;
 /// <summary>Counts the events that have reached the subscribers in this process.</summary>
 public sealed class Events
 {
-    public const string Quorleans = "quorleans", Memory = "memory", Namespace = "carts";
+    public const string Durable = "durable", Memory = "memory", Namespace = "carts";
     private long _delivered;
 
     public long Delivered => Interlocked.Read(ref _delivered);

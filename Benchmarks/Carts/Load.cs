@@ -3,8 +3,17 @@ namespace Quorleans.Benchmarks.Carts;
 /// <summary>The effect of one call of a cart.</summary>
 public enum Work
 {
-    /// <summary>It changes and writes its state.</summary>
+    /// <summary>It changes a quantity and the time, and writes its state.</summary>
     Write,
+
+    /// <summary>It appends a line, and writes its state.</summary>
+    AppendLine,
+
+    /// <summary>It removes the first line, and writes its state.</summary>
+    RemoveFirstLine,
+
+    /// <summary>It replaces each line with one of other values, and writes its state.</summary>
+    ReplaceLines,
 
     /// <summary>It reads its state from the storage.</summary>
     Read,
@@ -15,7 +24,7 @@ public enum Work
     /// <summary>It only checks that its activation has read a state.</summary>
     Activate,
 
-    /// <summary>It sends an event by Quorleans' streams.</summary>
+    /// <summary>It sends an event by the streams of its storage.</summary>
     Send,
 
     /// <summary>It sends an event by Orleans' memory streams.</summary>
@@ -34,7 +43,8 @@ public enum Work
 /// <param name="Time">The duration.</param>
 /// <param name="IsBesideLeader">Whether the carts have the placement beside their data. Only those of this process are called.</param>
 /// <param name="ColdCarts">The number of carts that are called once each, however long that takes; 0 for a load with a duration.</param>
-internal sealed record Load(Work Work, int Callers, TimeSpan Time, bool IsBesideLeader = false, int ColdCarts = 0);
+/// <param name="Lines">The number of lines in a cart.</param>
+internal sealed record Load(Work Work, int Callers, TimeSpan Time = default, bool IsBesideLeader = false, int ColdCarts = 0, int Lines = 5);
 
 /// <summary>The result of a <see cref="Load"/>.</summary>
 /// <param name="Seconds">The time until the last answer.</param>

@@ -9,22 +9,32 @@ using StackExchange.Redis;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 ConfigurationManager settings = builder.Configuration;
-// .NET looks for an imported function in the named library itself, so LD_PRELOAD would not reach the log's syncs.
-if (settings["SyncLibrary"] is { } library)
+// .NET looks for an imported function in the named library itself, so the log's syncs would miss a preloaded one.
+if (settings["LD_PRELOAD"] is not null)
 {
     NativeLibrary.SetDllImportResolver(
-        Assembly.Load("Quorleans.Raft.Storage"), (name, _, _) => name == "libc" ? NativeLibrary.Load(library) : IntPtr.Zero);
+        Assembly.Load("Quorleans.Raft.Storage"), static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
 }
 
 builder.UseOrleans(silo =>
 {
+    bool hasStreams = settings.GetValue<bool>("Streams");
     if (settings["Redis"] is { } redis)
         silo.AddRedisGrainStorageAsDefault(options => options.ConfigurationOptions = ConfigurationOptions.Parse(redis));
     else if (settings["PostgreSQL"] is { } postgres)
-        silo.AddAdoNetGrainStorageAsDefault(options => (options.Invariant, options.ConnectionString) = ("Npgsql", postgres));
-    else silo.UseQuorleans();
+    {
+        foreach (string name in (string[])["Default", "PubSubStore"])
+            silo.AddAdoNetGrainStorage(name, options => (options.Invariant, options.ConnectionString) = ("Npgsql", postgres));
+        if (hasStreams)
+            silo.AddAdoNetStreams(Events.Durable, options => (options.Invariant, options.ConnectionString) = ("Npgsql", postgres));
+    }
+    else
+    {
+        silo.UseQuorleans();
+        if (hasStreams) silo.AddQuorleansStreams(Events.Durable).AddMemoryStreams(Events.Memory);
+    }
+
     if (settings["PrimarySilo"] is { } primary) silo.UseDevelopmentClustering(IPEndPoint.Parse(primary));
-    if (settings.GetValue<bool>("Streams")) silo.AddQuorleansStreams(Events.Quorleans).AddMemoryStreams(Events.Memory);
     // The mere presence of this class lets the autopilot create further groups.
     if (!settings.GetValue<bool>("Placement"))
         silo.Services.PostConfigure<GrainTypeOptions>(static options => options.Classes.Remove(typeof(LeaderCartGrain)));

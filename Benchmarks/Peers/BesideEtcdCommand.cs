@@ -80,7 +80,7 @@ internal sealed class BesideEtcdCommand : Command
         string folder = Directory.CreateDirectory(Path.Combine(options.Folder, kind.Name)).FullName;
         try
         {
-            await using IPeerServers servers = await kind.StartAsync(folder, options, cancellationToken);
+            await using IPeerServers servers = await kind.StartAsync(folder, options.Silo, cancellationToken);
             if (kind.Name == StoreKind.Quorleans) await AddGroupAsync(servers.Endpoints, cancellationToken);
             await using ClientsProcess clients = ClientsProcess.Start(kind.Name, servers.Endpoints);
             await StoreRound.PrepareAsync(clients, options, cancellationToken);

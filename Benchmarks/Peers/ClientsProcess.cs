@@ -11,6 +11,9 @@ internal sealed class ClientsProcess : IAsyncDisposable
 
     private ClientsProcess(Process process) => _process = process;
 
+    /// <summary>The id of the process.</summary>
+    public int Id => _process.Id;
+
     /// <summary>Starts it. All stores get the same program with the same runtime settings: those of the console.</summary>
     /// <param name="store">The store's name.</param>
     /// <param name="endpoints">Where the store listens.</param>

@@ -8,9 +8,10 @@ namespace Quorleans.Benchmarks.Peers;
 /// <param name="Program">The program that must be installed; null: none.</param>
 /// <param name="Package">The Debian package that has it.</param>
 /// <param name="ConnectAsync">Connects a client.</param>
-/// <param name="StartAsync">Starts the store's processes in an empty folder and waits until they serve.</param>
+/// <param name="StartAsync">Starts its processes in an empty folder, ours with a silo's program, and waits until they serve.</param>
 internal sealed record StoreKind(
-    string Name, string? Program, string? Package, Func<string, Task<IPeerClient>> ConnectAsync, Func<string, PeersOptions, CancellationToken, Task<IPeerServers>> StartAsync)
+    string Name, string? Program, string? Package, Func<string, Task<IPeerClient>> ConnectAsync,
+    Func<string, string, CancellationToken, Task<IPeerServers>> StartAsync)
 {
     /// <summary>The name of ours.</summary>
     public const string Quorleans = "quorleans";

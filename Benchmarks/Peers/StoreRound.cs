@@ -15,7 +15,7 @@ internal sealed class StoreRound(StoreKind kind, PeersOptions options, StoreFigu
         string folder = Directory.CreateDirectory(Path.Combine(options.Folder, kind.Name)).FullName;
         try
         {
-            await using IPeerServers servers = await kind.StartAsync(folder, options, cancellationToken);
+            await using IPeerServers servers = await kind.StartAsync(folder, options.Silo, cancellationToken);
             await MeasureFirstAsync(servers, cancellationToken);
             await Task.Delay(Settle, cancellationToken);
             Footprint idle = await Footprint.MeasureAsync(servers, options.Look, cancellationToken);

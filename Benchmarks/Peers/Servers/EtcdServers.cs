@@ -11,11 +11,11 @@ internal static class EtcdServers
     private const long QuotaBytes = 8L << 30;
 
     /// <summary>Starts it.</summary>
-    public static Task<IPeerServers> StartAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
+    public static Task<IPeerServers> StartAsync(string folder, string silo, CancellationToken cancellationToken) =>
         StartMembersAsync(folder, null, cancellationToken);
 
     /// <summary>Starts it with mutual TLS for clients and peers. Its endpoints end with "|" and the folder of the certificates.</summary>
-    public static async Task<IPeerServers> StartWithTlsAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
+    public static async Task<IPeerServers> StartWithTlsAsync(string folder, string silo, CancellationToken cancellationToken) =>
         await StartMembersAsync(folder, await EtcdCertificates.MakeAsync(Path.Combine(folder, "tls"), cancellationToken),
             cancellationToken);
 

@@ -12,20 +12,20 @@ internal sealed class QuorleansServers(ClusterProcesses cluster) : IPeerServers
     public IReadOnlyList<int> ProcessIds => [.. cluster.Nodes.Select(node => cluster[node].Id)];
 
     /// <summary>Starts them.</summary>
-    public static Task<IPeerServers> StartAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
-        StartAsync(folder, options, static _ => { });
+    public static Task<IPeerServers> StartAsync(string folder, string silo, CancellationToken cancellationToken) =>
+        StartAsync(folder, silo, static _ => { });
 
     /// <summary>Starts them with a secret, so that all connections have mutual TLS.</summary>
-    public static Task<IPeerServers> StartWithTlsAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
-        StartAsync(folder, options, static cluster => cluster.UseSecret());
+    public static Task<IPeerServers> StartWithTlsAsync(string folder, string silo, CancellationToken cancellationToken) =>
+        StartAsync(folder, silo, static cluster => cluster.UseSecret());
 
     /// <summary>Starts them with direct connections for Raft's RPCs.</summary>
-    public static Task<IPeerServers> StartDirectAsync(string folder, PeersOptions options, CancellationToken cancellationToken) =>
-        StartAsync(folder, options, static cluster => cluster.AddSettings("\"raftTransport\": \"direct\""));
+    public static Task<IPeerServers> StartDirectAsync(string folder, string silo, CancellationToken cancellationToken) =>
+        StartAsync(folder, silo, static cluster => cluster.AddSettings("\"raftTransport\": \"direct\""));
 
-    private static async Task<IPeerServers> StartAsync(string folder, PeersOptions options, Action<ClusterProcesses> configure)
+    private static async Task<IPeerServers> StartAsync(string folder, string silo, Action<ClusterProcesses> configure)
     {
-        ClusterProcesses cluster = new(folder) { Silo = options.Silo, Dashboard = true };
+        ClusterProcesses cluster = new(folder) { Silo = silo, Dashboard = true };
         try
         {
             configure(cluster);

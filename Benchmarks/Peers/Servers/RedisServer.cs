@@ -14,9 +14,10 @@ internal static class RedisServer
     /// <param name="folder">An empty folder for its data.</param>
     /// <param name="cancellationToken">Gives up.</param>
     /// <param name="program">The server's program.</param>
-    /// <param name="preload">A library for <c>LD_PRELOAD</c>, or null.</param>
+    /// <param name="environment">Further variables of the process.</param>
     public static Task<IPeerServers> StartAsync(
-        string folder, CancellationToken cancellationToken, string program = Program, string? preload = null)
+        string folder, CancellationToken cancellationToken, string program = Program,
+        IReadOnlyDictionary<string, string>? environment = null)
     {
         int port = Ports.FindRun(1);
         return ServerProcesses.StartAsync(
@@ -32,6 +33,6 @@ internal static class RedisServer
                 return await reader.ReadLineAsync(cancellation) == "+PONG";
             },
             cancellationToken,
-            preload is null ? null : new Dictionary<string, string> { ["LD_PRELOAD"] = preload });
+            environment);
     }
 }

@@ -1,0 +1,74 @@
+using Spectre.Console;
+
+namespace Quorleans.Benchmarks.Application;
+
+/// <summary>Measures rows. The stores of a row are up together, and take turns in slices.</summary>
+/// <param name="rounds">The number of counted slices of each store in a row.</param>
+/// <param name="slice">The time of a slice.</param>
+/// <param name="warmUp">The longest warm-up of a store after its start.</param>
+/// <param name="rows">The title of a measured row contains one of these texts; empty for all rows.</param>
+/// <param name="cancellationToken">Gives up.</param>
+internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[] rows, CancellationToken cancellationToken)
+{
+    private const int RowWarmUpsInOne = 10;
+
+    public Figures Figures { get; } = new();
+
+    public TimeSpan Slice => slice;
+
+    public TimeSpan WarmUp => warmUp;
+
+    public static void Say(string text) => AnsiConsole.Console.MarkupLineInterpolated($"[grey]{text}[/]");
+
+    /// <summary>Does some work. Its failure is a missed mark, and the run goes on.</summary>
+    public async Task TryAsync(string what, Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        {
+            await Console.Error.WriteLineAsync(e.Message);
+            Figures.Add(new Mark(what, "failed", Met: false));
+        }
+    }
+
+    /// <summary>Warms a store up after its start, for at least some time.</summary>
+    public async Task<List<Slice>> WarmAsync(Contender contender, TimeSpan least = default)
+    {
+        List<Slice> steps = await RunUntilQuietAsync(contender, least, warmUp);
+        Say($"{contender.Name} makes {steps[^1].Rate:F0}/s after a warm-up of {steps.Sum(static step => step.Seconds):F0} s.");
+        return steps;
+    }
+
+    /// <summary>Measures a row, after a short warm-up with its own load.</summary>
+    public Task CompareAsync(Figure figure, params IEnumerable<Contender> contenders) =>
+        rows.Length > 0 && !rows.Any(text => figure.Name.Contains(text, StringComparison.OrdinalIgnoreCase))
+            ? Task.CompletedTask
+            : TryAsync(figure.Name, () => MeasureAsync(figure, [.. contenders]));
+
+    private async Task MeasureAsync(Figure figure, Contender[] contenders)
+    {
+        foreach (Contender contender in contenders) await RunUntilQuietAsync(contender, default, warmUp / RowWarmUpsInOne);
+        Account[] accounts = [.. contenders.Select(static contender => new Account(contender))];
+        for (int round = 0; round < rounds; round++)
+            foreach (Account account in round % 2 == 0 ? accounts : accounts.Reverse()) await account.RunAsync(slice);
+        Figures.Add(figure, accounts.Select(static account => (account.Name, account.Rates)));
+        foreach (Account account in accounts)
+        {
+            Say($"  {account}");
+            if (account.Name != Store.Quorleans || figure.Kilobytes is not { } most) continue;
+            Figures.Add(Mark.AtMost("  on the network for a write", account.NetworkKilobytes, most.Network, "kB"));
+            Figures.Add(Mark.AtMost("  on the disks for a write", account.DiskKilobytes, most.Disks, "kB"));
+        }
+    }
+
+    private async Task<List<Slice>> RunUntilQuietAsync(Contender contender, TimeSpan least, TimeSpan most)
+    {
+        List<Slice> steps = [];
+        do steps.Add(await contender.RunAsync(slice));
+        while (slice * steps.Count < least || (slice * steps.Count < most && !steps[^1].IsQuiet));
+        return steps;
+    }
+}
