@@ -19,6 +19,7 @@ using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
+using Quorleans.Providers.Streams.Subscribers;
 using Quorleans.Providers.Updates;
 
 namespace Orleans.Hosting;
@@ -82,6 +83,7 @@ public static class QuorleansGrainStorageExtensions
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
         services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name, OptionsOf(provider), [name]));
+        SubscriptionWarmUp.AddTo(services);
         services.AddIndexServices(name);
         ShapeService.Add(services, name);
         services.TryAddSingleton(provider => new CreatedProviders(provider, new SerializerChoice(provider, services)));

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
@@ -39,6 +40,18 @@ internal static class OrleansInternals
         object? subscribers = streams[stream];
         streams.Remove(stream);
         DisposeCursors.Method.Invoke(subscribers, [logger]);
+    }
+
+    /// <summary>Creates a <see cref="PubSubState"/> in which one grain is the producer and the subscriber.</summary>
+    public static object NewPubSubState(QualifiedStreamId stream, GrainId grain)
+    {
+        object state = Activator.CreateInstance(PubSubState)!;
+        object producer = RuntimeHelpers.GetUninitializedObject(ProducerStream.Field.DeclaringType!);
+        ProducerStream.Field.SetValue(producer, stream);
+        ProducerAgent.Field.SetValue(producer, grain);
+        Producers.Property.PropertyType.GetMethod(nameof(ICollection<>.Add))!.Invoke(Producers.Property.GetValue(state), [producer]);
+        ((ICollection<PubSubSubscriptionState>)Consumers.Property.GetValue(state)!).Add(new(GuidId.GetNewGuidId(), stream, grain));
+        return state;
     }
 
     /// <summary>The producers in a <see cref="PubSubState"/> that has no subscriber.</summary>
