@@ -31,8 +31,8 @@ internal sealed class Account(Contender contender)
     {
         string p99 = Mark.Text(Percentiles.Of(_slices.Select(static slice => slice.P99Milliseconds), 50), "ms");
         string relay = contender.Relay is null ? "" : $" and {Microseconds(_relaySeconds)} in the relay";
-        double? compiled = _slices.Sum(static slice => slice.Compiled) / _slices.Sum(static slice => slice.Seconds);
-        string jit = compiled == 0 || _slices.TrueForAll(static slice => slice.IsQuiet) ? "" : $"; JIT {compiled:F0} methods/s";
+        long? compiled = _slices.Sum(static slice => slice.Compiled);
+        string jit = compiled > 0 ? $"; {compiled} methods compiled" : "";
         return $"{Name}: p99 {p99}; for an operation: CPU {Microseconds(_cpuSeconds)}{relay}, "
             + $"network {Mark.Text(NetworkKilobytes, "kB")}, disks {Mark.Text(DiskKilobytes, "kB")}{jit}";
     }

@@ -13,13 +13,15 @@ internal sealed record Contender(string Name, int[] ProcessIds, Func<TimeSpan, T
 /// <param name="Operations">The number of answered operations.</param>
 /// <param name="Seconds">Their time.</param>
 /// <param name="P99Milliseconds">The 99th percentile of their latency.</param>
-/// <param name="Compiled">The number of methods that the JIT compiler has compiled, in the process with the most; null if unknown.</param>
+/// <param name="Compiled">The number of methods compiled since the last turn, in the busiest process; null if unknown.</param>
 internal sealed record Slice(double Operations, double Seconds, double P99Milliseconds, long? Compiled = null)
 {
     // A process that warms up compiles some hundred methods a second.
-    private const int QuietMethodsPerSecond = 10;
+    private const int QuietMethodsPerSecond = 10, BusyMethodsPerSecond = 50;
 
     public double Rate => Operations / Seconds;
 
     public bool IsQuiet => Compiled < QuietMethodsPerSecond * Seconds;
+
+    public bool IsCompiling => Compiled > BusyMethodsPerSecond * Seconds;
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Spectre.Console;
 
 namespace Quorleans.Benchmarks.Application;
@@ -11,6 +12,7 @@ namespace Quorleans.Benchmarks.Application;
 internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[] rows, CancellationToken cancellationToken)
 {
     private const int RowWarmUpsInOne = 10;
+    private static readonly TimeSpan Burst = TimeSpan.FromMilliseconds(100), Pause = TimeSpan.FromMilliseconds(400);
 
     public Figures Figures { get; } = new();
 
@@ -34,11 +36,20 @@ internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[
         }
     }
 
-    /// <summary>Warms a store up after its start, for at least some time.</summary>
-    public async Task<List<Slice>> WarmAsync(Contender contender, TimeSpan least = default)
+    /// <summary>Warms a store up after its start.</summary>
+    public async Task WarmAsync(Contender contender)
     {
-        List<Slice> steps = await RunUntilQuietAsync(contender, least, warmUp);
-        Say($"{contender.Name} makes {steps[^1].Rate:F0}/s after a warm-up of {steps.Sum(static step => step.Seconds):F0} s.");
+        long start = Stopwatch.GetTimestamp();
+        string state = await WarmAsync(contender, warmUp) ? "warm" : "not known to be warm";
+        Say($"{contender.Name} is {state} after {Stopwatch.GetElapsedTime(start).TotalSeconds:F0} s.");
+    }
+
+    /// <summary>Gives a store that has just started its full load, for at least some time and until it is warm.</summary>
+    public async Task<List<Slice>> MeasureStartAsync(Contender contender, TimeSpan least)
+    {
+        List<Slice> steps = [];
+        do steps.Add(await contender.RunAsync(slice));
+        while (slice * steps.Count < least || (slice * steps.Count < warmUp && !steps[^1].IsQuiet));
         return steps;
     }
 
@@ -50,7 +61,7 @@ internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[
 
     private async Task MeasureAsync(Figure figure, Contender[] contenders)
     {
-        foreach (Contender contender in contenders) await RunUntilQuietAsync(contender, default, warmUp / RowWarmUpsInOne);
+        foreach (Contender contender in contenders) await WarmAsync(contender, warmUp / RowWarmUpsInOne);
         Account[] accounts = [.. contenders.Select(static contender => new Account(contender))];
         for (int round = 0; round < rounds; round++)
             foreach (Account account in round % 2 == 0 ? accounts : accounts.Reverse()) await account.RunAsync(slice);
@@ -64,11 +75,22 @@ internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[
         }
     }
 
-    private async Task<List<Slice>> RunUntilQuietAsync(Contender contender, TimeSpan least, TimeSpan most)
+    /// <summary>Repeats a load until the JIT compiler is quiet. While it has much to do, pauses leave the CPUs to it.</summary>
+    private async Task<bool> WarmAsync(Contender contender, TimeSpan most)
     {
-        List<Slice> steps = [];
-        do steps.Add(await contender.RunAsync(slice));
-        while (slice * steps.Count < least || (slice * steps.Count < most && !steps[^1].IsQuiet));
-        return steps;
+        long start = Stopwatch.GetTimestamp();
+        do
+        {
+            Slice step = await contender.RunAsync(slice);
+            if (step.IsQuiet) return true;
+            while (step.IsCompiling && Stopwatch.GetElapsedTime(start) < most)
+            {
+                await Task.Delay(Pause, cancellationToken);
+                step = await contender.RunAsync(Burst);
+                step = step with { Seconds = step.Seconds + Pause.TotalSeconds };
+            }
+        }
+        while (Stopwatch.GetElapsedTime(start) + slice < most);
+        return false;
     }
 }

@@ -9,6 +9,7 @@ internal sealed class Callers(IGrainFactory grains)
     // A single caller takes these in turn, so its figure does not depend on the group of one key.
     private const int CartsOfSingleCaller = 32;
     private readonly Guid _owner = Guid.NewGuid();
+    private long _compiled;
 
     public async Task<Latencies> RunAsync(Load load)
     {
@@ -16,7 +17,7 @@ internal sealed class Callers(IGrainFactory grains)
         string type = (load.IsBesideLeader ? typeof(LeaderCartGrain) : typeof(LocalCartGrain)).FullName!;
         // An active grain stays when its shard moves, so each load with the placement has new carts.
         Guid owner = load.IsBesideLeader ? Guid.NewGuid() : _owner;
-        string kind = load.ColdCarts > 0 ? "cold" : "cart";
+        string kind = load.ColdCarts > 0 ? "cold" : load.Work == Work.ReplaceLines ? "replaced" : "cart";
         List<ICartGrain> carts = [];
         for (int i = 0; i < count; i++)
         {
@@ -28,9 +29,10 @@ internal sealed class Callers(IGrainFactory grains)
         }
 
         int[] histogram = new int[Latencies.Buckets];
-        long start = Stopwatch.GetTimestamp(), compiled = JitInfo.GetCompiledMethodCount();
+        long start = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, Math.Min(load.Callers, carts.Count)).Select(CallAsync));
-        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram, JitInfo.GetCompiledMethodCount() - compiled);
+        (long before, _compiled) = (_compiled, JitInfo.GetCompiledMethodCount());
+        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram, _compiled - before);
 
         bool GoesOn(int next) => load.ColdCarts > 0 ? next < carts.Count : Stopwatch.GetElapsedTime(start) < load.Time;
 

@@ -49,7 +49,7 @@ internal sealed record Load(Work Work, int Callers, TimeSpan Time = default, boo
 /// <summary>The result of a <see cref="Load"/>.</summary>
 /// <param name="Seconds">The time until the last answer.</param>
 /// <param name="Histogram">The numbers of calls by their latency. Each bucket is 2 % wider than the one before.</param>
-/// <param name="Compiled">The number of methods that the JIT compiler has compiled meanwhile, in the process with the most.</param>
+/// <param name="Compiled">The number of methods compiled since the last load, in the process with the most.</param>
 internal sealed record Latencies(double Seconds, int[] Histogram, long Compiled)
 {
     public const int Buckets = 1000;

@@ -78,7 +78,7 @@ internal sealed class CartRows(Setup setup, Turns turns, CancellationToken cance
         foreach (string store in setup.Stores)
         {
             all.Add(await stage.StartAsync(store, store == Store.Quorleans ? features : null));
-            steps.Add(await turns.WarmAsync(all[^1].With(Work.Write), least));
+            steps.Add(await turns.MeasureStartAsync(all[^1].With(Work.Write), least));
         }
 
         return ([.. all], [.. steps]);

@@ -6,7 +6,7 @@ namespace Quorleans.Benchmarks.Application;
 internal sealed class SizeRows(Setup setup, Turns turns, CancellationToken cancellationToken)
 {
     // The size of a line in Quorleans' JSON. More callers with the largest states would only wait, until Redis' client gives up.
-    private const int LineBytes = 112, CallersOfLargest = 6;
+    private const int LineBytes = 185, CallersOfLargest = 6;
     private const double BaselineTarget = 0.95;
 
     private static readonly Size[] Sizes =
