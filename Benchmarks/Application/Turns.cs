@@ -50,6 +50,7 @@ internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[
         List<Slice> steps = [];
         do steps.Add(await contender.RunAsync(slice));
         while (slice * steps.Count < least || (slice * steps.Count < warmUp && !steps[^1].IsQuiet));
+        if (!steps[^1].IsQuiet) Say($"{contender.Name} is not warm after {(slice * steps.Count).TotalSeconds:F0} s.");
         return steps;
     }
 
