@@ -63,15 +63,27 @@ order() {
   ask $(($1 % 3 + 1)) POST "/carts/buyer$1/items/cake" >/dev/null && ask $(($1 % 3 + 1)) POST "/carts/buyer$1/checkout" >/dev/null
 }
 
+# An idle store gets a restore point only once a minute, so it makes a write.
+has_point_after() {
+  ask 1 POST /carts/clock/items/tea && point=$(quorleans archive status --json | grep -o '"to": *"[^"]*"' | tail -n 1 | cut -d '"' -f 4) &&
+    [[ $point > $1 ]]
+}
+# Sets `point` to a restore point with all earlier writes. The first later one may have begun before them.
+await_point() {
+  point=$(date -u +%FT%T.%3NZ)
+  for _ in 1 2; do until_ok 240 'a new restore point' has_point_after "$point"; done
+}
+
 start good
 until_ok 120 'the first restore point' follow 'archive status'
 for cart in ann bob; do ask 1 POST /carts/$cart/items/tea; ask 2 POST /carts/$cart/items/tea; done >/dev/null
 for i in $(seq 10); do order "$i"; done
-sleep 2
-good=$(date -u +%T)
+await_point
+good=${point%Z}
 deploy bad
 for cart in ann bob; do ask 3 GET /carts/$cart | grep -qv tea || fail "The bad version should empty the cart of $cart."; done
 deploy good
+await_point
 follow 'history cart/ann$' | tee history
 versions=$(tail -n 2 history | cut -f 1)
 quorleans grains history cart/ann --diff $versions | grep -x -e '- Items.tea: 2' || fail "The difference should show the tea."
@@ -81,16 +93,15 @@ for cart in ann bob; do ask 3 GET /carts/$cart | grep -q '"tea":2' || fail "The 
 echo "One command brings back the carts that a bad deployment has emptied."
 
 # Orders arrive faster than the warehouse packs them, so the disks are lost with events on their way.
-for ((i = 11; ; i++)); do order $i && echo "buyer$i $(date +%s%3N)" >> acknowledged; sleep 0.05; done 2>/dev/null & pids[4]=$!
+for ((i = 11; ; i++)); do order $i && echo "buyer$i" >> acknowledged; sleep 0.05; done 2>/dev/null & pids[4]=$!
 until_ok 240 '30 orders are placed' grep -q buyer40 acknowledged
-sleep 3
-lost=$(date +%s%3N)
+cp acknowledged expected
+await_point
 kill -9 "${pids[1]}" "${pids[2]}" "${pids[3]}"
 stop 1 2 3 4
 rm -r disk[123]
 follow 'archive restore --archive'
 start good
-awk -v end=$((lost - 2000)) '$2 <= end { print $1 }' acknowledged > expected
 seq -f 'buyer%g' 10 >> expected
 (($(wc -l < expected) > 20)) || fail "Too few orders were placed."
 shipped() {
@@ -102,6 +113,7 @@ until_ok 180 'each order is shipped' shipped
 for i in 1 2 3; do until_ok 240 "n$i may stop" quorleans doctor --may-stop n$i; done
 shipped && [ -z "$(cut -f 1 parcels | sort | uniq -d)" ] || fail "An order was placed or shipped twice."
 ask 3 GET /customers/buyer7/orders | grep -q cake || fail "The index should find the order."
-quorleans doctor | grep 'the newest restore point' || fail "The restored cluster should write the archive."
+is_archived() { quorleans doctor | grep 'the newest restore point'; }
+until_ok 120 'the restored cluster writes the archive' is_archived
 quorleans archive verify
-echo "The Shop returns from the archive with all $(wc -l < expected) orders of two seconds before, each shipped once."
+echo "The Shop returns from the archive with all $(wc -l < expected) orders before its last restore point, each shipped once."
