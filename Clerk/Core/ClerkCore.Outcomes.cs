@@ -55,6 +55,11 @@ public sealed partial class ClerkCore
                 End(operation, ClerkError.Overflow, OperationOutcome.DidNotHappen, $"{Incremented(operation)} would exceed the range of 64-bit integers.");
                 return true;
 
+            case OperationStatus.PatchRefused:
+                End(operation, ClerkError.PatchRefused, OperationOutcome.DidNotHappen,
+                    "The patch does not fit the stored value. Send the whole value.");
+                return true;
+
             case OperationStatus.Evicted:
                 End(operation, ClerkError.Evicted, OperationOutcome.DidNotHappen,
                     "Orleans has declared this silo dead, so the store refuses its writes. Restart the process.");

@@ -77,6 +77,9 @@ public enum ClerkError
 
     /// <summary>Orleans has declared this silo dead, so the store refuses its writes. The process must restart.</summary>
     Evicted,
+
+    /// <summary>A patch does not fit the stored value. Only grain storage sends patches, and it then sends the whole state.</summary>
+    PatchRefused,
 }
 
 /// <summary>An operation failed. <see cref="Outcome"/> tells whether it may have taken effect.</summary>

@@ -96,7 +96,7 @@ internal sealed partial class TransactionCoordinator
     }
 
     private static bool IsImpossible(ClerkError error) => error is ClerkError.NotANumber or ClerkError.Overflow
-        or ClerkError.LeaseNotFound or ClerkError.ValueTooLarge or ClerkError.ResultTooLarge;
+        or ClerkError.LeaseNotFound or ClerkError.ValueTooLarge or ClerkError.ResultTooLarge or ClerkError.PatchRefused;
 
     /// <summary>Whether comparisons in other shards decide that a shard's operations run.</summary>
     private static bool DependsOnOthers(TransactionRun run, TransactionPart part) =>

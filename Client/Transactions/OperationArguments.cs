@@ -8,7 +8,8 @@ namespace Quorleans.Client.Transactions;
 internal static class OperationArguments
 {
     /// <summary>The operations that transactions may contain.</summary>
-    public static OperationInfo[] Steps { get; } = [.. OperationTable.All.Where(info => info is { IsStep: true, ValueBytes: null })];
+    public static OperationInfo[] Steps { get; } =
+        [.. OperationTable.All.Where(info => info is { IsStep: true, ValueBytes: null, Kind: not OperationKind.Patch })];
 
     /// <summary>Their usage, for help texts.</summary>
     public static string StepUsage { get; } = string.Join(", ", Steps.Select(info => info.Usage));

@@ -126,6 +126,9 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns a node that hosts a shard; null if none is known.</summary>
     public Func<ShardId, string?>? NodeOfShard { get; set; }
 
+    /// <summary>Lets batches with patches wait for a moment, because they make values faster than the archive takes them.</summary>
+    internal void PausePatches() => Submissions.PausePatches();
+
     /// <summary>The shards whose replicas differed at the last comparison by this node, one sentence for each.</summary>
     public IReadOnlyList<string> Findings { get; set; } = [];
 

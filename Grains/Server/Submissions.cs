@@ -12,18 +12,23 @@ namespace Quorleans.Grains.Raft;
 /// <param name="captures">Holds back the writes of groups that are being captured.</param>
 internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures)
 {
-    private const int VersionRetryMs = 50;
+    private const int VersionRetryMs = 50, PatchPauseMs = 100, LongestPatchWaitMs = 500;
     private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
 
     // Several times the duration of a commit with a fast disk. Clients wait for later replies separately, which costs little compared
     // with a slow disk.
     private static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(20);
 
+    private long _patchesPausedUntilMs;
+
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
 
     /// <summary>Counts the operations.</summary>
     public NodeActivity Activity { get; } = new(replicas.Node);
+
+    /// <inheritdoc cref="NodeService.PausePatches"/>
+    public void PausePatches() => Volatile.Write(ref _patchesPausedUntilMs, Environment.TickCount64 + PatchPauseMs);
 
     /// <summary>Submits one batch.</summary>
     public Task<SubmitReply> SubmitAsync(string group, SubmitRequest batch)
@@ -77,6 +82,8 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     private static bool IsForged(SubmitRequest batch) =>
         !batch.IsQuery && batch.Payload is [KeyValueCodec.HandoffCommand or RaiseVersion.FirstByte, ..];
 
+    private static bool HasPatch(ReadOnlySpan<byte> payload) => payload is [KeyValueCodec.WriteBatch, KeyValueCodec.PatchVersion, ..];
+
     private static bool HasFence(ReadOnlySpan<byte> payload)
     {
         WriteBatchReader batch = new(payload);
@@ -101,7 +108,10 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     private bool CanShareProposal(string group, SubmitRequest batch) =>
         !batch.IsQuery && !IsForged(batch) && !IsUrgent(group, batch) && DelayOf(group, batch) <= 0 && captures.HoldOf(group) is null;
 
-    private int DelayOf(string group, SubmitRequest write) => DelayOfWrites?.Invoke(group, write.Payload) ?? 0;
+    private int DelayOf(string group, SubmitRequest write) => Math.Max(DelayOfWrites?.Invoke(group, write.Payload) ?? 0, PauseOf(write));
+
+    private int PauseOf(SubmitRequest write) =>
+        HasPatch(write.Payload) ? (int)Math.Max(0, Volatile.Read(ref _patchesPausedUntilMs) - Environment.TickCount64) : 0;
 
     private Task<SubmitReply> SubmitAloneAsync(RaftNode raft, string group, SubmitRequest batch, long arrived)
     {
@@ -124,7 +134,8 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
 
     private async Task<Outcome> ProposeLaterAsync(RaftNode raft, string group, SubmitRequest batch, int delayMs)
     {
-        if (delayMs > 0) await Task.Delay(delayMs).ConfigureAwait(false);
+        for (long waitedMs = 0; delayMs > 0 && waitedMs < LongestPatchWaitMs; waitedMs += delayMs, delayMs = PauseOf(batch))
+            await Task.Delay(delayMs).ConfigureAwait(false);
         if (captures.HoldOf(group) is { } hold) await hold.ConfigureAwait(false);
         return await raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: IsUrgent(group, batch)).ConfigureAwait(false);
     }
@@ -156,8 +167,9 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         if (needed == ClusterFormats.First || needed > ClusterFormats.Newest) return refusal;
         if (await raft.GetStateAsync(group).ConfigureAwait(false) is not { } state) return refusal;
         if (!state.IsLeader) return new Outcome(OutcomeStatus.NotLeader, default, state.Leader, state.Time, null);
-        // A silo's operations wait for its fence, so a busy leader must refuse it at once. The silo repeats it later.
-        bool mayLag = state.Applied < state.Last && !HasFence(payload.Span);
+        // A silo's operations wait for its fence, so a busy leader must refuse it at once. The silo repeats it later. It replaces a
+        // refused patch by the whole value.
+        bool mayLag = state.Applied < state.Last && !HasFence(payload.Span) && !HasPatch(payload.Span);
         bool mayBeOver = mayLag || ((IStateMachine)machine).Validate(payload, isQuery: false) is null;
         return mayBeOver ? new Outcome(OutcomeStatus.Busy, default, null, state.Time, refusal.Error, VersionRetryMs) : refusal;
     }

@@ -22,6 +22,7 @@ public static class BatchValidator
             ValidationError error = operation.Kind == OperationKind.Transaction ? CheckTransaction(operation, limits, shards)
                 : operation.Kind == OperationKind.CommitStep ? CheckCommitStep(operation.Operation, limits, shards, out _)
                 : CheckOperation(operation.Kind, operation.Key.Length, operation.Number, operation.Value.Length, limits);
+            if (!error.IsError && operation.Kind == OperationKind.CompareAndPatch) error = CheckSources(operation, limits, shards);
             if (error.IsError) return error;
         }
 
@@ -161,6 +162,7 @@ public static class BatchValidator
         if (TransactionCodec.Check(body, out _, out format) is { } problem) return KeyValueCodec.Malformed($"The transaction is malformed: {problem}.");
         var reader = new TransactionReader(body);
         int operations = 0;
+        long patched = 0;
         for (int part = 0; part < TransactionReader.Parts; part++)
         {
             int count = reader.Count();
@@ -170,7 +172,7 @@ public static class BatchValidator
                     $"The transaction has more than {limits.MaxTransactionOperations} comparisons and operations, the limit. Split it.");
             for (int i = 0; i < count; i++)
             {
-                ValidationError error = part == 0 ? CheckCompare(ref reader, limits) : CheckStep(ref reader, limits);
+                ValidationError error = part == 0 ? CheckCompare(ref reader, limits) : CheckStep(ref reader, limits, ref patched);
                 if (error.IsError) return error with { Message = $"{TransactionReader.PartName(part)} {i + 1}: {error.Message}" };
             }
         }
@@ -201,9 +203,24 @@ public static class BatchValidator
         return error.IsError ? error : CheckValue(compare.Value.Length, limits);
     }
 
-    private static ValidationError CheckStep(ref TransactionReader reader, KeyValueLimits limits)
+    private static ValidationError CheckSources(in WriteOperationView operation, KeyValueLimits limits, ShardFunction shards)
+    {
+        ValuePatch patch = new(operation.Value);
+        for (int i = 0; i < patch.SourceCount; i++)
+        {
+            if (CheckKey(patch.Source(i).Length, limits) is { IsError: true } error) return error;
+            if (shards.Of(patch.Source(i)) != shards.Of(operation.Key))
+                return KeyValueCodec.Malformed("The patch copies from a key of another shard.");
+        }
+
+        return default;
+    }
+
+    private static ValidationError CheckStep(ref TransactionReader reader, KeyValueLimits limits, ref long patched)
     {
         reader.ReadStep(out OperationView step);
+        if ((patched += ValuePatch.LengthOf(step)) > limits.TransactionRoom)
+            return new(ValidationReason.TransactionTooLarge, $"The patches make {patched} bytes; the limit is {limits.TransactionRoom}.");
         return CheckOperation(step.Kind, step.Key.Length, step.Number, step.Value.Length, limits);
     }
 

@@ -44,6 +44,9 @@ public static class KeyValueCodec
     /// <summary>The first format with operations whose arguments all have the same layout. Later formats differ only in the operations that they may contain.</summary>
     public const byte UniformVersion = 3;
 
+    /// <summary>The format of a batch with a patch.</summary>
+    internal const byte PatchVersion = 5;
+
     /// <summary>The first byte of a batch of writes.</summary>
     public const byte WriteBatch = 0x01;
 

@@ -70,4 +70,7 @@ public enum OperationStatus : byte
     /// The client belongs to an evicted silo (<see cref="OperationKind.Fence"/>). No attempt of the operation was executed, or will be.
     /// </summary>
     Evicted = 14,
+
+    /// <summary>A patch does not give the value that it describes. Neither it nor the rest of its transaction was executed.</summary>
+    PatchRefused = 15,
 }

@@ -68,7 +68,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     {
         if (!IsActive) return default;
         StoreState state = store.State;
-        long cached = 0, unwritten = 0, changed = 0, keys = 0, live = 0;
+        long cached = 0, unwritten = 0, changed = 0, keys = 0, live = 0, patched = 0;
         bool isPartial = false;
         for (int i = 0; i < state.Shards.Length; i++)
         {
@@ -76,6 +76,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
             cached += shard.CacheBytes;
             unwritten += Math.Min(shard.CacheBytes, shard.Cache.UnwrittenBytes);
             (changed, keys, live) = (changed + shard.Cache.ChangedBytes, keys + shard.Items.ChangedKeys, live + shard.Bytes);
+            patched += shard.Cache.PatchedBytes;
             isPartial |= shard.Cache.IsPartial;
         }
 
@@ -87,6 +88,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
             cached, unwritten, changed, keys, IndexBytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
         {
             BufferFill = store.BacklogFill,
+            PatchedBytes = patched,
             MergeReserve = files?.MergeReserve ?? 0,
         };
     }

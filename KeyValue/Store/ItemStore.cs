@@ -13,8 +13,8 @@ internal struct ItemStore(ShardId id, ItemCache cache)
     private const int MostHeadroomBytes = 128 << 10;
 
     /// <summary>
-    /// The revision at the last clone of the data. Values written after it are in buffers that no clone shares, and may be overwritten
-    /// in place. Any other buffer may be shared and is never written again.
+    /// The revision at the last clone of the data, or the last recorded patch. Values written after it are in buffers that nothing shares,
+    /// and may be overwritten in place. Any other buffer may be shared and is never written again.
     /// </summary>
     private long _sharedRevision;
 
@@ -91,6 +91,18 @@ internal struct ItemStore(ShardId id, ItemCache cache)
         item.Offset = 0;
         item.Length = value.Length;
         return OnWritten(ChangeKind.Put, key, value, ref item);
+    }
+
+    /// <summary>Like <see cref="Put"/>, but keeps the array. The recorded change shares it.</summary>
+    public long PutPatched(ReadOnlySpan<byte> key, ref Item item, bool exists, byte[] value)
+    {
+        if (exists) Subtract(key, item);
+        (item.Buffer, item.Offset, item.Length) = (value, 0, value.Length);
+        Cache.PatchedBytes += value.Length;
+        long version = OnWritten(ChangeKind.Put, key, default, ref item);
+        if (Recorder is null) return version;
+        Recorder.SetValue(value);
+        return _sharedRevision = version;
     }
 
     /// <summary>Appends to the value of an item; see <see cref="IStoredKeys.TryAppend"/>.</summary>
@@ -195,12 +207,19 @@ internal struct ItemStore(ShardId id, ItemCache cache)
         ref readonly Item known = ref Cache.FindCached(key);
         if (!Unsafe.IsNullRef(in known) && !known.IsHead) return;
         if (!Unsafe.IsNullRef(in known)) version = known.Version;
-        (Assumed ??= [])[HeldKeys.HashOf(key)] = Cache.Revision;
+        MarkLost(key);
 
         // The counts must not become too low, because a checkpoint drops the runs of a shard without keys.
         (Keys, Bytes) = (Keys + 1, Bytes + key.Length);
         Cache.Accept(key, version > 0 && version <= Cache.StoredRevision ? new Item { Buffer = [], Version = version } : Item.Mark(0));
     }
+
+    /// <summary>Lets <see cref="AcceptLoss"/> drop a key, unless it is written again.</summary>
+    public void MarkLost(ReadOnlySpan<byte> key) => (Assumed ??= [])[HeldKeys.HashOf(key)] = Cache.Revision;
+
+    /// <summary>Whether a version of a key only stands in for a lost value.</summary>
+    public readonly bool IsStandIn(ReadOnlySpan<byte> key, long version) =>
+        Assumed is not null && Assumed.TryGetValue(HeldKeys.HashOf(key), out long revision) && version <= revision;
 
     /// <summary>Takes the sums of the items that are left, after lost keys were dropped from the cache.</summary>
     public void AcceptLoss(long keys, long bytes, UInt128 hash)

@@ -59,6 +59,8 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
     /// <summary>Executes an operation on one key.</summary>
     public OperationReply Execute(in OperationView operation, int maxValueBytes)
     {
+        if (ValuePatch.Is(operation.Kind)) return Patch(operation, maxValueBytes);
+
         // Several threads may read one clone, so only a write sets the flag.
         if (operation.Kind is not (OperationKind.CompareAndSet or OperationKind.PutIfAbsent))
             return OperationTable.Execute(this, operation, maxValueBytes);
@@ -95,6 +97,9 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
 
     /// <inheritdoc/>
     public long Update(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Set(key, value, keepsEnd: true);
+
+    /// <inheritdoc/>
+    long IStoredKeys.SetPatched(ReadOnlySpan<byte> key, byte[] value) => Set(key, value, keepsEnd: false, value);
 
     /// <inheritdoc/>
     public bool TryAppend(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int maxBytes, out long version)
@@ -228,17 +233,37 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
         _items.AcceptLoss(keys, bytes, hash);
     }
 
-    private long Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool keepsEnd)
+    // A patch of a lost value is lost, too. It still takes its revision, because later entries of the log expect their versions.
+    private OperationReply Patch(in OperationView operation, int maxValueBytes)
+    {
+        OperationReply reply = OperationTable.Execute(this, operation, maxValueBytes);
+        if (reply.Status != OperationStatus.PatchRefused) return reply;
+        ValuePatch patch = new(operation.Value);
+        bool isLost = patch.SourceCount == 0 && IsStandIn(operation.Key);
+        for (int i = 0; i < patch.SourceCount && operation.Kind == OperationKind.CompareAndPatch; i++) isLost |= IsStandIn(patch.Source(i));
+        if (!isLost) return reply;
+        long version = Set(operation.Key, default);
+        _items.MarkLost(operation.Key);
+        return new OperationReply(OperationStatus.Ok, version);
+    }
+
+    private bool IsStandIn(ReadOnlySpan<byte> key)
+    {
+        long version = Read(key, needsValue: false, out _);
+        return _items.IsStandIn(key, version) || _origin?._items.IsStandIn(key, version) == true;
+    }
+
+    private long Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool keepsEnd, byte[]? patched = null)
     {
         ref Item item = ref _items.SlotOf(key, out bool exists);
         if (item.Expires)
         {
             // The recorded changes must show that the old value ended.
-            if (RemoveIfOver(key, item)) return Set(key, value, keepsEnd);
+            if (RemoveIfOver(key, item)) return Set(key, value, keepsEnd, patched);
             if (!keepsEnd) Unbind(key, ref item);
         }
 
-        long version = _items.Put(key, ref item, exists, value);
+        long version = patched is null ? _items.Put(key, ref item, exists, value) : _items.PutPatched(key, ref item, exists, patched);
         if (item.Expires) _items.Recorder?.SetLifetime(_expiry!.Left(key) ?? 0);
         return version;
     }

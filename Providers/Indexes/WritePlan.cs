@@ -36,11 +36,26 @@ internal readonly record struct WritePlan(long Version, IndexSections? Sections,
             return set.Succeeded ? set.Version : null;
         }
 
-        Txn change = Txn.If([When.Version(key.Record, CompareOperator.Equal, Version), .. Compares])
-            .Then([record is null ? Do.Delete(key.Record) : Do.Put(key.Record, record), .. Steps]);
+        TransactionStep step = record is null ? Do.Delete(key.Record) : Do.Put(key.Record, record);
+        return await TransactAsync(clerk, step, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Changes the record as <see cref="ExecuteAsync"/> does, by a patch.</summary>
+    public async Task<long?> PatchAsync(IClerk clerk, StateKey key, byte[] patch, CancellationToken cancellationToken)
+    {
+        if (!IsPlain)
+            return await TransactAsync(clerk, new(OperationKind.Patch, key.Record, patch), cancellationToken).ConfigureAwait(false);
+        TransactionStep step = new(OperationKind.CompareAndPatch, key.Record, patch) { Number = Version };
+        TxnStepResult set = await clerk.ExecuteAsync(step, cancellationToken).ConfigureAwait(false);
+        return set.Found ? set.Version : null;
+    }
+
+    private async Task<long?> TransactAsync(IClerk clerk, TransactionStep record, CancellationToken cancellationToken)
+    {
+        Txn change = Txn.If([When.Version(record.Key, CompareOperator.Equal, Version), .. Compares]).Then([record, .. Steps]);
         TxnResult result = await clerk.TransactAsync(change, cancellationToken).ConfigureAwait(false);
         if (!result.Succeeded) return null;
-        if (record is null) return 0;
+        if (record.Kind == OperationKind.Delete) return 0;
         return result.Steps[0].Version > 0
             ? result.Steps[0].Version
             : throw new ClerkException(ClerkError.DeadlineExceeded, OperationOutcome.Unknown, "The result of the transaction was lost.");

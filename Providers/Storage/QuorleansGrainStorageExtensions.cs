@@ -126,8 +126,12 @@ public static class QuorleansGrainStorageExtensions
         IServiceProvider services, string name, QuorleansGrainStorageOptions options, string[] owners)
     {
         (IClerk clerk, KeyValueLimits limits) = (services.GetClerk(options.ClerkKey), services.GetLimits(options.ClerkKey));
+
+        // An application's own implementation of the interface may not know patches.
+        bool patches = options.PatchesAnyClerk || services.GetPlainClerk(options.ClerkKey) is OrleansClerk or DeferredClerk;
         StateStore store = new(clerk, limits, options.MaxStateBytes, services.GetCalendar())
         {
+            Patches = patches ? new StatePatches(clerk, StateBases.Shared, TimeProvider.System) : null,
             Writer = new StateWriter(name, services, options),
         };
         StateScope scope = new(services.GetProviderClusterOptions(name).Value.ServiceId, options.KeyPrefix);

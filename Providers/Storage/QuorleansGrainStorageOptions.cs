@@ -50,6 +50,9 @@ public sealed class QuorleansGrainStorageOptions : IStorageProviderSerializerOpt
     /// <summary>Whether expiry leaves the record of a cleared state instead of none.</summary>
     internal bool KeepsExpiredRecords { get => field || MigrateFrom is not null; set; }
 
+    /// <summary>Whether patches are also sent to a Clerk that is not the product's, such as a test's.</summary>
+    internal bool PatchesAnyClerk { get; set; }
+
     /// <summary>The key of the <see cref="Clerk.IClerk"/> in the host's services. Default: null, for the one without a key.</summary>
     public object? ClerkKey { get; set; }
 

@@ -49,12 +49,16 @@ internal sealed class StateParts
     /// <param name="plan">The version that its record must have, and the changes of indexes.</param>
     /// <param name="write">The write's id.</param>
     /// <param name="content">The serialized state.</param>
+    /// <param name="patches">Makes new parts from the old ones; null to put them.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
     /// <returns>The record's new version; null when a condition of the plan is false, or a part was deleted meanwhile.</returns>
     /// <exception cref="ClerkException">The store failed. The outcome is unknown only if the record may have been written.</exception>
     public async Task<long?> WriteAsync(
-        StateKey key, WritePlan plan, WriteId write, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+        StateKey key, WritePlan plan, WriteId write, ReadOnlyMemory<byte> content, StatePatches? patches,
+        CancellationToken cancellationToken)
     {
+        StateBase? old = patches?.Take(key, plan.Version);
+        int misses = old is null ? 0 : old.Misses + 1;
         byte[][] parts = PartKeys(key, write, content.Length);
         ILookup<bool, int> byCheck = Enumerable.Range(0, parts.Length).ToLookup(i => i % 2 == 0 || i == parts.Length - 1);
         IEnumerable<TransactionCompare> exist = byCheck[true].Select(i => When.Version(parts[i], CompareOperator.NotEqual, 0));
@@ -79,14 +83,24 @@ internal sealed class StateParts
         }
 
         byte[] record = StateRecord.EncodeParts(key, write, parts.Length, content.Length, plan.Flags);
-        if (await plan.ExecuteAsync(_clerk, key, record, cancellationToken).ConfigureAwait(false) is { } version) return version;
+        if (await plan.ExecuteAsync(_clerk, key, record, cancellationToken).ConfigureAwait(false) is { } version)
+        {
+            patches?.Keep(key, new StateBase(version, content, write) { Misses = misses });
+            return version;
+        }
 
         // The writer that won may have cleaned while the parts were written, and then the list no longer names all that are left.
         await _clerk.AppendAsync(key.PartList, Entry(write, parts.Length), cancellationToken).ConfigureAwait(false);
         return null;
 
-        Task PutAsync(int i) => _clerk.PutAsync(
-            parts[i], content.Slice(i * _partBytes, Math.Min(_partBytes, content.Length - i * _partBytes)), cancellationToken);
+        async Task PutAsync(int i)
+        {
+            ReadOnlyMemory<byte> part = content.Slice(i * _partBytes, Math.Min(_partBytes, content.Length - i * _partBytes));
+            bool isPatched = old is not null
+                && await patches!.TryPatchPartAsync(key, old, parts[i], i, _partBytes, part, cancellationToken).ConfigureAwait(false);
+            if (isPatched) misses = 0;
+            else await _clerk.PutAsync(parts[i], part, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Reads a state in parts.</summary>

@@ -60,6 +60,9 @@ internal sealed class StateStore
     /// <summary>The provider whose writes these are; null for others, such as the console's.</summary>
     public StateWriter? Writer { get; init; }
 
+    /// <summary>Sends the differences of large states; null to send them whole.</summary>
+    public StatePatches? Patches { get; init; }
+
     /// <summary>The changes of indexes.</summary>
     public IndexPlanner Planner { get; }
 
@@ -119,6 +122,8 @@ internal sealed class StateStore
                     }
                 }
 
+                if (record.IsInParts) Patches?.OnRead(key, found.Version, content!.Value, record.Write);
+                else Patches?.OnRead(key, found.Version, found.Value, null);
                 _removals.Retry();
                 return (record.ETag(found.Version), content, false);
             }
@@ -332,10 +337,12 @@ internal sealed class StateStore
     private Task<long?> SendAsync(StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken cancellationToken)
     {
         WriteId write = change.Write ?? Deletion;
-        if (IsInParts(key, change)) return _parts.WriteAsync(key, plan, write, change.Content, cancellationToken);
+        if (IsInParts(key, change)) return _parts.WriteAsync(key, plan, write, change.Content, Patches, cancellationToken);
         bool leavesRecord = change.Write is not null || plan.Sections is not null;
         byte[]? record = leavesRecord ? StateRecord.Encode(key, flags | plan.Flags, write, change.Content.Span) : null;
-        return plan.ExecuteAsync(Clerk, key, record, cancellationToken);
+        return record is { Length: >= StatePatches.LeastBytes } && Patches is { } patches
+            ? patches.WriteAsync(key, plan, record, cancellationToken)
+            : plan.ExecuteAsync(Clerk, key, record, cancellationToken);
     }
 
     private bool IsInParts(StateKey key, StateChange change) =>

@@ -2,7 +2,7 @@ using Quorleans.Providers;
 
 namespace Quorleans.ChaosApplication;
 
-/// <summary>The state of most grains here.</summary>
+/// <summary>The state of most grains here. It is large enough for patches.</summary>
 [GenerateSerializer]
 public sealed class Numbers
 {
@@ -10,6 +10,16 @@ public sealed class Numbers
 
     [Id(0)]
     public List<long> Items { get; set; } = [];
+
+    [Id(1)]
+    public List<Note> Notes { get; set; } = [.. Enumerable.Range(0, 40).Select(static _ => new Note())];
+}
+
+[GenerateSerializer]
+public sealed class Note
+{
+    [Id(0)]
+    public string Text { get; set; } = Guid.NewGuid().ToString();
 }
 
 internal static class NumberRoutes

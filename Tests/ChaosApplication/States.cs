@@ -12,6 +12,10 @@ public sealed class ListGrain([PersistentState(Numbers.StateName)] IPersistentSt
     {
         if (plant.IsOn && number % 3 == 0) return list.State.Items.Count;
         list.State.Items.Add(number);
+
+        // This renumbers all objects. Every fourth list grows until it is stored in parts.
+        list.State.Notes.RemoveAt(0);
+        list.State.Notes.Add(number % 4 == 0 ? new Note { Text = $"{number}".PadRight(60_000) } : new Note());
         await list.WriteStateAsync();
         return list.State.Items.Count - 1;
     }

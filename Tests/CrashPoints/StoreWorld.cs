@@ -8,8 +8,8 @@ using Quorleans.Simulation;
 namespace Quorleans.CrashPoints;
 
 /// <summary>
-/// Nodes with the real store and its engine, one of which loses its power. The workload migrates from cluster version 3, and causes
-/// checkpoints and merges. With three nodes the victim is away for a while, and then receives runs.
+/// Nodes with the real store and its engine, one of which loses its power. The workload migrates from cluster version 3, puts and
+/// patches, and causes checkpoints and merges. With three nodes the victim is away for a while, and then receives runs.
 /// </summary>
 internal sealed class StoreWorld
 {
@@ -27,6 +27,7 @@ internal sealed class StoreWorld
     private readonly CrashPoint? _point;
     private string? _failure;
     private int _writes, _cuts;
+    private bool _hasPatches;
 
     internal StoreWorld(int seed, int nodes, CrashPoint? point)
     {
@@ -70,6 +71,7 @@ internal sealed class StoreWorld
             _world.RunFor(TimeSpan.FromMilliseconds(100));
         }
 
+        _hasPatches = true;
         Write(rounds: 8);
         if (_cluster.Nodes.Count > 1)
         {
@@ -115,6 +117,9 @@ internal sealed class StoreWorld
 
     private static byte[] KeyOf(int number) => Encoding.ASCII.GetBytes($"k{number}");
 
+    private static byte[] Patch(string old, string next) =>
+        PatchEncoder.TryEncode(Encoding.ASCII.GetBytes(old), Encoding.ASCII.GetBytes(next), ValueBytes)!;
+
     private void OnFailed(SimulatedNode node, Exception reason)
     {
         if (!node.Disk.IsCrashed) _failure ??= $"{node.Name} stopped: {reason.Message}";
@@ -149,9 +154,13 @@ internal sealed class StoreWorld
             List<ClerkOperation> operations = [];
             foreach (int i in Enumerable.Range(0, 12).Select(_ => _random.Next(Keys)).Distinct())
             {
-                string? value = _values[i] = _random.Next(5) == 0 ? null : $"<{++_writes}>".PadRight(ValueBytes);
-                operations.Add(value is null
-                    ? new ClerkOperation(OperationKind.Delete, KeyOf(i))
+                string? old = _values[i], value = _values[i] = _random.Next(5) == 0 ? null : $"<{++_writes}>".PadRight(ValueBytes);
+
+                // A patch keeps the beginning of the old value, so a replay needs exactly that one.
+                bool patches = _hasPatches && old is not null && value is not null && _writes % 2 == 0;
+                if (patches) value = _values[i] = $"<{_writes}>{old}"[..ValueBytes];
+                operations.Add(value is null ? new ClerkOperation(OperationKind.Delete, KeyOf(i))
+                    : patches ? new ClerkOperation(new TransactionStep(OperationKind.Patch, KeyOf(i), Patch(old!, value)))
                     : new ClerkOperation(OperationKind.Put, KeyOf(i), Encoding.ASCII.GetBytes(value)));
             }
 

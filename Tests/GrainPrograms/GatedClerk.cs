@@ -34,6 +34,17 @@ internal sealed partial class GatedClerk(IClerk inner) : IClerk
             return result;
         });
 
+    public async Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default)
+    {
+        if (operation.Kind != OperationKind.CompareAndPatch) return (await TransactAsync(Txn.Of(operation), cancellationToken)).Steps[0];
+        return await GateAsync(operation.Key, "patch", async () =>
+        {
+            TxnStepResult result = await inner.ExecuteAsync(operation, cancellationToken);
+            if (result.Found) await ReportAsync(operation);
+            return result;
+        });
+    }
+
     public Task<TxnResult> TransactAsync(Txn transaction, CancellationToken cancellationToken = default)
     {
         // The relays and the sweeps serve all programs, and begin with a deletion.
@@ -44,7 +55,7 @@ internal sealed partial class GatedClerk(IClerk inner) : IClerk
         async Task<TxnResult> ExecuteAsync()
         {
             TxnResult result = await inner.TransactAsync(transaction, cancellationToken);
-            if (result.Succeeded && !transaction.IsReadOnly) await ReportAsync(first.Key, first.Value);
+            if (result.Succeeded && !transaction.IsReadOnly) await ReportAsync(first);
             return result;
         }
     }
@@ -58,6 +69,12 @@ internal sealed partial class GatedClerk(IClerk inner) : IClerk
             ? run.Store.RequestAsync(
                 $"{verb} {name[..name.IndexOf('/', StringComparison.Ordinal)]} {match.Groups[2]}", verb == "get", execute)
             : execute();
+    }
+
+    private async Task ReportAsync(TransactionStep write)
+    {
+        bool isPatch = write.Kind is OperationKind.Patch or OperationKind.CompareAndPatch;
+        await ReportAsync(write.Key, isPatch ? (await inner.GetAsync(write.Key)).Value : write.Value);
     }
 
     // The format is that of docs/internals/grain-states.md: flags in the second byte, and the first part has all items.

@@ -16,6 +16,9 @@ public sealed class Ledger
 
     [Id(2)] public string? Padding { get; set; }
 
+    /// <summary>Makes the state large enough for patches.</summary>
+    [Id(3)] public string? Notes { get; set; }
+
     /// <summary>Makes each serialization differ.</summary>
     public long Age => DateTime.UtcNow.Ticks - Items.Count;
 }
@@ -140,6 +143,7 @@ public abstract class ProgramGrain(IPersistentState<Ledger> last)
     {
         ledger.Items.Add($"c{change}");
         if (verb is Verb.TakeName or Verb.DropName) ledger.Name = verb == Verb.TakeName ? World.TakenName : null;
+        if (change % 4 == 1) ledger.Notes ??= new string('n', 2500);
         if (verb == Verb.Grow) ledger.Padding = new string('x', ledger.Padding is null ? 1_100_000 : 1_000_000);
     }
 }

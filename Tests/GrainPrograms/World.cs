@@ -76,6 +76,7 @@ internal sealed class World : IAsyncDisposable
                 (options.ClerkKey, options.KeyPrefix, options.DeleteStateOnClear) = (Gated, Deleting, true))
             .AddQuorleansGrainStorage(Expiring, static options =>
                 (options.ClerkKey, options.KeyPrefix, options.ExpireAfter) = (Gated, Expiring, TimeSpan.FromSeconds(1)));
+        silo.Services.ConfigureAll<QuorleansGrainStorageOptions>(static options => options.PatchesAnyClerk = true);
         foreach (GrainIndex<Ledger, string> index in Names) silo.AddQuorleansIndex(index);
 
         // Events stay for a program's whole run, so that a new subscription gets all of its stream.

@@ -38,6 +38,7 @@ public sealed class FormatTests : IDisposable
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
+    [InlineData(7)]
     public async Task ADirectoryOfAnEarlierVersion_IsOpened_WithAllThatIsInIt(int version)
     {
         string fixture = Path.Combine(TestData(), $"node-v{version}");
@@ -63,6 +64,7 @@ public sealed class FormatTests : IDisposable
                     Assert.Equal(OperationStatus.Evicted, await WriteAsSiloAsync(service, silo, OperationKind.Put));
             }
 
+            if (version >= 7) Assert.Equal(Patches.Result, await GetAsync(service, "patched"));
             await PutAsync(service, 3, "later", "more");
         }
 
@@ -135,6 +137,8 @@ public sealed class FormatTests : IDisposable
             await WriteAsSiloAsync(service, Fenced[0], OperationKind.Fence);
             for (int i = 0; i < Keys; i++) await PutAsync(service, i + 1, Key(i), Value(i));
             await WriteAsSiloAsync(service, Fenced[1], OperationKind.Fence);
+            await PutAsync(service, Keys + 1, "patched", Patches.Base);
+            await WriteAsync(service, Keys + 2, new(OperationKind.Patch, "patched"u8.ToArray(), Patches.Bytes));
             NodesFile.Write(fixture, service.Nodes!);
         }
 
@@ -226,12 +230,18 @@ public sealed class FormatTests : IDisposable
         Assert.Equal(Value(Keys - 1), await GetAsync(service, Key(Keys - 1)));
     }
 
-    private static async Task PutAsync(NodeService service, long sequence, string key, string value)
+    private static Task PutAsync(NodeService service, long sequence, string key, string value) =>
+        WriteAsync(service, sequence, new(OperationKind.Put, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value)));
+
+    private static async Task WriteAsync(NodeService service, long sequence, TransactionStep step)
     {
         WriteBatchBuilder batch = new(KeyValueLimits.Default);
         // The later writer is another one: a number that was used before would be taken for a retry.
-        batch.Begin(new ClientId(key == "later" ? 2 : (UInt128)1));
-        Assert.True(batch.TryAdd(new WriteOperation { Kind = OperationKind.Put, Sequence = sequence, DeadlineMs = long.MaxValue / 2, Key = Encoding.UTF8.GetBytes(key), Value = Encoding.UTF8.GetBytes(value) }));
+        batch.Begin(new ClientId(step.Key.Span.SequenceEqual("later"u8) ? 2 : (UInt128)1));
+        Assert.True(batch.TryAdd(new WriteOperation
+        {
+            Kind = step.Kind, Sequence = sequence, DeadlineMs = long.MaxValue / 2, Key = step.Key, Value = step.Value,
+        }));
         SubmitReply reply = await service.SubmitAsync(NodeService.StoreGroup, new SubmitRequest(0, false, batch.ToArray()));
         Assert.True(reply.Status == OutcomeStatus.Ok, reply.Error);
     }

@@ -278,7 +278,10 @@ public sealed class CodecTests
         info.Number is null ? Gen.Const(0L) : info.Kind == OperationKind.Increment ? Gen.Long : Gen.Long[1, OperationTable.MaxTimeToLiveMs];
 
     private static ReadOnlyMemory<byte> ValueOf(OperationInfo info, byte[] value) =>
-        info.Value is null ? default : info.ValueBytes is { } exact ? new byte[exact] : value;
+        info.Value is null ? default
+        : info.ValueBytes is { } exact ? new byte[exact]
+        : ValuePatch.Is(info.Kind) ? PatchEncoder.TryEncode([], value, int.MaxValue)
+        : value;
 
     private static Gen<Func<byte[], byte[]>> Damage { get; } =
         from kind in Gen.Int[0, 5]

@@ -41,8 +41,12 @@ internal static class RandomTransaction
         _ => Transactions.Get(key),
     };
 
+    // A patch needs the key's value, so RandomHistory makes those.
     private static readonly OperationInfo[] Uniform =
-        [.. OperationTable.All.Where(static info => info is { Format: >= KeyValueCodec.UniformVersion, IsStep: true, ValueBytes: null })];
+    [
+        .. OperationTable.All.Where(static info =>
+            info is { Format: >= KeyValueCodec.UniformVersion, IsStep: true, ValueBytes: null, Kind: not OperationKind.Patch }),
+    ];
 
     /// <summary>An operation from <see cref="OperationTable"/>, so that a new one is tested without a change of this class.</summary>
     public static TransactionStep AnyOf(string key, string value, int dice)

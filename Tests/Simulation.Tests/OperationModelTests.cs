@@ -8,8 +8,12 @@ namespace Quorleans.Simulation.Tests;
 public sealed class OperationModelTests
 {
     // The simulator gives an expiring key's end as an operation of its own. Leases are compared with a model in Tests/KeyValue.Tests.
+    // SerialState has the model of patches.
     private static readonly string[] WithoutModel =
-        ["put-expiring", "put-leased", "grant-lease", "renew-lease", "revoke-lease", "pass-time", "commit-step", "fence"];
+    [
+        "put-expiring", "put-leased", "grant-lease", "renew-lease", "revoke-lease", "pass-time", "commit-step", "fence", "patch",
+        "compare-and-patch",
+    ];
 
     [Fact]
     public void EveryOperation_HasAModel() =>

@@ -10,11 +10,13 @@ namespace Quorleans.Hosting;
 ///       ── Cutter ───▶
 /// </code>
 /// A full spool stops the collection. The nodes then drop the changes from their windows, which is a gap, and a new run begins.
+/// The disks do not limit the values that patches make, so patches pause while the collection is behind.
 /// </summary>
 internal sealed partial class ArchiveFeed
 {
     private static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Awaiting = TimeSpan.FromMilliseconds(20), Never = Timeout.InfiniteTimeSpan;
+    private static readonly TimeSpan BetweenPauses = TimeSpan.FromMilliseconds(30);
     private readonly Lock _lock = new();
     private readonly Queue<Batch> _spool = new();
     private readonly ArchiveSite _site;
@@ -22,7 +24,7 @@ internal sealed partial class ArchiveFeed
     private readonly ILogger _logger;
     private readonly BackgroundLoop _collecting, _cutting, _uploading;
     private ChangeCollector? _collector;
-    private long _spoolBytes, _wantedCut;
+    private long _spoolBytes, _wantedCut, _bytesInARow, _pausedAt;
 
     public ArchiveFeed(ArchiveSite site, LogWriter log)
     {
@@ -105,8 +107,19 @@ internal sealed partial class ArchiveFeed
             if (wasIdle && !isIdle) _cutting.Wake();
             Seal(collector);
             if (collector.Sources.HasGap) EndRun("the nodes no longer have the changes that follow it");
-            return hasMore ? TimeSpan.Zero : collector.HasWaitingCut ? Awaiting : isIdle ? Idle : Busy;
+            bool wasBehind = _bytesInARow > 0;
+            _bytesInARow = hasMore ? _bytesInARow + answers.Sum(static answer => answer?.Length ?? 0) : 0;
+            if (!hasMore) return collector.HasWaitingCut || wasBehind ? Awaiting : isIdle ? Idle : Busy;
         }
+
+        // The nodes' windows hold at least four times as much.
+        if (_bytesInARow > _site.Store.SpoolBytes / 8 && _site.Time.GetElapsedTime(_pausedAt) >= BetweenPauses)
+        {
+            _pausedAt = _site.Time.GetTimestamp();
+            _site.Store.PausePatches();
+        }
+
+        return TimeSpan.Zero;
     }
 
     private async Task<TimeSpan> CutAsync(CancellationToken stopping)

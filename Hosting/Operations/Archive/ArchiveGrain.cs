@@ -22,6 +22,10 @@ internal interface IArchiveGrain : IGrainWithStringKey
     /// <summary>Reads a group's position as JSON, and ends a hold.</summary>
     [AlwaysInterleave, Alias("Cut")]
     Task<byte[]> Cut(string group, long hold);
+
+    /// <summary>Lets patches wait for a moment.</summary>
+    [AlwaysInterleave, Alias("PausePatches")]
+    Task PausePatches();
 }
 
 /// <summary>Forwards the archive's calls to the node.</summary>
@@ -40,4 +44,12 @@ internal sealed class ArchiveGrain(NodeService node, SiloLocator silos, ILocalSi
     [NoProfiling]
     public async Task<byte[]> Cut(string group, long hold) =>
         JsonSerializer.SerializeToUtf8Bytes(await node.Captures.CutAsync(group, hold), OwnJson.Web);
+
+    /// <inheritdoc/>
+    [NoProfiling]
+    public Task PausePatches()
+    {
+        node.PausePatches();
+        return Task.CompletedTask;
+    }
 }

@@ -30,6 +30,19 @@ internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimePro
     public Task<byte[]?> ReadChangesAsync(string node, byte[] request) =>
         CallAsync(node, ChangesTimeout, () => Own.Watches.ReadAsync(request), async grain => (await grain.ReadChanges(request)).Value);
 
+    /// <summary>Lets a node's patches wait for a moment. It never throws.</summary>
+    public Task PausePatchesAsync(string node)
+    {
+        // An earlier program lacks the call.
+        if (Own.ClusterVersion < ClusterFormats.Own.NeededByWrite(KeyValueCodec.PatchVersion)) return Task.CompletedTask;
+        if (node == Own.Node) Own.PausePatches();
+        return CallAsync(node, CutTimeout, static () => Task.FromResult<object?>(null), static async grain =>
+        {
+            await grain.PausePatches();
+            return null;
+        });
+    }
+
     /// <inheritdoc/>
     public async Task<GroupCut?> ReadAsync(GroupPlace group, long hold)
     {

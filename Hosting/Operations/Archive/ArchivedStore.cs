@@ -47,6 +47,11 @@ internal sealed class ArchivedStore : IArchivedStore
 
     public Task<byte[]?> ReadChangesAsync(string node, byte[] request) => _nodes.ReadChangesAsync(node, request);
 
+    public void PausePatches()
+    {
+        foreach (string node in Nodes) _nodes.PausePatchesAsync(node).Ignore();
+    }
+
     public async Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken)
     {
         ShardMap? map = await GetMapAsync(cancellationToken);

@@ -32,6 +32,9 @@ internal interface IArchivedStore
     /// <returns>The encoded answer; null if there is none.</returns>
     Task<byte[]?> ReadChangesAsync(string node, byte[] request);
 
+    /// <summary>Lets the patches of all groups wait for a moment. It does not wait for the nodes.</summary>
+    void PausePatches();
+
     /// <summary>Takes a cut, or returns the reason why there is none. One call at a time.</summary>
     Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken);
 

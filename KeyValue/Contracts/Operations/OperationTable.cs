@@ -74,6 +74,12 @@ public enum OperationKind : byte
     /// with which the ids of its clients begin.
     /// </summary>
     Fence = 33,
+
+    /// <summary>Sets a key to the result of a patch of its value. Grain storage sends it for large states.</summary>
+    Patch = 34,
+
+    /// <summary>Sets a key to the result of a patch if it has the expected version. The patch may copy from keys of its shard.</summary>
+    CompareAndPatch = 35,
 }
 
 /// <summary>
@@ -191,6 +197,17 @@ public static class OperationTable
             Name = "fence", Summary = "Refuse the writes of evicted silos in a key's shard.", Value = "SILOS", Format = 4, IsStep = false,
             FreesSpace = true, ReturnsVersion = false,
         },
+        OperationKind.Patch => new()
+        {
+            Name = "patch", Summary = "Set a key to the result of a patch of its value.", Value = "PATCH",
+            Format = KeyValueCodec.PatchVersion, UsesValue = true, MayFail = true,
+        },
+        OperationKind.CompareAndPatch => new()
+        {
+            Name = "compare-and-patch", Summary = "Set a key to the result of a patch if its version is the expected one.",
+            Number = "EXPECTED-VERSION", Value = "PATCH", Format = KeyValueCodec.PatchVersion, UsesValue = true, MayFail = true,
+            IsStep = false, Flag = "succeeded", Unmet = "another version",
+        },
         OperationKind.Get => new()
         {
             Name = "get", Summary = "Read a key.", IsWrite = false, UsesValue = true, ReturnsValue = true, Flag = "found", Unmet = "no such key",
@@ -218,6 +235,7 @@ public static class OperationTable
             keys.TryKeepLease(operation.Number, Math.Clamp(BinaryPrimitives.ReadInt64LittleEndian(operation.Value), 1, MaxTimeToLiveMs)) ? OperationStatus.Ok : OperationStatus.LeaseNotFound, 0),
         OperationKind.RenewLease => new(keys.TryKeepLease(operation.Number, 0) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
         OperationKind.RevokeLease => new(keys.TryEndLease(operation.Number) ? OperationStatus.Ok : OperationStatus.NotFound, 0),
+        OperationKind.Patch or OperationKind.CompareAndPatch => Patch(keys, operation, maxValueBytes),
         OperationKind.Get => Get(keys, operation),
         OperationKind.None or OperationKind.Scan or OperationKind.Transaction or OperationKind.ReadTransaction
             or OperationKind.PassTime or OperationKind.CommitStep or OperationKind.Fence =>
@@ -232,6 +250,19 @@ public static class OperationTable
     {
         long version = keys.Read(operation.Key, out _);
         return version == operation.Number ? new(OperationStatus.Ok, keys.Set(operation.Key, operation.Value)) : new(OperationStatus.CompareFailed, version);
+    }
+
+    private static OperationReply Patch(IStoredKeys keys, in OperationView operation, int maxValueBytes)
+    {
+        long version = keys.Read(operation.Key, out _);
+        bool isStep = operation.Kind == OperationKind.Patch;
+        if (!isStep && version != operation.Number) return new(OperationStatus.CompareFailed, version);
+
+        // A prepared transaction locks only the keys of its steps, so a step must not depend on others.
+        ValuePatch patch = new(operation.Value);
+        return patch.Length <= maxValueBytes && !(isStep && patch.SourceCount > 0) && patch.TryApply(keys, operation.Key) is { } value
+            ? new(OperationStatus.Ok, keys.SetPatched(operation.Key, value))
+            : new(OperationStatus.PatchRefused, version);
     }
 
     private static OperationReply Increment(IStoredKeys keys, in OperationView operation)

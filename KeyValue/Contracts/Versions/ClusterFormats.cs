@@ -26,7 +26,7 @@ public sealed record ClusterFormats
     public const int First = 1;
 
     /// <summary>The newest version that this program supports.</summary>
-    public const int Newest = 6;
+    public const int Newest = 7;
 
     /// <summary>From this version on, the shard controller forgets commands without a deadline, and snapshots name the cluster version.</summary>
     public const int SessionsEnd = 2;
@@ -69,7 +69,7 @@ public sealed record ClusterFormats
     /// <summary>
     /// The version that each format of a batch of writes needs (<see cref="KeyValueCodec"/>): 1, 2 with transactions, and from 3 on one format for the new operations of each version.
     /// </summary>
-    public ImmutableArray<int> WriteBatches { get; init; } = [First, First, 2, 6];
+    public ImmutableArray<int> WriteBatches { get; init; } = [First, First, 2, 6, 7];
 
     /// <summary>The version that each format of a hand-off's steps needs (<see cref="Quorleans.KeyValue.HandoffCommand"/>).</summary>
     public ImmutableArray<int> HandoffCommands { get; init; } = [First];

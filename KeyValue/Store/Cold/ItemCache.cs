@@ -68,6 +68,9 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>An estimate of the memory of the items that were changed since the last checkpoint began, in bytes.</summary>
     public long ChangedBytes => Changes?.Bytes ?? MemoryBytes;
 
+    /// <summary>The bytes of all values that patches have made since the last checkpoint began.</summary>
+    public long PatchedBytes { get; set; }
+
     /// <summary>An estimate of the memory of all items that are not on disk, in bytes.</summary>
     public long UnwrittenBytes => Stored is null ? MemoryBytes : Math.Min(MemoryBytes, _checkpoints!.UnwrittenBytes);
 
@@ -243,7 +246,11 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
 
     /// <summary>Begins a checkpoint of the current revision.</summary>
     /// <returns>The keys that the checkpoint must write, if the shard has stored items. Otherwise it must write all items.</returns>
-    public ChangedKeys BeginCheckpoint() => (_checkpoints ??= new CheckpointProgress(0, MemoryBytes)).Begin(Revision);
+    public ChangedKeys BeginCheckpoint()
+    {
+        PatchedBytes = 0;
+        return (_checkpoints ??= new CheckpointProgress(0, MemoryBytes)).Begin(Revision);
+    }
 
     /// <summary>Records that the checkpoint is durable. The items that have not changed again can be evicted.</summary>
     public void CompleteCheckpoint(StoredItems stored)

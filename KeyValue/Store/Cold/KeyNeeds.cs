@@ -8,8 +8,8 @@ namespace Quorleans.KeyValue.Store;
 /// </summary>
 /// <remarks>
 /// A short batch can use many long values, which must all be in memory at once. So the walk ends when the values exceed
-/// <see cref="MostValueBytes"/>, and the store answers the remaining operations as busy. This limit depends only on the batch and on the
-/// state before it, and not on the cache.
+/// <see cref="MostValueBytes"/>, and the store answers the remaining operations as busy. The results of patches count, too. This limit
+/// depends only on the batch and on the state before it, and not on the cache.
 /// </remarks>
 internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
 {
@@ -129,12 +129,22 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
                 break;
             default:
                 Add(shard, operation.Key, OperationTable.Of(operation.Kind).UsesValue, ExpectedBy(operation.Operation));
+                if (ValuePatch.Is(operation.Kind)) AddPatch(shard, operation.Operation);
                 break;
         }
     }
 
+    private void AddPatch(Shard shard, in OperationView operation)
+    {
+        ValuePatch patch = new(operation.Value);
+        _valueBytes += Math.Min(patch.Length, limits.MaxValueBytes);
+        if (operation.Kind != OperationKind.CompareAndPatch) return;
+        for (int i = 0; i < patch.SourceCount; i++) Add(shard, patch.Source(i), needsValue: true);
+    }
+
     private static long ExpectedBy(in OperationView operation) =>
-        operation.Kind == OperationKind.CompareAndSet ? operation.Number : operation.Kind == OperationKind.Delete ? 1 : 0;
+        operation.Kind is OperationKind.CompareAndSet or OperationKind.CompareAndPatch ? operation.Number
+        : operation.Kind == OperationKind.Delete ? 1 : 0;
 
     private static long ExpectedBy(in TransactionCompareView compare) =>
         compare.Operator == CompareOperator.Less ? 0 : compare.Version + (compare.Operator == CompareOperator.Equal ? 0 : 1);
@@ -205,7 +215,10 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
             // The heads suffice to answer ResultTooLarge.
             bool needsValues = !isRead || KnownResultBytes(shard, reader) <= limits.MaxTransactionResultBytes;
             for (int i = reader.Count(); i > 0 && reader.ReadStep(out OperationView step) is null; i--)
+            {
                 Add(shard, step.Key, needsValues && OperationTable.Of(step.Kind).UsesValue, ExpectedBy(step));
+                if (step.Kind == OperationKind.Patch) AddPatch(shard, step);
+            }
         }
     }
 

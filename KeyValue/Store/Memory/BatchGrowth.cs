@@ -37,7 +37,8 @@ internal static class BatchGrowth
     {
         ref readonly Item item = ref shard.Cache.Peek(operation.Key);
         bool exists = !Unsafe.IsNullRef(in item);
-        long replaced = operation.Value.Length + (exists ? -item.Length : ItemCache.ItemBytes + operation.Key.Length);
+        long length = ValuePatch.Is(operation.Kind) ? ValuePatch.LengthOf(operation) : operation.Value.Length;
+        long replaced = length + (exists ? -item.Length : ItemCache.ItemBytes + operation.Key.Length);
         return operation.Kind switch
         {
             OperationKind.Get => exists && item.Length > SmallResultBytes ? item.Length : 0,

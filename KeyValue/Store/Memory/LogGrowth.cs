@@ -44,6 +44,7 @@ internal static class LogGrowth
         return operation.Kind switch
         {
             OperationKind.Put or OperationKind.CompareAndSet => empty + operation.Value.Length,
+            OperationKind.Patch or OperationKind.CompareAndPatch => empty + Math.Min(ValuePatch.LengthOf(operation), 1 << 26),
             OperationKind.PutIfAbsent or OperationKind.Increment when before == 0 => empty + operation.Value.Length,
             OperationKind.Append => Math.Max(before, empty) + operation.Value.Length,
             OperationKind.Delete or OperationKind.GetAndDelete => 0,

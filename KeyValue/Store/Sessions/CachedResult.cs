@@ -32,7 +32,8 @@ internal readonly record struct CachedResult(long Sequence, long Version, long D
 
     /// <summary>Whether an operation with this status did nothing because it is impossible. A transaction that contains it does nothing, either.</summary>
     public static bool IsFailure(OperationStatus status) =>
-        status is OperationStatus.ValueTooLarge or OperationStatus.ResultTooLarge or OperationStatus.NotANumber or OperationStatus.Overflow or OperationStatus.LeaseNotFound;
+        status is OperationStatus.ValueTooLarge or OperationStatus.ResultTooLarge or OperationStatus.NotANumber or OperationStatus.Overflow
+            or OperationStatus.LeaseNotFound or OperationStatus.PatchRefused;
 
     /// <summary>Whether an encoded status is valid.</summary>
     public static bool IsEncodedStatus(byte encoded)

@@ -5,6 +5,7 @@ namespace Quorleans.KeyValue.Store;
 internal sealed class ChangeRecorder(GroupRef group)
 {
     private readonly PayloadWriter _extra = new(0);
+    private readonly List<byte[]> _values = [];
     private ReadOnlyMemory<byte> _payload;
     private StoreChanges.Record[] _records = new StoreChanges.Record[16];
     private int _count;
@@ -31,11 +32,20 @@ internal sealed class ChangeRecorder(GroupRef group)
     /// <summary>Notes that the key of the last change, a put, expires after some time.</summary>
     public void SetLifetime(long lifetimeMs) => _records[_count - 1].LifetimeMs = Math.Clamp(lifetimeMs, 1, OperationTable.MaxTimeToLiveMs);
 
+    /// <summary>Gives the last change a value that is not copied, and that nobody changes.</summary>
+    public void SetValue(byte[] value)
+    {
+        _records[_count - 1].ValueLength = ~_values.Count;
+        _values.Add(value);
+    }
+
     /// <summary>Ends the entry.</summary>
     /// <returns>Its changes; null if there are none.</returns>
     public StoreChanges? End()
     {
-        StoreChanges? changes = _count == 0 ? null : new StoreChanges(group, _payload, _extra.ToArray(), _records.AsSpan(0, _count).ToArray());
+        StoreChanges? changes =
+            _count == 0 ? null : new(group, _payload, _extra.ToArray(), _values.ToArray(), _records.AsSpan(0, _count).ToArray());
+        _values.Clear();
         _count = 0;
         _extra.Clear();
         _payload = default;

@@ -17,28 +17,35 @@ public sealed class StoreChanges
     private const int Overhead = 128;
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly byte[] _extra;
+    private readonly byte[][] _values;
     private readonly Record[] _records;
 
-    internal StoreChanges(GroupRef group, ReadOnlyMemory<byte> payload, byte[] extra, Record[] records) =>
-        (Group, _payload, _extra, _records) = (group, payload, extra, records);
+    internal StoreChanges(GroupRef group, ReadOnlyMemory<byte> payload, byte[] extra, byte[][] values, Record[] records)
+    {
+        (Group, _payload, _extra, _values, _records) = (group, payload, extra, values, records);
+        Bytes = Overhead + payload.Length + extra.Length + (32L * records.Length);
+        foreach (byte[] value in values) Bytes += value.Length;
+    }
 
     /// <summary>The replica's group.</summary>
     public GroupRef Group { get; }
 
     /// <summary>The memory that the changes keep in use, in bytes.</summary>
-    public long Bytes => Overhead + _payload.Length + _extra.Length + (32L * _records.Length);
+    public long Bytes { get; }
 
     /// <summary>The records, in order.</summary>
     internal ReadOnlySpan<Record> Records => _records;
 
     internal ReadOnlySpan<byte> KeyOf(in Record record) => Slice(record.Key, record.KeyLength);
 
-    internal ReadOnlySpan<byte> ValueOf(in Record record) => Slice(record.Value, record.ValueLength);
+    internal ReadOnlySpan<byte> ValueOf(in Record record) =>
+        record.ValueLength < 0 ? _values[~record.ValueLength] : Slice(record.Value, record.ValueLength);
 
     private ReadOnlySpan<byte> Slice(int place, int length) => place >= 0 ? _payload.Span.Slice(place, length) : _extra.AsSpan(~place, length);
 
     /// <summary>
     /// A change of one key. <see cref="Key"/> and <see cref="Value"/> are offsets in the entry, or complements of offsets in the additional bytes.
+    /// After a patch, <see cref="ValueLength"/> is the complement of the number of a whole value.
     /// </summary>
     internal struct Record
     {

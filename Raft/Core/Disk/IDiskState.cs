@@ -125,6 +125,9 @@ internal readonly record struct DiskUse(
     /// <summary>The used share of the fullest buffer that a checkpoint empties, apart from the cache. It may exceed 1.</summary>
     public double BufferFill { get; init; }
 
+    /// <summary>The bytes of values that a replay would make from short entries, since the last checkpoint began.</summary>
+    public long PatchedBytes { get; init; }
+
     /// <summary>The free disk space in bytes that merges need to free the space of any deleted items.</summary>
     public long MergeReserve { get; init; }
 }

@@ -13,6 +13,9 @@ internal sealed class SnapshotSchedule(
     // After a crash, each changed key may have to be read from the disk again.
     private const long MostChangedKeys = 100_000;
 
+    // Limits the replay after a crash. A lower number would let checkpoints write much of what patches have saved.
+    private const int PatchedBytesForALogByte = 32;
+
     // A log that grows by less than this in that time is idle. Leases and polls still add a few entries.
     private const long IdleMs = 30_000, IdleGrowthBytes = 256 << 10, LeastIdleLogBytes = 8 << 20;
 
@@ -92,6 +95,7 @@ internal sealed class SnapshotSchedule(
             // A large manifest is not written for little. A snapshot with all items is replaced at the first opportunity.
             long manifest = catalog.NewestFiles is not null ? catalog.NewestBytes : 0, limit = options.SnapshotThresholdBytes;
             if (meter.Use.ChangedBytes > Math.Max(manifest, Math.Max(limit, RaftNodeOptions.LeastChangedBytes))) return true;
+            if (meter.Use.PatchedBytes / PatchedBytesForALogByte > Math.Max(manifest, limit)) return true;
             if (meter.Use.ChangedKeys > MostChangedKeys && catalog.LogBytes > manifest) return true;
             if (meter.Use.ObsoleteBytes == 0 || catalog.HasOldFiles) return false;
 

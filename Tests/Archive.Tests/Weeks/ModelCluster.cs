@@ -27,6 +27,9 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
 
     public bool HasStoppingSilos => false;
 
+    /// <summary>How often the writer has paused patches.</summary>
+    public int Pauses { get; private set; }
+
     public string Content => Describe(_items.Values);
 
     /// <summary>All keys with their values and versions.</summary>
@@ -58,6 +61,8 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
         if (kind == ChangeKind.Append) change = change with { Value = (byte[])[.. old.Value.Span, .. change.Value.Span] };
         if (kind != ChangeKind.Delete) _items[name] = change with { Kind = ChangeKind.Put };
     }
+
+    public void PausePatches() => Pauses++;
 
     public Task<bool> LeadsAsync() => Task.FromResult(true);
 

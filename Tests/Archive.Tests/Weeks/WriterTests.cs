@@ -28,6 +28,16 @@ public sealed class WriterTests
     });
 
     [Fact]
+    public void Patches_ArePaused_OnlyWhileTheCollectionIsBehind() => Run(1, static async (world, _) =>
+    {
+        await world.WorkAsync(3 * Second);
+        Assert.Equal(0, world.Cluster.Pauses);
+        world.Cluster.Write("large", KeyValue.ChangeKind.Put, new string('x', 2 << 20));
+        await world.WaitAsync(3 * Second);
+        Assert.Equal(1, world.Cluster.Pauses);
+    });
+
+    [Fact]
     public void Verify_NoticesALostEnd_AndAFailedUpload() => Run(1, static async (world, _) =>
     {
         string newest = ObjectName.OfSegment(world.Writer.Describe().Segment).Text;

@@ -23,6 +23,7 @@ public sealed class EarlierDataTests
     [InlineData("version-4", 4)]
     [InlineData("version-5", 5)]
     [InlineData("version-6", 6)]
+    [InlineData("version-7", 7)]
     public async Task ACluster_OpensTheDataOfAnEarlierProgram_AndRaisesItsVersion(string fixture, int version)
     {
         string data = Path.Combine(Fixtures(), fixture);
@@ -45,6 +46,7 @@ public sealed class EarlierDataTests
         if (version >= 2) await HoldsVersion2Async(clerk);
         Assert.Equal("more", await clerk.GetStringAsync("later"));
         if (version >= 3) await HoldsVersion3Async(clerk);
+        if (version >= 7) Assert.Equal(Patches.Result, await clerk.GetStringAsync("{session}patched"));
     }
 
     /// <summary>A crash may come before the description is replaced, or before some nodes have their replicas of the table.</summary>
@@ -150,6 +152,9 @@ public sealed class EarlierDataTests
         await clerk.TransactAsync(Txn.Of([.. leased.Select(static key => Do.Put(key, "100", Lease)), Do.Increment("{bank}leased")]));
         // Since version 6: a fence, which moves with its shard.
         await clerk.ExecuteAsync(new TransactionStep(OperationKind.Fence, "session"u8.ToArray(), "evicted!"u8.ToArray()));
+        // Since version 7: a patch.
+        await clerk.PutAsync("{session}patched", Patches.Base);
+        await clerk.ExecuteAsync(new TransactionStep(OperationKind.Patch, "{session}patched"u8.ToArray(), Patches.Bytes));
         await controller.MoveAsync(ShardFunction.Default.Of("session"u8), 2);
         await Eventually.Holds("the shard has moved", async () =>
             (await controller.GetMapAsync()).Shards.All(static shard => !shard.IsMoving && shard.Owner == shard.Target),

@@ -14,8 +14,8 @@ internal sealed record HistoryStep(
     LogEntry Entry, byte[] Result, UInt128 Digest, ItemCapture Items, List<(byte[] Read, byte[] Answer)> Reads);
 
 /// <summary>
-/// A random log of a group with writes of every kind, transactions over several shards, leases, time, and a shard that moves away and back
-/// while it is written to. The log begins at cluster version 3 and raises it.
+/// A random log of a group with writes of every kind, patches, transactions over several shards, leases, time, and a shard that moves away
+/// and back while it is written to. The log begins at cluster version 3 and raises it.
 /// </summary>
 internal sealed class RandomHistory
 {
@@ -78,6 +78,7 @@ internal sealed class RandomHistory
     {
         int shard = _random.Next(3), lease = 1 + _random.Next(3);
         (long sequence, string key, string value) = (++_sequence, Key(shard), Value());
+        if (_own.Machine.ClusterVersion == ClusterFormats.Newest && _random.Next(5) == 0) return Patch(sequence, key, Key(shard), value);
         return _random.Next(24) switch
         {
             < 6 => TestStore.Put(sequence, key, value),
@@ -92,6 +93,21 @@ internal sealed class RandomHistory
             < 21 => RandomTransaction.Of(sequence, [key, Key(shard), Key(shard)], _own.Get(key).Version, value, _random.Next(100_000), 0),
             _ => CommitStepOf(sequence, shard, key, value),
         };
+    }
+
+    // An earlier operation of the batch may make it unfit.
+    private WriteOperation Patch(long sequence, string key, string other, string value)
+    {
+        (string old, string copied) = (Read(key).Value, Read(other).Value);
+        return _random.Next(3) switch
+        {
+            0 => PatchTests.Write(sequence, key, Read(key).Version, PatchTests.Of(old, value + old)),
+            1 => PatchTests.Write(sequence, key, Read(key).Version, PatchTests.Of(copied, copied + value, other)),
+            _ => Transactions.Write(sequence, [], [Transactions.Put(other, value), PatchTests.Step(key, old, old + value)]),
+        };
+
+        (string Value, long Version) Read(string name) =>
+            _own.Get(name) is ({ } text, var version) && text.All(char.IsAsciiLetterOrDigit) ? (text, version) : ("", 0);
     }
 
     private static WriteOperation Single(long sequence, TransactionStep step) =>

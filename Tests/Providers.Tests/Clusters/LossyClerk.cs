@@ -22,6 +22,7 @@ public enum Loss
 public sealed class LossyClerk(IClerk inner) : IClerk
 {
     private readonly ConcurrentQueue<Loss> _losses = [];
+    private int _patches;
 
     /// <summary>Whether nothing can be read.</summary>
     public bool IsBlind { get; set; }
@@ -40,6 +41,9 @@ public sealed class LossyClerk(IClerk inner) : IClerk
 
     /// <summary>The writes that were sent.</summary>
     public int Writes { get; private set; }
+
+    /// <summary>The patches that were sent outside of transactions.</summary>
+    public int Patches => _patches;
 
     /// <summary>Says what happens to the next writes.</summary>
     public void Lose(params ReadOnlySpan<Loss> losses)
@@ -80,6 +84,7 @@ public sealed class LossyClerk(IClerk inner) : IClerk
     public async Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default)
     {
         if (IsSilentToLeases && operation.Kind == OperationKind.RenewLease) await new TaskCompletionSource().Task.WaitAsync(cancellationToken);
+        if (operation.Kind == OperationKind.CompareAndPatch) Interlocked.Increment(ref _patches);
         return await WriteAsync(() => inner.ExecuteAsync(operation, cancellationToken));
     }
 

@@ -26,7 +26,7 @@ internal sealed class MixedOperations(IReadOnlyList<string> keys, SimulationRand
     private static readonly OperationKind[] Alone =
     [
         .. Steps, OperationKind.CompareAndSet, OperationKind.GrantLease, OperationKind.GrantLease, OperationKind.RenewLease,
-        OperationKind.RevokeLease,
+        OperationKind.RevokeLease, OperationKind.CompareAndPatch,
     ];
 
     private int _lastValue;
@@ -47,8 +47,9 @@ internal sealed class MixedOperations(IReadOnlyList<string> keys, SimulationRand
         if (dice < 7)
         {
             string key = random.Of(keys);
-            TransactionStep step = Step(random.Of(Alone), key);
-            if (step.Kind == OperationKind.CompareAndSet) step = step with { Number = known.GetValueOrDefault(key).Version };
+            TransactionStep step = Step(random.Of(Alone), key, known);
+            if (step.Kind is OperationKind.CompareAndSet or OperationKind.CompareAndPatch)
+                step = step with { Number = known.GetValueOrDefault(key).Version };
             return new ClerkOperation(step);
         }
 
@@ -60,7 +61,8 @@ internal sealed class MixedOperations(IReadOnlyList<string> keys, SimulationRand
             .Else(List(random.Below(3)));
         return new ClerkOperation(random.OneIn(4) ? transaction.WithoutVersions() : transaction);
 
-        TransactionStep[] List(int count) => Some(count, () => Step(onlyReads ? OperationKind.Get : random.Of(Steps), random.Of(among)));
+        TransactionStep[] List(int count) =>
+            Some(count, () => Step(onlyReads ? OperationKind.Get : random.Of(Steps), random.Of(among), known));
     }
 
     private static T[] Some<T>(int count, Func<T> next) => [.. Enumerable.Range(0, count).Select(_ => next())];
@@ -78,11 +80,18 @@ internal sealed class MixedOperations(IReadOnlyList<string> keys, SimulationRand
         };
     }
 
-    private TransactionStep Step(OperationKind kind, string key)
+    private TransactionStep Step(OperationKind kind, string key, Dictionary<string, (long Version, string? Value)> known)
     {
         byte[] name = Encoding.ASCII.GetBytes(key);
         long lease = random.OneIn(6) ? 2 : 1, lifeMs = random.Between(1, LongestLifeMs);
         if (kind == OperationKind.GrantLease) return Do.Grant(name, lease, TimeSpan.FromMilliseconds(lifeMs));
+        if (ValuePatch.Is(kind))
+        {
+            // Without a known value the patch copies nothing, and always fits.
+            string old = known.GetValueOrDefault(key).Value is { Length: < 30 } text ? text : "";
+            return new TransactionStep(kind, name, TextPatches.Encode(old, old + Value()));
+        }
+
         OperationInfo info = OperationTable.Of(kind);
         return new TransactionStep(kind, name, info.Value is null ? default : Encoding.ASCII.GetBytes(Value()))
         {

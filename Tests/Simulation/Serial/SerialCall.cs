@@ -63,5 +63,5 @@ internal sealed class SerialCall(ClerkOperation operation, ClientId client, long
 
     private static string Show(ReadOnlySpan<TransactionStep> steps) => string.Join(", ", steps.ToArray().Select(static step =>
         $"{step.Kind} {SerialState.Text(step.Key)} {step.Number}"
-        + (step.Kind == OperationKind.GrantLease ? "" : $" '{SerialState.Text(step.Value)}'")));
+        + (step.Kind == OperationKind.GrantLease || ValuePatch.Is(step.Kind) ? "" : $" '{SerialState.Text(step.Value)}'")));
 }

@@ -69,7 +69,7 @@ internal sealed record SerialState(ShardFunction Shards, long FastestClock)
                 return result with { Found = false };
             case OperationKind.PutLeased when life is null:
                 return result with { Error = ClerkError.LeaseNotFound };
-            case OperationKind.CompareAndSet when (old?.Write.Version ?? 0) != step.Number:
+            case OperationKind.CompareAndSet or OperationKind.CompareAndPatch when (old?.Write.Version ?? 0) != step.Number:
                 return result with { Found = false, Write = old?.Write };
             case OperationKind.GrantLease or OperationKind.RenewLease:
                 long lifeMs = step.Kind == OperationKind.GrantLease ? BinaryPrimitives.ReadInt64LittleEndian(step.Value.Span) : life!.Ms;
@@ -80,9 +80,12 @@ internal sealed record SerialState(ShardFunction Shards, long FastestClock)
                 return result;
         }
 
-        bool isPut = step.Kind is OperationKind.PutLeased or OperationKind.PutExpiring or OperationKind.CompareAndSet;
+        bool isPatch = ValuePatch.Is(step.Kind);
+        if ((isPatch ? TextPatches.Apply(old?.Value, step.Value.Span) : Text(step.Value)) is not { } value)
+            return result with { Error = ClerkError.PatchRefused };
+        bool isPut = isPatch || step.Kind is OperationKind.PutLeased or OperationKind.PutExpiring or OperationKind.CompareAndSet;
         OperationKind kind = isPut ? OperationKind.Put : step.Kind;
-        Effect effect = OperationModels.Execute(Workload.KindOf(kind), old?.Value, Text(step.Value), step.Number);
+        Effect effect = OperationModels.Execute(Workload.KindOf(kind), old?.Value, value, step.Number);
         if (effect.IsFailure) return result with { Error = Enum.Parse<ClerkError>(effect.Status.ToString()) };
         result = result with { Found = effect.Status == EffectStatus.Ok, Output = effect.Output ?? "" };
         if (result.Found && effect.Next is null) state = state with { Keys = state.Keys.Remove(key) };
