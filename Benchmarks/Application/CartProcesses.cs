@@ -45,6 +45,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         {
             ["DOTNET_TieredPGO"] = "1", ["DOTNET_EnableWriteXorExecute"] = "1", ["DOTNET_TC_CallCountingDelayMs"] = "64",
         };
+        // perf cannot name the methods in doubly mapped code.
+        if (Environment.GetEnvironmentVariable("DOTNET_PerfMapEnabled") is not null) environment["DOTNET_EnableWriteXorExecute"] = "0";
         if (database is null && count > 1)
             environment["Orleans__Quorleans__Secret"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         foreach (int i in All)
