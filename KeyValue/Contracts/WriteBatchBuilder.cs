@@ -61,7 +61,7 @@ public sealed class WriteBatchBuilder(KeyValueLimits limits)
     {
         if (Count == 0) throw new InvalidOperationException("A batch of writes needs at least one operation.");
         int header = 2 + ClientId.Size + PayloadWriter.VarintSize((ulong)Count);
-        var batch = new byte[header + _operations.Length];
+        byte[] batch = GC.AllocateUninitializedArray<byte>(header + _operations.Length);
         batch[0] = KeyValueCodec.WriteBatch;
         batch[1] = _format;
         _client.Write(batch.AsSpan(2));

@@ -5,7 +5,7 @@ namespace Quorleans.Raft;
 /// <summary>Writes the fields of a message into one growing array.</summary>
 internal ref struct MessageWriter(int sizeHint)
 {
-    private byte[] _buffer = new byte[sizeHint];
+    private byte[] _buffer = GC.AllocateUninitializedArray<byte>(sizeHint);
     private int _at;
 
     /// <summary>The number of bytes that <see cref="Number"/> writes.</summary>

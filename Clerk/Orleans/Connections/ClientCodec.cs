@@ -37,12 +37,14 @@ internal static class ClientCodec
     /// <summary>Encodes a batch.</summary>
     public static byte[] Encode(string group, SubmitRequest request)
     {
-        PayloadWriter writer = new(request.Payload.Length + group.Length + 16);
+        PayloadWriter writer = new(group.Length + 16);
         writer.Byte(request.IsQuery ? request.OnFollower ? ReadsOnFollower : Reads : Writes);
         writer.Varint(request.Incarnation);
         writer.Bytes(Encoding.UTF8.GetBytes(group));
-        writer.Raw(request.Payload);
-        return writer.ToArray();
+        byte[] frame = GC.AllocateUninitializedArray<byte>(writer.Length + request.Payload.Length);
+        writer.Written.CopyTo(frame);
+        request.Payload.CopyTo(frame, writer.Length);
+        return frame;
     }
 
     /// <summary>Encodes the question for a late response.</summary>

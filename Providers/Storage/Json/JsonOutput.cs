@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Newtonsoft.Json;
@@ -21,6 +22,7 @@ internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.Invari
     // Null while it only counts.
     private byte[]? _bytes = [];
     private int _used, _length;
+    private bool _isRented;
 
     /// <inheritdoc/>
     public override Encoding Encoding => Encoding.UTF8;
@@ -58,6 +60,16 @@ internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.Invari
 
         buffer.CopyTo(_buffer.AsSpan(_used));
         _used += buffer.Length;
+    }
+
+    /// <summary>Writes a number or a Guid without a string in between.</summary>
+    /// <returns>False if it has more characters than the limit. Nothing is written then.</returns>
+    public bool TryWrite(ISpanFormattable value, int mostLength = 40)
+    {
+        Span<char> text = stackalloc char[mostLength];
+        if (!value.TryFormat(text, out int length, default, CultureInfo.InvariantCulture)) return false;
+        Write(text[..length]);
+        return true;
     }
 
     /// <summary>Writes a string with Json.NET's quotes and escapes, without a copy of all of it.</summary>
@@ -110,11 +122,20 @@ internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.Invari
         ReadOnlySpan<char> text = _buffer.AsSpan(0, !isLast && char.IsHighSurrogate(_buffer[^1]) ? _used - 1 : _used);
         long end = (long)_length + Encoding.UTF8.GetByteCount(text);
         if (end > Math.Min(mostBytes, Array.MaxLength - BufferLength)) throw new StateTooLargeException();
-        if (end > LargeBytes && !IsCounted) _bytes = null;
-        if (end > _bytes?.Length)
-            Array.Resize(ref _bytes, (int)Math.Min(isLast ? end : 2 * end, IsCounted ? Array.MaxLength : LargeBytes));
+        if (end > LargeBytes && !IsCounted) MoveTo(null, isRented: false);
+        else if (isLast && (_isRented || end > _bytes?.Length)) MoveTo(GC.AllocateUninitializedArray<byte>((int)end), isRented: false);
+        else if (end > _bytes?.Length && IsCounted) MoveTo(new byte[Math.Min(2 * end, Array.MaxLength)], isRented: false);
+        else if (end > _bytes?.Length) MoveTo(ArrayPool<byte>.Shared.Rent((int)Math.Min(4 * end, LargeBytes)), isRented: true);
         if (_bytes is not null) Encoding.UTF8.GetBytes(text, _bytes.AsSpan(_length));
         (_buffer[0], _used, _length) = (_buffer[^1], _used - text.Length, (int)end);
+    }
+
+    // The JSON grows in rented arrays, so a state allocates only one of its own size.
+    private void MoveTo(byte[]? bytes, bool isRented)
+    {
+        if (bytes is not null) _bytes.AsSpan(0, _length).CopyTo(bytes);
+        if (_isRented) ArrayPool<byte>.Shared.Return(_bytes!);
+        (_bytes, _isRented) = (bytes, isRented);
     }
 }
 

@@ -66,11 +66,11 @@ internal sealed class PlainWriter(PlainTypes types, JsonOutput json)
         return value switch
         {
             string text => TryWriteText(text),
-            int or long or short or byte or uint or ushort or sbyte => Write(Convert.ToString(value, CultureInfo.InvariantCulture)!),
+            int or long or short or byte or uint or ushort or sbyte => json.TryWrite((ISpanFormattable)value),
             bool flag => Write(flag ? "true" : "false"),
-            decimal number => number.ToString(CultureInfo.InvariantCulture) is { Length: <= MaxDecimalLength } digits && Write(digits),
+            decimal => json.TryWrite((ISpanFormattable)value, MaxDecimalLength),
             double number => double.IsFinite(number) && Write(JsonConvert.ToString(number)),
-            Guid or TimeSpan => TryWriteText(value.ToString()!),
+            Guid or TimeSpan => Write("\"") && json.TryWrite((ISpanFormattable)value) && Write("\""),
             DateTime time => time.Kind != DateTimeKind.Local && WriteTime(time.ToString("O", CultureInfo.InvariantCulture)),
             DateTimeOffset time => WriteTime(time.ToString("O", CultureInfo.InvariantCulture)),
             Enum choice => types.Of(declared) is not null && Write(((int)(object)choice).ToString(CultureInfo.InvariantCulture)),
@@ -85,13 +85,23 @@ internal sealed class PlainWriter(PlainTypes types, JsonOutput json)
         if (_written.Count == 0 || _written[^1] != declared) _written.Add(declared);
         _hasAliases |= type.HasAliases;
         if (value is Array) json.Write("{\"$type\":");
-        else json.Write(string.Create(CultureInfo.InvariantCulture, $"{{\"$id\":\"{_ids++}{type.Collection?.TagOf(value)}\",\"$type\":"));
+        else WriteId(type.Collection?.TagOf(value));
         json.Write(type.Name);
         bool isPlain = declared == typeof(byte[]) ? WriteBytes((byte[])value)
             : type.Collection is { } shape ? shape.ComparerOf(value) is null && TryWriteItems((IEnumerable)value, shape)
             : TryWriteMembers(value, type);
         _depth--;
         return isPlain && Write("}");
+    }
+
+    private void WriteId(string? tag)
+    {
+        Span<char> digits = stackalloc char[10];
+        (_ids++).TryFormat(digits, out int length, default, CultureInfo.InvariantCulture);
+        json.Write("{\"$id\":\"");
+        json.Write(digits[..length]);
+        json.Write(tag);
+        json.Write("\",\"$type\":");
     }
 
     private bool TryWriteItems(IEnumerable items, CollectionShape shape)
