@@ -5,6 +5,9 @@ namespace Quorleans.Clerk;
 /// <summary>Validates operations before they are accepted.</summary>
 public sealed partial class ClerkCore
 {
+    // The values that a batch's patches make stay well below the store's limit, at which it would refuse the last ones again and again.
+    private const int PatchedBytesForAByte = 8;
+
     private bool Accept(ClerkOperation operation)
     {
         if (operation.Kind == OperationKind.Scan) return AcceptScan(operation, operation.Scan!) && AcceptSize(operation);
@@ -32,6 +35,7 @@ public sealed partial class ClerkCore
     {
         operation.Bytes = operation.Key.Length + operation.Value.Length + operation.ScanAfter.Length;
         if (operation.Scan is { } scan) operation.Bytes += scan.Prefix.Length + scan.From.Length + scan.To.Length;
+        operation.Bytes += (int)(PatchedBytesOf(operation) / PatchedBytesForAByte);
         // The outstanding operations may be waiting for the evicted silo's node.
         if (operation.Kind == OperationKind.Fence) return true;
         if (Outstanding >= _options.MaxOutstandingOperations)
@@ -41,6 +45,14 @@ public sealed partial class ClerkCore
             return Refuse(
                 operation, ClerkError.Busy, $"{OutstandingBytes} bytes are outstanding in this Clerk, and {operation.Bytes} more are over its limit of {_options.MaxOutstandingBytes}. Wait for some operations to end, or raise {nameof(ClerkOptions.MaxOutstandingBytes)}.");
         return true;
+    }
+
+    private long PatchedBytesOf(ClerkOperation operation)
+    {
+        long bytes = ValuePatch.Is(operation.Kind) ? Math.Min(new ValuePatch(operation.Value.Span).Length, _limits.MaxValueBytes) : 0;
+        foreach (ref readonly TransactionStep step in operation.Transaction is { } transaction ? transaction.ThenSteps : [])
+            if (step.Kind == OperationKind.Patch) bytes += new ValuePatch(step.Value.Span).Length;
+        return bytes;
     }
 
     private bool AcceptChecked(ClerkOperation operation, in ValidationError error)

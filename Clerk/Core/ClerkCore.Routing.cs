@@ -47,7 +47,12 @@ public sealed partial class ClerkCore
     {
         operation.State = OperationState.Queued;
         operation.Lane = LaneOf(operation);
-        operation.Lane.Queue.Enqueue(operation);
+
+        // Large writes may wait for the archive, so its writer must not wait behind them.
+        bool isOfArchive = operation.Key.Span.StartsWith("$archive/"u8);
+        operation.Alone |= isOfArchive;
+        if (isOfArchive) operation.Lane.Queue.Return(operation);
+        else operation.Lane.Queue.Enqueue(operation);
     }
 
     private static void Return(ClerkOperation operation)

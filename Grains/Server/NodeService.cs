@@ -67,7 +67,7 @@ public sealed class NodeService : IAsyncDisposable
         _captures = new Captures(_replicas, _machines);
         _membership = new MembershipChanges(_replicas);
         _leadership = new LeadershipTransfers(_replicas);
-        Submissions = new Submissions(_replicas, _machines, _captures);
+        Submissions = new Submissions(_replicas, _machines, _captures, _watches.Credit);
         LateReplies = new LateReplies(Node, TimeProvider.System);
         _replicaReports = new ReplicaReports(_replicas, _machines, SpokenVersion);
         _nodeReports = new NodeReports(_replicas, _replicaReports, Submissions.Activity);
@@ -125,9 +125,6 @@ public sealed class NodeService : IAsyncDisposable
 
     /// <summary>Returns a node that hosts a shard; null if none is known.</summary>
     public Func<ShardId, string?>? NodeOfShard { get; set; }
-
-    /// <summary>Lets batches with patches wait for a moment, because they make values faster than the archive takes them.</summary>
-    internal void PausePatches() => Submissions.PausePatches();
 
     /// <summary>The shards whose replicas differed at the last comparison by this node, one sentence for each.</summary>
     public IReadOnlyList<string> Findings { get; set; } = [];

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Quorleans.GrainInterfaces;
+using Quorleans.Grains.Watching;
 using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
@@ -10,25 +11,24 @@ namespace Quorleans.Grains.Raft;
 /// <param name="replicas">The node's replicas.</param>
 /// <param name="machines">Their state machines.</param>
 /// <param name="captures">Holds back the writes of groups that are being captured.</param>
-internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures)
+/// <param name="credit">Holds back large writes while the archive is behind.</param>
+internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures, ArchiveCredit credit)
 {
-    private const int VersionRetryMs = 50, PatchPauseMs = 100, LongestPatchWaitMs = 500;
+    private const int VersionRetryMs = 50, LargeBatchBytes = 64 << 10, ArchivePollMs = 10;
     private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
 
     // Several times the duration of a commit with a fast disk. Clients wait for later replies separately, which costs little compared
     // with a slow disk.
     private static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(20);
 
-    private long _patchesPausedUntilMs;
+    // Below the time after which a Clerk sends its batch again.
+    private static readonly TimeSpan LongestWaitForArchive = TimeSpan.FromSeconds(1.5);
 
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
 
     /// <summary>Counts the operations.</summary>
     public NodeActivity Activity { get; } = new(replicas.Node);
-
-    /// <inheritdoc cref="NodeService.PausePatches"/>
-    public void PausePatches() => Volatile.Write(ref _patchesPausedUntilMs, Environment.TickCount64 + PatchPauseMs);
 
     /// <summary>Submits one batch.</summary>
     public Task<SubmitReply> SubmitAsync(string group, SubmitRequest batch)
@@ -108,10 +108,11 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     private bool CanShareProposal(string group, SubmitRequest batch) =>
         !batch.IsQuery && !IsForged(batch) && !IsUrgent(group, batch) && DelayOf(group, batch) <= 0 && captures.HoldOf(group) is null;
 
-    private int DelayOf(string group, SubmitRequest write) => Math.Max(DelayOfWrites?.Invoke(group, write.Payload) ?? 0, PauseOf(write));
+    private int DelayOf(string group, SubmitRequest write) =>
+        Math.Max(DelayOfWrites?.Invoke(group, write.Payload) ?? 0, WaitsForArchive(write) ? ArchivePollMs : 0);
 
-    private int PauseOf(SubmitRequest write) =>
-        HasPatch(write.Payload) ? (int)Math.Max(0, Volatile.Read(ref _patchesPausedUntilMs) - Environment.TickCount64) : 0;
+    private bool WaitsForArchive(SubmitRequest write) =>
+        (HasPatch(write.Payload) || write.Payload.Length >= LargeBatchBytes) && credit.IsExhausted;
 
     private Task<SubmitReply> SubmitAloneAsync(RaftNode raft, string group, SubmitRequest batch, long arrived)
     {
@@ -134,8 +135,9 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
 
     private async Task<Outcome> ProposeLaterAsync(RaftNode raft, string group, SubmitRequest batch, int delayMs)
     {
-        for (long waitedMs = 0; delayMs > 0 && waitedMs < LongestPatchWaitMs; waitedMs += delayMs, delayMs = PauseOf(batch))
-            await Task.Delay(delayMs).ConfigureAwait(false);
+        if (delayMs > 0) await Task.Delay(delayMs).ConfigureAwait(false);
+        for (long start = Stopwatch.GetTimestamp(); WaitsForArchive(batch) && Stopwatch.GetElapsedTime(start) < LongestWaitForArchive;)
+            await Task.Delay(ArchivePollMs).ConfigureAwait(false);
         if (captures.HoldOf(group) is { } hold) await hold.ConfigureAwait(false);
         return await raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: IsUrgent(group, batch)).ConfigureAwait(false);
     }

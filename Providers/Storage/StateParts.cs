@@ -89,6 +89,8 @@ internal sealed class StateParts
             return version;
         }
 
+        if (old is not null) patches!.Keep(key, old);
+
         // The writer that won may have cleaned while the parts were written, and then the list no longer names all that are left.
         await _clerk.AppendAsync(key.PartList, Entry(write, parts.Length), cancellationToken).ConfigureAwait(false);
         return null;

@@ -185,6 +185,24 @@ public sealed class BatchingTests
     }
 
     [Fact]
+    public void AWriteOfTheArchive_GoesFirst_AndAlone()
+    {
+        CoreDriver driver = new CoreDriver(static options => options.MaxBatchesInFlight = 1).FindLeader();
+        foreach (string key in (string[])["a", "$archive/writers", "b"]) driver.Put(key);
+        Assert.Equal(2, Assert.Single(driver.Step().TakeSent(AttemptKind.Write).Writes()).Sequence);
+    }
+
+    [Fact]
+    public void ABatch_CountsAnEighthOfWhatItsPatchesMake()
+    {
+        // The header of a patch whose result has 512 KiB.
+        byte[] patch = [0xd1, 0x80, 0x80, 0x20, 0, 0, 0, 0, 0];
+        CoreDriver driver = new CoreDriver(static options => options.MaxBatchesInFlight = 1).FindLeader();
+        for (int i = 0; i < 10; i++) driver.Submit(new ClerkOperation(OperationKind.Patch, CoreDriver.Bytes("k"), patch));
+        Assert.Equal(3, driver.Step().TakeSent(AttemptKind.Write).Writes().Count);
+    }
+
+    [Fact]
     public void AParkedOperationHoldsUpNoOther()
     {
         CoreDriver driver = new CoreDriver().FindLeader();

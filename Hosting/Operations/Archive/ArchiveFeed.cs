@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Quorleans.Archive;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
@@ -10,13 +11,13 @@ namespace Quorleans.Hosting;
 ///       ── Cutter ───▶
 /// </code>
 /// A full spool stops the collection. The nodes then drop the changes from their windows, which is a gap, and a new run begins.
-/// The disks do not limit the values that patches make, so patches pause while the collection is behind.
+/// While the collection runs, it reports its positions, and the nodes let large writes wait for it.
 /// </summary>
 internal sealed partial class ArchiveFeed
 {
     private static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Awaiting = TimeSpan.FromMilliseconds(20), Never = Timeout.InfiniteTimeSpan;
-    private static readonly TimeSpan BetweenPauses = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan BetweenReports = TimeSpan.FromMilliseconds(250);
     private readonly Lock _lock = new();
     private readonly Queue<Batch> _spool = new();
     private readonly ArchiveSite _site;
@@ -24,7 +25,8 @@ internal sealed partial class ArchiveFeed
     private readonly ILogger _logger;
     private readonly BackgroundLoop _collecting, _cutting, _uploading;
     private ChangeCollector? _collector;
-    private long _spoolBytes, _wantedCut, _bytesInARow, _pausedAt;
+    private long _spoolBytes, _wantedCut, _unreportedBytes;
+    private (long Revisions, long At) _reported = (-1, 0);
 
     public ArchiveFeed(ArchiveSite site, LogWriter log)
     {
@@ -98,6 +100,8 @@ internal sealed partial class ArchiveFeed
         }
 
         byte[]?[] answers = await Task.WhenAll(questions.Select(question => _site.Store.ReadChangesAsync(question.Node, question.Request)));
+        TimeSpan pause;
+        byte[]? report;
         lock (_lock)
         {
             if (_collector != collector) return TimeSpan.Zero;
@@ -107,19 +111,23 @@ internal sealed partial class ArchiveFeed
             if (wasIdle && !isIdle) _cutting.Wake();
             Seal(collector);
             if (collector.Sources.HasGap) EndRun("the nodes no longer have the changes that follow it");
-            bool wasBehind = _bytesInARow > 0;
-            _bytesInARow = hasMore ? _bytesInARow + answers.Sum(static answer => answer?.Length ?? 0) : 0;
-            if (!hasMore) return collector.HasWaitingCut || wasBehind ? Awaiting : isIdle ? Idle : Busy;
+            _unreportedBytes += answers.Sum(static answer => answer?.Length ?? 0);
+            pause = hasMore ? TimeSpan.Zero : collector.HasWaitingCut ? Awaiting : isIdle ? Idle : Busy;
+            report = NextReport(collector.Positions);
         }
 
-        // The nodes' windows hold at least four times as much.
-        if (_bytesInARow > _site.Store.SpoolBytes / 8 && _site.Time.GetElapsedTime(_pausedAt) >= BetweenPauses)
-        {
-            _pausedAt = _site.Time.GetTimestamp();
-            _site.Store.PausePatches();
-        }
+        if (report is not null) _site.Store.Report(report);
+        return pause;
+    }
 
-        return TimeSpan.Zero;
+    // The nodes' credit is at least four times these bytes.
+    private byte[]? NextReport(IReadOnlyList<long> positions)
+    {
+        bool isDue = _unreportedBytes > _site.Store.SpoolBytes / 32 || _site.Time.GetElapsedTime(_reported.At) >= BetweenReports;
+        if (!isDue || positions.Sum() == _reported.Revisions) return null;
+        (_reported, _unreportedBytes) = ((positions.Sum(), _site.Time.GetTimestamp()), 0);
+        ShardPosition[] all = [.. positions.Select(static (at, shard) => new ShardPosition(new(shard), PositionKind.After, at))];
+        return ChangesRequest.Encode(0, KeyRanges.Of([KeyRange.All]), all);
     }
 
     private async Task<TimeSpan> CutAsync(CancellationToken stopping)

@@ -23,9 +23,9 @@ internal interface IArchiveGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("Cut")]
     Task<byte[]> Cut(string group, long hold);
 
-    /// <summary>Lets patches wait for a moment.</summary>
-    [AlwaysInterleave, Alias("PausePatches")]
-    Task PausePatches();
+    /// <summary>Takes the archive's positions, as an encoded request for changes. Large writes wait for them.</summary>
+    [AlwaysInterleave, Alias("Report")]
+    Task Report(byte[] positions);
 }
 
 /// <summary>Forwards the archive's calls to the node.</summary>
@@ -47,9 +47,9 @@ internal sealed class ArchiveGrain(NodeService node, SiloLocator silos, ILocalSi
 
     /// <inheritdoc/>
     [NoProfiling]
-    public Task PausePatches()
+    public Task Report(byte[] positions)
     {
-        node.PausePatches();
+        node.Watches.OnArchived(positions);
         return Task.CompletedTask;
     }
 }

@@ -30,15 +30,16 @@ internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimePro
     public Task<byte[]?> ReadChangesAsync(string node, byte[] request) =>
         CallAsync(node, ChangesTimeout, () => Own.Watches.ReadAsync(request), async grain => (await grain.ReadChanges(request)).Value);
 
-    /// <summary>Lets a node's patches wait for a moment. It never throws.</summary>
-    public Task PausePatchesAsync(string node)
+    /// <summary>Tells a node the archive's positions. It never throws.</summary>
+    public Task ReportAsync(string node, byte[] positions)
     {
-        // An earlier program lacks the call.
+        if (node == Own.Node) Own.Watches.OnArchived(positions);
+
+        // The call came with patches.
         if (Own.ClusterVersion < ClusterFormats.Own.NeededByWrite(KeyValueCodec.PatchVersion)) return Task.CompletedTask;
-        if (node == Own.Node) Own.PausePatches();
-        return CallAsync(node, CutTimeout, static () => Task.FromResult<object?>(null), static async grain =>
+        return CallAsync(node, CutTimeout, static () => Task.FromResult<object?>(null), async grain =>
         {
-            await grain.PausePatches();
+            await grain.Report(positions);
             return null;
         });
     }

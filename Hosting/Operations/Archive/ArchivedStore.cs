@@ -47,9 +47,9 @@ internal sealed class ArchivedStore : IArchivedStore
 
     public Task<byte[]?> ReadChangesAsync(string node, byte[] request) => _nodes.ReadChangesAsync(node, request);
 
-    public void PausePatches()
+    public void Report(byte[] positions)
     {
-        foreach (string node in Nodes) _nodes.PausePatchesAsync(node).Ignore();
+        foreach (string node in Nodes) _nodes.ReportAsync(node, positions).Ignore();
     }
 
     public async Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken)

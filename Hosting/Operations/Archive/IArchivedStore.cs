@@ -32,8 +32,8 @@ internal interface IArchivedStore
     /// <returns>The encoded answer; null if there is none.</returns>
     Task<byte[]?> ReadChangesAsync(string node, byte[] request);
 
-    /// <summary>Lets the patches of all groups wait for a moment. It does not wait for the nodes.</summary>
-    void PausePatches();
+    /// <summary>Tells all nodes how far the changes are collected, as an encoded request. It does not wait for them.</summary>
+    void Report(byte[] positions);
 
     /// <summary>Takes a cut, or returns the reason why there is none. One call at a time.</summary>
     Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken);

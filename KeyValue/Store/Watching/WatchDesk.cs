@@ -55,6 +55,9 @@ public sealed class WatchDesk
     /// <param name="shard">The shard.</param>
     public GroupRef OwnerOf(ShardId shard) => _owners[shard.Value];
 
+    /// <summary>The bytes of all entries that came before the oldest one with a change after some positions.</summary>
+    internal long BytesBefore(IReadOnlyList<ShardPosition> positions) => _window.BytesBefore(positions);
+
     /// <summary>Adds the changes of a replica. The entries of a replica must come in order.</summary>
     /// <param name="changes">The changes of one entry.</param>
     public void Take(StoreChanges changes)

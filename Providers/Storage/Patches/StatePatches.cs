@@ -6,7 +6,7 @@ using Quorleans.Providers.Indexes;
 namespace Quorleans.Providers.Storage;
 
 /// <summary>Sends the differences of large states. Whenever a patch is missing or refused, the whole value is sent. Thread-safe.</summary>
-/// <remarks>A write takes its base away, so each repetition after a failure is whole, too.</remarks>
+/// <remarks>A write takes its base away, so a repetition after an error is whole, too.</remarks>
 /// <param name="clerk">The store.</param>
 /// <param name="bases">The memory for bases.</param>
 /// <param name="time">The clock.</param>
@@ -51,6 +51,7 @@ internal sealed class StatePatches(IClerk clerk, StateBases bases, TimeProvider 
             : await TrySendAsync(plan.PatchAsync(clerk, key, patch, cancellationToken)).ConfigureAwait(false);
         if (!isDone) version = await plan.ExecuteAsync(clerk, key, record, cancellationToken).ConfigureAwait(false);
         if (version is { } written) Keep(key, new StateBase(written, record, null) { Misses = misses });
+        else if (isDone) Keep(key, old!); // another condition than the version may have been false
         return version;
     }
 

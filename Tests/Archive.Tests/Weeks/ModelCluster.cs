@@ -27,8 +27,8 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
 
     public bool HasStoppingSilos => false;
 
-    /// <summary>How often the writer has paused patches.</summary>
-    public int Pauses { get; private set; }
+    /// <summary>How often the writer has reported its positions, and whether the last ones were the newest.</summary>
+    public (int Count, bool IsCurrent) Reports { get; private set; }
 
     public string Content => Describe(_items.Values);
 
@@ -62,7 +62,11 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
         if (kind != ChangeKind.Delete) _items[name] = change with { Kind = ChangeKind.Put };
     }
 
-    public void PausePatches() => Pauses++;
+    public void Report(byte[] positions)
+    {
+        Assert.False(ChangesRequest.Read(positions, _revisions.Length, out ChangesRequest? request).IsError);
+        Reports = (Reports.Count + 1, request!.Positions.Select(static one => one.Revision).SequenceEqual(_revisions));
+    }
 
     public Task<bool> LeadsAsync() => Task.FromResult(true);
 

@@ -28,13 +28,14 @@ public sealed class WriterTests
     });
 
     [Fact]
-    public void Patches_ArePaused_OnlyWhileTheCollectionIsBehind() => Run(1, static async (world, _) =>
+    public void Positions_AreReported_UntilTheNewestOnes_AndNotWhileIdle() => Run(1, static async (world, _) =>
     {
         await world.WorkAsync(3 * Second);
-        Assert.Equal(0, world.Cluster.Pauses);
-        world.Cluster.Write("large", KeyValue.ChangeKind.Put, new string('x', 2 << 20));
-        await world.WaitAsync(3 * Second);
-        Assert.Equal(1, world.Cluster.Pauses);
+        await world.WaitAsync(2 * Second);
+        int before = world.Cluster.Reports.Count;
+        world.Write();
+        await world.WaitAsync(Minute);
+        Assert.Equal((before + 1, true), world.Cluster.Reports);
     });
 
     [Fact]
