@@ -102,16 +102,21 @@ internal sealed partial class ArchiveServer(ChaosWorld world, Log log) : IAsyncD
     [GeneratedRegex(@"^\$grains/\{test/((?:list|payer|bank|payee)/[^}]*)\}/[^/]*$")]
     private static partial Regex StateKey();
 
-    [GeneratedRegex(@"\[([0-9,]+)\]\}*$")]
+    [GeneratedRegex("""\"Items":[^\[]*\[([0-9,]*)\]""")]
     private static partial Regex Numbers();
 
     private async Task CheckAsync(Api api, RestorePoint point)
     {
         Dictionary<string, long[]> states = [];
-        await foreach (Change item in point.ReadAsync(KeyRange.OfPrefix("$grains/"u8), CancellationToken.None))
+        Dictionary<string, ReadOnlyMemory<byte>> items = await point.ReadAsync(KeyRange.OfPrefix("$grains/"u8), CancellationToken.None)
+            .ToDictionaryAsync(static item => Encoding.ASCII.GetString(item.Key.Span), static item => item.Value);
+        foreach ((string name, ReadOnlyMemory<byte> record) in items)
         {
-            if (StateKey().Match(Encoding.ASCII.GetString(item.Key.Span)) is not { Success: true } key) continue;
-            string numbers = Numbers().Match(Encoding.Latin1.GetString(item.Value.Span)).Groups[1].Value;
+            if (StateKey().Match(name) is not { Success: true } key) continue;
+
+            // The numbers come first. The record of a state in parts has the id of their write after its first two bytes.
+            ReadOnlyMemory<byte> json = items.GetValueOrDefault($"{name}/parts/{Convert.ToHexString(record.Span[2..18])}/0000", record);
+            string numbers = Numbers().Match(Encoding.Latin1.GetString(json.Span)).Groups[1].Value;
             states[key.Groups[1].Value] =
                 [.. numbers.Split(',', StringSplitOptions.RemoveEmptyEntries)
                     .Select(static text => long.Parse(text, CultureInfo.InvariantCulture))];
