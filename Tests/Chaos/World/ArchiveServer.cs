@@ -102,7 +102,7 @@ internal sealed partial class ArchiveServer(ChaosWorld world, Log log) : IAsyncD
     [GeneratedRegex(@"^\$grains/\{test/((?:list|payer|bank|payee)/[^}]*)\}/[^/]*$")]
     private static partial Regex StateKey();
 
-    [GeneratedRegex("""\"Items":[^\[]*\[([0-9,]*)\]""")]
+    [GeneratedRegex(@"""Items"":.*?""\$values"":\[([0-9,]*)\]")]
     private static partial Regex Numbers();
 
     private async Task CheckAsync(Api api, RestorePoint point)
