@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
+using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Placement;
 using Quorleans.KeyValue.Handoff;
@@ -15,6 +16,12 @@ public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private readonly ConcurrentDictionary<string, string> _leaders = new(StringComparer.Ordinal);
+
+    /// <summary>Returns whether a node may serve although grain calls to it fail, as during a stop; null if none does.</summary>
+    internal Func<string, bool>? LacksGrainCalls { get; set; }
+
+    /// <summary>Finds a link to such a node for a request of some bytes; null if there is none now.</summary>
+    internal Func<string, int, INodeLink?>? FindLink { get; set; }
 
     /// <summary>Asks the replicas in turn, beginning with the last known leader, until one answers for the group.</summary>
     /// <param name="group">The group's name.</param>
@@ -65,7 +72,7 @@ public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
         ArgumentNullException.ThrowIfNull(nodes);
         foreach (string node in _leaders.TryGetValue(group, out string? leader) ? [leader] : nodes)
         {
-            if (!silos.TryFind(node, out _)) continue;
+            if (!silos.TryFind(node, out _) || LacksGrainCalls?.Invoke(node) == true) continue;
             try
             {
                 await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").HandoffAdvanced(shard, move).ConfigureAwait(false);
@@ -84,12 +91,27 @@ public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
         _ => reply.Error ?? reply.Status.ToString(),
     };
 
+    // A link may answer on the node's event loop or on the thread of a connection, where the caller must not continue.
+    private static async Task<SubmitReply> SubmitAsync(INodeLink link, string group, SubmitRequest request)
+    {
+        Task<SubmitReply>[] replies = await link.SubmitAsync(new SubmitRequests([group], [request])).ConfigureAwait(false);
+        return await replies[0].ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+    }
+
+    private Task<SubmitReply>? TrySubmit(string group, string node, SubmitRequest request)
+    {
+        if (LacksGrainCalls?.Invoke(node) == true)
+            return FindLink?.Invoke(node, request.Payload.Length) is { } link ? SubmitAsync(link, group, request) : null;
+        return silos.TryFind(node, out _) ? grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").Submit(request) : null;
+    }
+
     private async Task<SubmitReply> AskAsync(string group, string node, SubmitRequest request, CancellationToken cancellationToken)
     {
-        if (!silos.TryFind(node, out _)) return new SubmitReply(OutcomeStatus.Unavailable, default) { Error = $"Node {node} is not up." };
         try
         {
-            return await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").Submit(request).WaitAsync(Timeout, cancellationToken).ConfigureAwait(false);
+            return TrySubmit(group, node, request) is { } reply
+                ? await reply.WaitAsync(Timeout, cancellationToken).ConfigureAwait(false)
+                : new SubmitReply(OutcomeStatus.Unavailable, default) { Error = $"Node {node} is not up." };
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellationToken.IsCancellationRequested)
         {

@@ -91,7 +91,7 @@ public sealed partial class ShardingService : IDisposable
         _ = _loop.RunAsync(loops);
     }
 
-    /// <summary>Stops the service before the silo leaves.</summary>
+    /// <summary>Stops the service before the node closes.</summary>
     internal async Task StopAsync()
     {
         _node.LocalMapChanged = null;

@@ -36,7 +36,7 @@ internal sealed record HostProfile
     /// <summary>Whether the node registers processes that ask to join.</summary>
     public bool RegistersNodes { get; private init; }
 
-    /// <summary>Whether Raft's messages use the peer port while a silo takes no grain calls.</summary>
+    /// <summary>Whether Raft's messages and moves of shards use the peer port while a silo takes no grain calls.</summary>
     public bool FallsBackToPeerPort { get; private init; }
 
     /// <summary>Whether the silo compares its clock with those of the nodes.</summary>

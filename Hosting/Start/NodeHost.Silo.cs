@@ -14,7 +14,7 @@ namespace Quorleans.Hosting;
 //   stop    leaderships move to other nodes
 //           these services and clients' watches end
 //           the silo leaves                                                                    Orleans
-//           an application's node serves the silos that stop with it                           GracefulStop
+//           an application's node serves the silos that stop with it, and moves shards         GracefulStop
 //           the log closes
 internal sealed partial class NodeHost
 {
@@ -88,6 +88,19 @@ internal sealed partial class NodeHost
     // Orleans delivers no grain call to a stopping silo. A node whose silo is still starting sends nothing, and so cannot be elected.
     private bool LacksGrainCalls(string node) => Members.IsLeaving || (!IsUp(node) && Self is { } self && IsUp(self.Name));
 
+    private void StartSharding(IServiceProvider silo)
+    {
+        if (Plan.Profile.FallsBackToPeerPort)
+        {
+            (IHomeNode home, INodeLinks links) = (silo.GetRequiredService<IHomeNode>(), silo.GetRequiredService<INodeLinks>());
+            GroupCaller caller = silo.GetRequiredService<GroupCaller>();
+            caller.FindLink = (node, bytes) => node == home.Name ? home : links.Find(node, bytes);
+            caller.LacksGrainCalls = LacksGrainCalls;
+        }
+
+        (_started.Sharding = silo.GetRequiredService<ShardingService>()).Start(Loops);
+    }
+
     private async Task StopServicesAsync(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -95,7 +108,8 @@ internal sealed partial class NodeHost
         if (Plan.Profile.OwnsNode) Service?.EndWatches();
         if (_started.Tracker is { } tracker) await tracker.StopAsync(cancellationToken).ConfigureAwait(false);
         if (_started.Versions is { } versions) await versions.StopAsync().ConfigureAwait(false);
-        if (_started.Sharding is { } sharding) await sharding.StopAsync().ConfigureAwait(false);
+        // The last writes of an application's grains may wait for a frozen shard, or for the locks of an abandoned transaction.
+        if (!Plan.Profile.FallsBackToPeerPort && _started.Sharding is { } sharding) await sharding.StopAsync().ConfigureAwait(false);
         await Task.WhenAll(_loops).ConfigureAwait(false);
     }
 

@@ -5,7 +5,6 @@ using Quorleans.Clerk;
 using Quorleans.Grains.MapReduce;
 using Quorleans.Grains.Placement;
 using Quorleans.Grains.Raft;
-using Quorleans.Grains.Sharding;
 using Quorleans.Grains.Versions;
 
 namespace Quorleans.Hosting;
@@ -318,7 +317,7 @@ internal sealed partial class NodeHost
         NodeService node = RequireService();
         node.DescribeLoops = Loops.FindProblems;
         if (_endpoint?.NodeList is { } nodeList) _loops.Add(nodeList.CreateLoop(OnRemoved).RunAsync(Loops, _stopping.Token));
-        (_started.Sharding = silo.GetRequiredService<ShardingService>()).Start(Loops);
+        StartSharding(silo);
         (_started.Versions = silo.GetRequiredService<VersionService>()).Start(Loops);
         _loops.Add(ReplicaCheck.Create(silo, Time, _logger).RunAsync(Loops, _stopping.Token));
         if (Plan.HasTable)

@@ -141,6 +141,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         // The directory stays locked until a running recovery has ended.
         await opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Progress.Dispose();
+        if (_started.Sharding is { } sharding) await sharding.StopAsync().ConfigureAwait(false);
         await Task.WhenAll(_loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_endpoint is { } endpoint) endpoint.Service.Raft = null;
         if (Plan.Profile.OwnsNode && _service is { } service) await service.DisposeAsync().ConfigureAwait(false);

@@ -5,6 +5,9 @@ using Microsoft.Extensions.Time.Testing;
 using Orleans.Concurrency;
 using Orleans.Placement;
 using Quorleans.Clerk;
+using Quorleans.GrainInterfaces;
+using Quorleans.KeyValue;
+using Quorleans.Raft.Node;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
@@ -71,7 +74,41 @@ public sealed class GracefulStopTests
         }
     }
 
-    // As in the README's program, if an exception leaves the block of `using IHost`.
+    [Fact]
+    public async Task Writes_AreKept_WhenAllStopWhileTheirShardsAreFrozenForAMove()
+    {
+        await using SecuredSilos silos = new(3);
+        await silos.StartAllAsync(FreezeAtOnce, static silo => AddGate(silo.AddIncomingGrainCallFilter(DropPullsAsync)));
+        string[] rounds = ["a", "b", "c", "d"];
+        foreach (string round in rounds) await ChangeAsync(silos, round, 0, 1, 2);
+        IGrainFactory grains = silos.ServicesOf(0).GetRequiredService<IGrainFactory>();
+        using ShardController controller = new(grains);
+        await controller.JoinAsync([new JoiningGroup(2, ["n1", "n2", "n3"])], TestContext.Current.CancellationToken);
+        await Eventually.Holds("half of the shards are frozen", async () =>
+            await grains.GetGrain<IRaftReplicaGrain>("g1/n1").GetShards() is [_, ..] shards
+            && 2 * shards.Count(static shard => shard.Phase.Equals("frozen", StringComparison.OrdinalIgnoreCase)) == shards.Length);
+        await Task.WhenAll(silos.StopAsync(0), silos.StopAsync(1), silos.StopAsync(2));
+        await silos.StartAllAsync(Secure, AddGate);
+        foreach (string round in rounds) await ReadsAsync(silos, round, 0, 1, 2);
+
+        void FreezeAtOnce(QuorleansOptions options)
+        {
+            Secure(options);
+            options.ConfigureNode = static node =>
+                node with { Handoff = node.Handoff with { FreezesBeforeCopy = true, MovesPerPeer = int.MaxValue } };
+        }
+
+        // So the moves can end only during the stop, which uses no grain calls.
+        static async Task DropPullsAsync(IIncomingGrainCallContext call)
+        {
+            bool isPull = call.Request.GetArgumentCount() == 1
+                && call.Request.GetArgument(0) is SubmitRequest { Payload: [KeyValueCodec.HandoffRequest, ..] };
+            await call.Invoke();
+            if (isPull) call.Result = new SubmitReply(OutcomeStatus.Unavailable, default);
+        }
+    }
+
+    // As in a console program, if an exception leaves the block of `using IHost`.
     [Fact]
     public async Task Host_ThatIsDisposedOfWithoutAStop_EndsEachPart_AndFreesItsData()
     {
