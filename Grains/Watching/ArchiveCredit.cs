@@ -32,8 +32,8 @@ internal sealed class ArchiveCredit(long mostUnreadBytes, TimeProvider time)
     public void Take(long bytes) => Interlocked.Add(ref _takenBytes, bytes);
 
     /// <summary>Takes a report.</summary>
-    /// <param name="readBytes">The bytes of all changes that came before the oldest unread one.</param>
-    public void OnRead(long readBytes)
+    /// <param name="readBytes">The bytes of all changes that came before the oldest unread one; null lets no write wait.</param>
+    public void OnRead(long? readBytes)
     {
         lock (_lock) (_readBytes, _waitingSince) = (readBytes, null);
     }

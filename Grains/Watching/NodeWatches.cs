@@ -122,9 +122,10 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Takes the archive's positions, as an encoded request for its next changes.</summary>
+    /// <summary>Takes the archive's positions, as an encoded request for its next changes. An empty one releases all writes.</summary>
     public void OnArchived(byte[] payload)
     {
+        if (payload.Length == 0) Credit.OnRead(null);
         if (ChangesRequest.Read(payload, _shardCount, out ChangesRequest? request).IsError) return;
         lock (_lock)
         {

@@ -48,6 +48,16 @@ public sealed class ArchiveCreditTests : IDisposable
         Assert.True(_watches.Credit.IsExhausted);
     }
 
+    [Fact]
+    public void EmptyReport_ReleasesTheWrites()
+    {
+        Report(read: 0);
+        Write(6);
+        Assert.True(_watches.Credit.IsExhausted);
+        _watches.OnArchived([]);
+        Assert.False(_watches.Credit.IsExhausted);
+    }
+
     private void Report(long read) =>
         _watches.OnArchived(ChangesRequest.Encode(0, KeyRanges.Of([KeyRange.All]), [new(new ShardId(0), PositionKind.After, read)]));
 

@@ -11,7 +11,8 @@ namespace Quorleans.Hosting;
 ///       ── Cutter ───▶
 /// </code>
 /// A full spool stops the collection. The nodes then drop the changes from their windows, which is a gap, and a new run begins.
-/// While the collection runs, it reports its positions, and the nodes let large writes wait for it.
+/// The collection reports its positions, and the nodes let large writes wait for it. No write may wait for the archive's storage, so a
+/// stopped collection releases the writes until it has caught up.
 /// </summary>
 internal sealed partial class ArchiveFeed
 {
@@ -27,6 +28,7 @@ internal sealed partial class ArchiveFeed
     private ChangeCollector? _collector;
     private long _spoolBytes, _wantedCut, _unreportedBytes;
     private (long Revisions, long At) _reported = (-1, 0);
+    private bool _hasReleased;
 
     public ArchiveFeed(ArchiveSite site, LogWriter log)
     {
@@ -88,15 +90,22 @@ internal sealed partial class ArchiveFeed
 
     private async Task<TimeSpan> CollectAsync(CancellationToken stopping)
     {
-        ChangeCollector collector;
+        ChangeCollector? collector;
         List<ChangeCollector.Question> questions;
         lock (_lock)
         {
             if (_spoolBytes >= _site.Store.SpoolBytes) _collector?.WantCut(NowMs);
-            if (_collector is null || _spoolBytes >= _site.Store.SpoolBytes) return Idle;
-            collector = _collector;
-            collector.Sources.Nodes = _site.Store.Nodes;
-            questions = collector.Ask(NowMs);
+            collector = _spoolBytes < _site.Store.SpoolBytes ? _collector : null;
+            collector?.Sources.Nodes = _site.Store.Nodes;
+            questions = collector?.Ask(NowMs) ?? [];
+        }
+
+        if (collector is null)
+        {
+            // Repeated, because a report may be lost or overtaken.
+            (_hasReleased, _reported) = (true, (-1, 0));
+            _site.Store.Report([]);
+            return Idle;
         }
 
         byte[]?[] answers = await Task.WhenAll(questions.Select(question => _site.Store.ReadChangesAsync(question.Node, question.Request)));
@@ -113,7 +122,8 @@ internal sealed partial class ArchiveFeed
             if (collector.Sources.HasGap) EndRun("the nodes no longer have the changes that follow it");
             _unreportedBytes += answers.Sum(static answer => answer?.Length ?? 0);
             pause = hasMore ? TimeSpan.Zero : collector.HasWaitingCut ? Awaiting : isIdle ? Idle : Busy;
-            report = NextReport(collector.Positions);
+            _hasReleased &= hasMore;
+            report = _hasReleased ? null : NextReport(collector.Positions);
         }
 
         if (report is not null) _site.Store.Report(report);

@@ -33,6 +33,7 @@ internal interface IArchivedStore
     Task<byte[]?> ReadChangesAsync(string node, byte[] request);
 
     /// <summary>Tells all nodes how far the changes are collected, as an encoded request. It does not wait for them.</summary>
+    /// <remarks>An empty report says that no write should wait for the collection.</remarks>
     void Report(byte[] positions);
 
     /// <summary>Takes a cut, or returns the reason why there is none. One call at a time.</summary>

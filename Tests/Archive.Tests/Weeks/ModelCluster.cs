@@ -30,6 +30,9 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
     /// <summary>How often the writer has reported its positions, and whether the last ones were the newest.</summary>
     public (int Count, bool IsCurrent) Reports { get; private set; }
 
+    /// <summary>Whether the last report lets large writes wait for the writer.</summary>
+    public bool IsPaced { get; private set; }
+
     public string Content => Describe(_items.Values);
 
     /// <summary>All keys with their values and versions.</summary>
@@ -64,6 +67,8 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
 
     public void Report(byte[] positions)
     {
+        IsPaced = positions.Length > 0;
+        if (!IsPaced) return;
         Assert.False(ChangesRequest.Read(positions, _revisions.Length, out ChangesRequest? request).IsError);
         Reports = (Reports.Count + 1, request!.Positions.Select(static one => one.Revision).SequenceEqual(_revisions));
     }

@@ -39,6 +39,19 @@ public sealed class WriterTests
     });
 
     [Fact]
+    public void Writes_DoNotWaitForAStorageThatIsAway() => Run(1, static async (world, _) =>
+    {
+        await world.WorkAsync(3 * Second);
+        Assert.True(world.Cluster.IsPaced);
+        world.Trouble = Trouble.NoWrites;
+        await world.WorkAsync(15 * Minute);
+        Assert.False(world.Cluster.IsPaced);
+        world.Trouble = default;
+        await world.WaitAsync(5 * Minute);
+        Assert.True(world.Cluster.IsPaced);
+    });
+
+    [Fact]
     public void Verify_NoticesALostEnd_AndAFailedUpload() => Run(1, static async (world, _) =>
     {
         string newest = ObjectName.OfSegment(world.Writer.Describe().Segment).Text;
