@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Quorleans.KeyValue.Store;
 
@@ -106,6 +107,8 @@ internal static class StrongHash
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Multiply(ulong left, ulong right)
     {
+        // On x64, BigMul passes the low half through memory, which takes longer than a second multiplication.
+        if (Bmi2.X64.IsSupported) return Bmi2.X64.MultiplyNoFlags(left, right) ^ (left * right);
         ulong high = Math.BigMul(left, right, out ulong low);
         return high ^ low;
     }
