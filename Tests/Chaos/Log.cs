@@ -22,6 +22,10 @@ internal sealed class Log : IDisposable
         lock (_lock) _file = new StreamWriter(path, append: true) { AutoFlush = true };
     }
 
+    /// <summary>Converts a Unix time in milliseconds to the time that the lines show.</summary>
+    public double SecondsAt(long timeMs) =>
+        (Stopwatch.GetElapsedTime(_start) - (DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(timeMs))).TotalSeconds;
+
     /// <summary>Says something.</summary>
     public void Say(FormattableString text) => Write(text.ToString(CultureInfo.InvariantCulture));
 

@@ -66,6 +66,13 @@ internal sealed partial class ArchiveServer(ChaosWorld world, Log log) : IAsyncD
         }
 
         foreach (long timeMs in restored.Take(StartedMoments)) await CheckDeliveriesAsync(timeMs);
+        foreach ((TimeRange before, TimeRange after) in times.Zip(times.Skip(1)))
+        {
+            int writes = acknowledged.Count(timeMs => before.ToMs < timeMs && timeMs < after.FromMs);
+            log.Say($"archive: a gap from {log.SecondsAt(before.ToMs):F1} to {log.SecondsAt(after.FromMs):F1} s has {writes} writes");
+        }
+
+        log.Say($"archive: it begins at {log.SecondsAt(times[0].FromMs):F1} s, and the writes at {log.SecondsAt(acknowledged[0]):F1} s");
         double offered = 100.0 * acknowledged.Count(IsOffered) / acknowledged.Length;
         log.Say($"archive: {times.Length - 1} gaps; it offers the moments of {offered:F1} % of {acknowledged.Length} acknowledged writes");
         log.Say($"archive: {restored.Count} of {Moments} such moments restore ({100 * restored.Count / Moments} %)");
