@@ -12,9 +12,6 @@ internal abstract class TaskContext(JobArguments arguments, Action<string> statu
 
     public CancellationToken Cancellation { get; } = cancellation;
 
-    /// <summary>The longest record, and the longest line of a program.</summary>
-    public int MaxRecordBytes { get; init; }
-
     /// <summary>The counters.</summary>
     public IReadOnlyDictionary<string, long> Counters => _counters;
 

@@ -103,6 +103,16 @@ public sealed class CrashTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task EndlessLine_FailsTheTask_AndNamesItsProgram()
+    {
+        _bench.Add("a", "x\n");
+        JobSpec spec =
+            _bench.Spec(MapReduce.Tasks.ProgramApplication.Name, ("program.mapper", "cat /dev/zero"), ("program.folder", _bench.Root));
+        TaskOutcome map = await _bench.FirstMapAsync(_host, spec);
+        Assert.Matches("cat /dev/zero.* does not fit into memory", map.Failure?.Message);
+    }
+
+    [Fact]
     public async Task BytesOnStandardOutput_AreNotTakenForTheWorkers()
     {
         _bench.Add("a", "bad\ngood\n");

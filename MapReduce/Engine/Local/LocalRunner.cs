@@ -190,7 +190,6 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
             ReduceSettings settings = new()
             {
                 Definition = definition, Arguments = request.Arguments, MemoryBytes = request.MemoryBytes, Durable = durable, Compression = compression,
-                MaxRecordBytes = request.MaxRecordBytes,
             };
             ReduceResult[] reduces = new ReduceResult[tasks];
             TaskPool.Run(tasks, request.Slots, (task, token) =>

@@ -12,7 +12,6 @@ internal abstract class MapContext : TaskContext, IMapTaskContext, IDisposable
     protected MapContext(MapSettings settings, WorkFiles files, Action<string> status, CancellationToken cancellation)
         : base(settings.Arguments, status, cancellation)
     {
-        MaxRecordBytes = settings.MaxRecordBytes;
         Settings = settings;
         _files = files;
         Holds = settings.BadRecords.MaySkip;

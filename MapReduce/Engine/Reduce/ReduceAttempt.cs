@@ -29,10 +29,7 @@ public sealed class ReduceAttempt(ReduceSettings settings, WorkFiles files, JobP
         while (left.Count > atATime) left = MergeSome(left, partition, atATime, own, cancellation);
         using MergeReader pairs = new(left, partition, settings.Definition.KeyOrder, settings.MemoryBytes);
         using OutputWriter output = new(files, outputPath, settings.Definition.Output, settings.Compression, progress);
-        ReduceContext context = new(settings.Arguments, output, progress.SetStatus, cancellation)
-        {
-            MaxRecordBytes = settings.MaxRecordBytes,
-        };
+        ReduceContext context = new(settings.Arguments, output, progress.SetStatus, cancellation);
         GroupReader groups = new(pairs, settings.Definition.KeyOrder, settings.Definition.Grouping, settings.Watch);
         Reducing reducing = new(groups, context, progress, cancellation);
         if (settings.Definition.Aggregation is { } aggregation) aggregation.Accept(reducing);

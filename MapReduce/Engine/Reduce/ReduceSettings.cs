@@ -23,7 +23,4 @@ public sealed record ReduceSettings
 
     /// <summary>Called for each value; may be null.</summary>
     public IRecordWatch? Watch { get; init; }
-
-    /// <summary>The longest line of a program.</summary>
-    internal int MaxRecordBytes { get; init; } = 64 << 20;
 }

@@ -33,7 +33,6 @@ internal sealed class ProgramPipe : IDisposable
     private readonly ProgramMessages _messages;
     private readonly Timer _memoryCheck;
     private readonly Thread[] _threads;
-    private readonly int _maxLineBytes;
     private byte[] _buffer = new byte[BufferBytes];
     private int _used;
     private bool _isInputOver;
@@ -53,7 +52,6 @@ internal sealed class ProgramPipe : IDisposable
     public ProgramPipe(ProgramCommand command, LineTaker take, ITaskContext context)
     {
         (_command, _take, _context) = (command, take, context);
-        _maxLineBytes = (context as TaskContext)?.MaxRecordBytes ?? Array.MaxLength - BufferBytes;
         try
         {
             _process = command.Start();
@@ -197,7 +195,6 @@ internal sealed class ProgramPipe : IDisposable
     {
         for (int end = output.IndexOf((byte)'\n'); end >= 0; end = output.IndexOf((byte)'\n'))
         {
-            RequireRoom(end);
             _lines++;
             if (_partOfLine.WrittenCount == 0)
             {
@@ -205,7 +202,7 @@ internal sealed class ProgramPipe : IDisposable
             }
             else
             {
-                _partOfLine.Write(output[..end]);
+                Collect(output[..end]);
                 _take(_partOfLine.WrittenSpan);
                 _partOfLine.ResetWrittenCount();
             }
@@ -213,15 +210,19 @@ internal sealed class ProgramPipe : IDisposable
             output = output[(end + 1)..];
         }
 
-        RequireRoom(output.Length);
-        _partOfLine.Write(output);
+        Collect(output);
     }
 
-    private void RequireRoom(int bytes)
+    private void Collect(ReadOnlySpan<byte> part)
     {
-        if (_partOfLine.WrittenCount + bytes <= _maxLineBytes) return;
-        throw new MapReduceException(JobFailure.TooLong, string.Create(CultureInfo.InvariantCulture,
-            $"line {_lines + 1} of the output of {_command} is longer than {_maxLineBytes} bytes; --max-record raises the limit"));
+        try
+        {
+            _partOfLine.Write(part);
+        }
+        catch (OutOfMemoryException e)
+        {
+            throw new MapReduceException(JobFailure.TooLong, $"a line of the output of {_command} does not fit into memory", e);
+        }
     }
 
     private void Feed()

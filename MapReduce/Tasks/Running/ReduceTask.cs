@@ -37,7 +37,6 @@ internal static class ReduceTask
             // This includes intermediate steps. A job continues after a power failure and must not read incomplete files.
             Durable = spec.Durable,
             Watch = watch,
-            MaxRecordBytes = spec.MaxRecordBytes,
             Compression = order.Task.Step == code.Steps.Count - 1 ? OutputCompressions.Of(spec) : OutputCompression.None,
         };
         string path = JobPaths.Reduce(spec, order.Task.Step, order.Task.Index, order.Attempt);

@@ -103,12 +103,11 @@ public sealed class ProgramTests : IDisposable
     [Theory]
     [InlineData(ProgramApplication.MapperArgument)]
     [InlineData(ProgramApplication.ReducerArgument)]
-    public void EndlessLine_FailsTheJob_AtTheLongestRecord(string role)
+    public void OutputLine_MayExceedTheLongestRecord(string role)
     {
         _folder.Add("a", "x\n");
-        JobRequest request = _folder.Request(new ProgramApplication(), (role, "echo one; cat /dev/zero")) with { MaxRecordBytes = 1 << 20 };
-        MapReduceException error = Assert.Throws<MapReduceException>(() => JobFolder.Run(request));
-        Assert.Matches("line 2 of the output of .* is longer than 1048576 bytes; --max-record", error.Message);
+        JobFolder.Run(_folder.Request(new ProgramApplication(), (role, "printf '%02000000d' 0")) with { MaxRecordBytes = 1 << 20 });
+        Assert.Equal([2_000_000], _folder.Lines.Select(static line => line.Length).Distinct());
     }
 
     // A long line is not collected, so it cannot be a status.
