@@ -80,6 +80,8 @@ public sealed class CodeTests
             : Preludes.OfFragment(page);
         if (Has("Projects."))
             prelude = prelude.Replace("WebApplicationBuilder", "IDistributedApplicationBuilder", StringComparison.Ordinal);
+        if (example.Text.StartsWith("[Id(", StringComparison.Ordinal))
+            example = example with { Text = $"class State {{ {example.Text} }}" };
         SyntaxTree code = CSharpSyntaxTree.ParseText($"#line {example.Line} \"{page}\"\n{example.Text}", cancellationToken: Cancel);
         bool hasStatements = code.GetRoot(Cancel).ChildNodes().OfType<GlobalStatementSyntax>().Any();
         CSharpCompilationOptions options = new(

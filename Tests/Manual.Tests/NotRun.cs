@@ -13,7 +13,8 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
     public static IReadOnlyList<NotRun> All { get; } =
     [
         new("dotnet (pack|new|nuget|add|tool|build|run --project Tests)|cd ", "needs the packages and the SDK", Packages),
-        new(@"dotnet run( --no-build| \| grep)|openssl rand|export Orleans__|dotnet Counter", "starts the README's application", Packages),
+        new("dotnet run( --no-build|$)|openssl rand|export Orleans__|dotnet Shop", "starts the README's application", Packages),
+        new("(curl|kill) .*localhost:508|good=", "needs the README's application", Packages),
         new("quorleans .*doctor --production", "needs a secret, backups and lasting folders", "Tests/Packages/start.sh"),
         new("quorleans (archive|grains history)", "needs an S3 server and a past", "Tests/Packages/archive.sh"),
         new("quorleans sql", "needs the engine's tool and the Shop", "Tests/Packages/sql.sh"),

@@ -66,6 +66,10 @@ internal static class Preludes
 
     private static string Members(string page) => page switch
     {
+        "README.md" => """
+            public record Cart(Dictionary<string, int> Items);
+            public interface ICartGrain : IGrainWithStringKey { Task<Cart> Add(string product); }
+            """,
         "docs/hosting.md" => "public interface ICounter : IGrainWithStringKey { Task<int> AddAsync(); }",
         "docs/grain-state.md" => "public class CartGrain : Grain; public record CartState(Dictionary<string, int> Items);",
         "docs/migrating.md" => "public class Cart; public static StackExchange.Redis.ConfigurationOptions redis = null!;",

@@ -52,7 +52,7 @@ sdk tool install quorleans --tool-path tools --configfile nuget.config
 cli=$(find "$folder/tools" -name Quorleans.Client.dll)
 sdk new console -o Counter
 sdk add Counter package Quorleans
-awk '/^```csharp$/ { on = 1; next } /^```$/ { if (on) exit } on' "$root/README.md" > Counter/Program.cs
+cp "$root/Tests/Platforms/Counter.cs" Counter/Program.cs
 sdk build Counter -c Release -o counter
 
 storage() {
@@ -64,7 +64,7 @@ storage() {
   grep -q 'Total: [1-9]' output
 }
 
-# count PROCESS EXPECTED starts the README's application in the current folder.
+# count PROCESS EXPECTED starts Counter.cs in the current folder.
 count() {
   : > output$1 && ln -sf output$1 output
   "$launch" "$folder/counter/Counter.dll" --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 --Orleans:Endpoints:SiloPort=$((port + $1)) \

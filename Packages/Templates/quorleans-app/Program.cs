@@ -1,0 +1,34 @@
+using Company.App;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.UseOrleans(silo =>
+{
+    // The data is in ./quorleans. Properties/launchSettings.json sets the archive, so that tests do not write to it.
+    silo.UseQuorleans();
+
+    // Moves the grains of a frozen process within seconds. It would also end a process that waits at a breakpoint.
+    if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();
+});
+builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
+
+WebApplication app = builder.Build();
+app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
+app.MapHealthChecks("/may-stop", new() { Predicate = check => check.Tags.Contains("may-stop") });
+
+RouteGroupBuilder cart = app.MapGroup("/carts/{id}");
+cart.MapGet("", (string id, IGrainFactory grains) => grains.GetGrain<ICartGrain>(id).Get());
+cart.MapPost("/items/{product}", (string id, string product, IGrainFactory grains) => grains.GetGrain<ICartGrain>(id).Add(product));
+cart.MapDelete("/items", (string id, IGrainFactory grains) => grains.GetGrain<ICartGrain>(id).Empty());
+
+if (app.Environment.IsDevelopment())
+{
+    // In other environments, the status page and the browser need an authorization policy.
+    app.MapQuorleans();
+    app.MapQuorleansBrowser();
+    app.MapGet("/", () => Results.Redirect("/quorleans/browser"));
+    app.MapGet("/pid", () => Environment.ProcessId);
+    app.Lifetime.ApplicationStarted.Register(() =>
+        app.Logger.LogInformation("Browse the grains at {Url}/quorleans/browser", app.Urls.FirstOrDefault()));
+}
+
+app.Run();
