@@ -56,8 +56,6 @@ NUGET_FALLBACK_PACKAGES=$(dotnet nuget locals global-packages --list | sed 's/^g
 [ ! -e "$NUGET_FALLBACK_PACKAGES/quorleans" ] || NUGET_FALLBACK_PACKAGES= # It would hide PACKAGES.
 export NUGET_FALLBACK_PACKAGES NUGET_PACKAGES=$folder/cache DOTNET_CLI_HOME=$folder/home NuGetAudit=false
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_GENERATE_ASPNET_CERTIFICATE=false DOTNET_ADD_GLOBAL_TOOLS_TO_PATH=false
-# The runtime settings of docs/hosting.md. Without them, these short-lived processes spend much of their CPU time on recompilation.
-export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=3E8 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 mkdir "$folder"/{home,repository} && ln -s "$packages" "$folder/packages" && cd "$folder/repository"
 
 for command in 'add source' 'new install' 'new quorleans-app'; do follow "$command"; done
