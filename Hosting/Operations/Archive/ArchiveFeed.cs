@@ -102,8 +102,10 @@ internal sealed partial class ArchiveFeed
 
         if (collector is null)
         {
+            // A new run reports from its start, or it might never catch up with heavy writers.
+            lock (_lock) (_hasReleased, _reported) = (_collector is not null && _spoolBytes > 0, (-1, 0));
+
             // Repeated, because a report may be lost or overtaken.
-            (_hasReleased, _reported) = (true, (-1, 0));
             _site.Store.Report([]);
             return Idle;
         }
