@@ -4,7 +4,7 @@
 set -euo pipefail
 command -v minio >/dev/null || { echo "The archive's guide needs minio on the PATH; see .ci/cloud-servers."; exit 1; }
 packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd) folder=$(mktemp -d)
-port=$((12000 + RANDOM % 7000))
+port=$((30200 + RANDOM % 700))
 pids=()
 stop() { for i in "$@"; do { kill -9 "${pids[$i]}" && wait "${pids[$i]}"; } 2>/dev/null || true; unset "pids[$i]"; done; }
 trap 'stop "${!pids[@]}"; rm -rf "$folder"' EXIT

@@ -23,7 +23,7 @@ commands() { block "$@" | sed -n 's/^\$ //p'; }
   dotnet add package Quorleans >/dev/null
   block outbox.md 'class TillGrain' > Program.cs
   dotnet build -v q -clp:NoSummary -o program
-  port=$((12000 + RANDOM % 7000))
+  port=$((30200 + RANDOM % 700))
   program/Till --Orleans:Endpoints:SiloPort=$port --Orleans:Endpoints:GatewayPort=$((port + 1)) > output & pid=$!
   trap 'kill -9 "$pid" 2>/dev/null || true' EXIT
   for _ in $(seq 1200); do grep -qs '^The till has' output && break; kill -0 "$pid" 2>/dev/null || break; sleep 0.1; done

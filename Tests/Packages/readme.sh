@@ -4,8 +4,8 @@
 set -euo pipefail
 packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd)
 folder=$(mktemp -d) backups= page=$root/README.md
-# These ports avoid the defaults, which a cluster on this machine may use, and those of the test projects, which start at 20000.
-port=$((12000 + RANDOM % 7000))
+# These scripts claim no ports, so they avoid the defaults, and those of embedded clusters and tests: 12000 to 29999, and from 31000.
+port=$((30200 + RANDOM % 700))
 pids=()
 # Each job is a process group, because `dotnet run` starts the application as its child.
 job() { set -m; "${@:2}" < /dev/null & pids[$1]=$!; set +m; }

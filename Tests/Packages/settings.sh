@@ -5,7 +5,7 @@ packages=$(cd "$1" && pwd)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cache=$(dotnet nuget locals global-packages --list | sed 's/^global-packages: //')
-port=$((12000 + RANDOM % 7000))
+port=$((30200 + RANDOM % 700))
 fail() { echo "$1"; cat log; exit 1; }
 
 mkdir "$folder/app" && cd "$folder/app"

@@ -2,7 +2,7 @@
 # sql.sh PACKAGES   Follows docs/sql.md with the Shop. The command lines, their output and the code come from the page.
 set -euo pipefail
 packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd) folder=$(mktemp -d)
-page=$root/docs/sql.md port=$((12000 + RANDOM % 7000)) pid=
+page=$root/docs/sql.md port=$((30200 + RANDOM % 700)) pid=
 stop() { [ -z "$pid" ] || { kill "$@" "$pid" && wait "$pid"; } 2>/dev/null || true; pid=; }
 trap 'stop -9; rm -rf "$folder"' EXIT
 cd "$folder"
