@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.States;
@@ -11,6 +12,9 @@ internal sealed class ShapeStore(IClerk clerk, KeyValueLimits limits, StateScope
     public const int MostVersions = 64, MostEntries = 20_000;
 
     private const int MostBatchBytes = 64 << 10, MostConflicts = 1000;
+
+    // As many as the write of a state has, which waits for this one.
+    private const int MostAttempts = 3;
     private readonly byte[] _head = ShapeCatalog.HeadOf(scope);
     private readonly Lock _lock = new();
     private (long Version, Task Task) _loading = (0, Task.CompletedTask);
@@ -40,7 +44,8 @@ internal sealed class ShapeStore(IClerk clerk, KeyValueLimits limits, StateScope
     public async Task<List<string>> RecordAsync(GrainShape[] grains, ClassShape[] classes, CancellationToken cancellationToken)
     {
         List<string> refused = [];
-        for (int next = 0, conflicts = 0; ;)
+        ExceptionDispatchInfo? lost = null;
+        for (int next = 0, conflicts = 0, unanswered = 0; ;)
         {
             (ShapeCatalog catalog, long version, _) = _loaded;
             (List<Entry> batch, int end, int bytes) = ([], next, 0);
@@ -58,7 +63,18 @@ internal sealed class ShapeStore(IClerk clerk, KeyValueLimits limits, StateScope
             }
 
             if (batch.Count == 0) return refused;
-            bool isWritten = await TryWriteAsync(batch, version, cancellationToken).ConfigureAwait(false);
+            lost?.Throw();
+            bool isWritten = false;
+            try
+            {
+                isWritten = await TryWriteAsync(batch, version, cancellationToken).ConfigureAwait(false);
+            }
+            catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
+            {
+                // The next plan shows whether it has arrived. The head's version keeps a late one from undoing anything.
+                if (++unanswered == MostAttempts) lost = ExceptionDispatchInfo.Capture(e);
+            }
+
             await RefreshAsync(cancellationToken).ConfigureAwait(false);
             if (isWritten) next = end;
             else if (++conflicts == MostConflicts)

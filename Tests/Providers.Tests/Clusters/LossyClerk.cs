@@ -39,6 +39,9 @@ public sealed class LossyClerk(IClerk inner) : IClerk
     /// <summary>Whether renewals of leases get no answer.</summary>
     public bool IsSilentToLeases { get; set; }
 
+    /// <summary>Whether writes of the catalog of classes count, and can be lost.</summary>
+    public bool CountsShapes { get; init; }
+
     /// <summary>The writes that were sent.</summary>
     public int Writes { get; private set; }
 
@@ -77,8 +80,9 @@ public sealed class LossyClerk(IClerk inner) : IClerk
         TransactionStep[] steps = [.. transaction.ThenSteps, .. transaction.ElseSteps];
         return IsFull && !transaction.IsReadOnly && Array.Exists(steps, static step => step.Kind != OperationKind.Delete)
             ? Task.FromException<TxnResult>(new ClerkException(ClerkError.DiskFull, OperationOutcome.DidNotHappen, "The disk is full."))
-            : Array.Exists(steps, static step => IsOfShapes(step.Key)) ? inner.TransactAsync(transaction, cancellationToken)
-            : WriteAsync(() => inner.TransactAsync(transaction, cancellationToken));
+            : !CountsShapes && Array.Exists(steps, static step => IsOfShapes(step.Key))
+                ? inner.TransactAsync(transaction, cancellationToken)
+                : WriteAsync(() => inner.TransactAsync(transaction, cancellationToken));
     }
 
     public async Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default)

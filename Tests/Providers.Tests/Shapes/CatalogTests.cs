@@ -43,6 +43,32 @@ public sealed class CatalogTests(OneNode node) : IDisposable
         Assert.Equal("Paid", catalog.Find(catalog.FindMember(TypeShape.NameOf("S, App"), "All")!.Type.Item!.Name)!.NameOf(1));
     }
 
+    [Theory]
+    [InlineData(Loss.Answer)]
+    [InlineData(Loss.Request, Loss.Request)]
+    [InlineData(Loss.Request, Loss.Request, Loss.Answer)]
+    public async Task FirstWrite_Succeeds_WhenItsClassIsRecordedWithoutAnAnswer(params Loss[] losses)
+    {
+        LossyClerk clerk = new(node.Clerk) { CountsShapes = true };
+        using Builds builds = new(clerk);
+        Build build = builds.Compile("class S { public int A; }", "s.A = 1");
+        clerk.Lose(losses);
+        Assert.Equal("{A:1}", await build.RunAsync());
+        Assert.Single((await ShapeCatalog.ReadAsync(RangeReaders.Of(node.Clerk), builds.Scope, default)).Classes);
+    }
+
+    [Fact]
+    public async Task FirstWrite_Fails_WhileItsClassCannotBeRecorded()
+    {
+        LossyClerk clerk = new(node.Clerk) { CountsShapes = true };
+        using Builds builds = new(clerk);
+        Build build = builds.Compile("class S { public int A; }", "s.A = 1");
+        clerk.Lose(Loss.Request, Loss.Request, Loss.Request);
+        QuorleansStorageException error = await Assert.ThrowsAsync<QuorleansStorageException>(() => build.RunAsync());
+        Assert.Equal((OperationOutcome.DidNotHappen, 3), (error.Outcome, clerk.Writes));
+        Assert.Equal("{A:1}", await build.RunAsync());
+    }
+
     [Fact]
     public async Task Versions_AreBounded_AndOrderedWithoutTheClock()
     {
