@@ -15,6 +15,7 @@ namespace Quorleans.Providers.Tests.Storage;
 public sealed class PatchTests(OneNode node)
 {
     private const int PartBytes = 8_000;
+    private static readonly GrainIndex<Order, string> ByCode = new("code", "cart", "order", order => [order.Code]) { IsUnique = true };
     private readonly StateKey _key = new StateKeys("service", "").Of(StorageCalls.NewGrain(), "patched");
     private readonly LossyClerk _clerk = new(node.Clerk);
     private readonly FakeTimeProvider _time = new();
@@ -38,16 +39,35 @@ public sealed class PatchTests(OneNode node)
         Action[] edits = [() => lines[count / 2].Quantity++, () => lines.Add(new()), () => lines.RemoveAt(0), () => lines.Insert(3, new())];
         foreach (Action edit in edits)
         {
-            long before = await LogBytesAsync();
+            long before = await LogBytesAsync(cluster);
             edit();
             await storage.WriteStateAsync("order", grain, state);
-            Assert.InRange(await LogBytesAsync() - before, 1, count < 1000 ? 600 : 5000);
+            Assert.InRange(await LogBytesAsync(cluster) - before, 1, count < 1000 ? 600 : 5000);
             GrainState<Order> read = new();
             await other.ReadStateAsync("order", grain, read);
             Assert.Equal(lines, read.State!.Lines);
         }
+    }
 
-        async Task<long> LogBytesAsync() => (await cluster.GetReplicasAsync("g1")).Single().LogBytes;
+    [Fact]
+    public async Task Write_AfterARefusedUniqueValue_IsStillSmall()
+    {
+        using TestDirectory directory = TestDirectory.OnDisk();
+        await using EmbeddedCluster cluster = await StartAsync(directory, ClusterFormats.Newest, ByCode);
+        IServiceProvider silo = cluster.GetServices("n1")!;
+        IGrainStorage storage = silo.Storage("states");
+        await silo.GetRequiredKeyedService<GrainStates>("states").WaitForIndexAsync(ByCode).WaitAsync(Eventually.Timeout);
+        await storage.WriteStateAsync("order", StorageCalls.NewGrain(), new GrainState<Order>(new() { Code = "taken" }));
+        GrainId grain = StorageCalls.NewGrain();
+        GrainState<Order> state = new(new() { Code = "first", Lines = [.. Enumerable.Range(0, 300).Select(static _ => new Line())] });
+        await storage.WriteStateAsync("order", grain, state);
+        state.State!.Code = "taken";
+        await Assert.ThrowsAsync<UniqueIndexException>(() => storage.WriteStateAsync("order", grain, state));
+
+        long before = await LogBytesAsync(cluster);
+        state.State.Code = "free";
+        await storage.WriteStateAsync("order", grain, state);
+        Assert.InRange(await LogBytesAsync(cluster) - before, 1, 5000);
     }
 
     [Fact]
@@ -146,16 +166,19 @@ public sealed class PatchTests(OneNode node)
         return content;
     }
 
-    private static async Task<EmbeddedCluster> StartAsync(TestDirectory directory, int version)
+    private static async Task<long> LogBytesAsync(EmbeddedCluster cluster) => (await cluster.GetReplicasAsync("g1")).Single().LogBytes;
+
+    private static async Task<EmbeddedCluster> StartAsync(TestDirectory directory, int version, GrainIndex? index = null)
     {
         EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
             DataDirectory = directory.Path, Nodes = 1, SiloPort = 0, GatewayPort = 0,
             ConfigureNode = node => node with { HighestVersion = version },
-            ConfigureSilo = static (_, silo) =>
+            ConfigureSilo = (_, silo) =>
             {
                 silo.Services.AddQuorleansClerk(LongTimeouts.ForClerk);
                 silo.AddQuorleansGrainStorage("states").AddQuorleansGrainStorage("other");
+                if (index is not null) silo.AddQuorleansIndex(index, "states");
             },
         });
         await cluster.StartAsync();
@@ -175,6 +198,8 @@ public sealed class PatchTests(OneNode node)
 
     public sealed class Order
     {
+        public string? Code { get; set; }
+
         public List<Line> Lines { get; set; } = [];
     }
 
