@@ -13,7 +13,7 @@ internal sealed class ShapeStore(IClerk clerk, KeyValueLimits limits, StateScope
 
     private const int MostBatchBytes = 64 << 10, MostConflicts = 1000;
 
-    // As many as the write of a state has, which waits for this one.
+    // A state's first write waits for the catalog, so both get the same number of attempts.
     private const int MostAttempts = 3;
     private readonly byte[] _head = ShapeCatalog.HeadOf(scope);
     private readonly Lock _lock = new();
@@ -71,7 +71,7 @@ internal sealed class ShapeStore(IClerk clerk, KeyValueLimits limits, StateScope
             }
             catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
             {
-                // The next plan shows whether it has arrived. The head's version keeps a late one from undoing anything.
+                // The refresh below shows whether the write has arrived. If it arrives after another, its condition fails.
                 if (++unanswered == MostAttempts) lost = ExceptionDispatchInfo.Capture(e);
             }
 

@@ -4,7 +4,7 @@
 set -euo pipefail
 packages=$(cd "$1" && pwd) root=$(cd "$(dirname "$0")/../.." && pwd)
 folder=$(mktemp -d) backups= page=$root/README.md
-# These scripts claim no ports, so they avoid the defaults, and those of embedded clusters and tests: 12000 to 29999, and from 31000.
+# These ports avoid the defaults, and the ranges that embedded clusters and tests claim: 12000 to 29999, and from 31000.
 port=$((30200 + RANDOM % 700))
 pids=()
 # Each job is a process group, because `dotnet run` starts the application as its child.
