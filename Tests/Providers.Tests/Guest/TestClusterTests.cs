@@ -32,7 +32,15 @@ public sealed class TestClusterTests
         string folder = Assert.Single(one.Silos.Cast<InProcessSiloHandle>()
             .Select(static silo => silo.ServiceProvider.GetRequiredService<IOptions<QuorleansOptions>>().Value.DataDirectory).Distinct());
         Assert.Contains("quorleans-tests-", folder, StringComparison.Ordinal);
-        await SendAndReceiveAsync(one.Client);
+        try
+        {
+            await SendAndReceiveAsync(one.Client);
+        }
+        finally
+        {
+            // DisposeAsync leaves the client connected, and Orleans ends the process if a stream's agent then calls the subscriber.
+            await one.StopAllSilosAsync();
+        }
 
         static TestCluster Build(short silos) => new TestClusterBuilder(silos) { Options = { ConfigureFileLogging = false } }
             .AddSiloBuilderConfigurator<Application>().AddClientBuilderConfigurator<Application>().Build();
