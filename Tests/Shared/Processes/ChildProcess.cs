@@ -15,6 +15,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     private readonly StreamWriter? _log;
     private readonly string _program;
     private IDisposable? _guard;
+    private bool _isLogClosed;
 
     private ChildProcess(string program, Process process, string? log)
     {
@@ -123,7 +124,12 @@ internal sealed class ChildProcess : IAsyncDisposable
         if (!_process.HasExited) await KillAsync();
         _guard?.Dispose();
         _process.Dispose();
-        if (_log is not null) await _log.DisposeAsync();
+        if (_log is null) return;
+        lock (_log)
+        {
+            _isLogClosed = true;
+            _log.Dispose();
+        }
     }
 
     /// <inheritdoc/>
@@ -152,7 +158,9 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
 
         if (_log is null) return;
-        lock (_log) _log.WriteLine(line);
+        // A line may arrive after the disposal, and an exception here would end the test process.
+        lock (_log)
+            if (!_isLogClosed) _log.WriteLine(line);
     }
 
     private static string Read(StringBuilder from)
