@@ -1,3 +1,4 @@
+using System.Reflection;
 using Quorleans.KeyValue.Store;
 using static System.Text.Encoding;
 using static Quorleans.KeyValue.Tests.HandoffPair;
@@ -55,6 +56,19 @@ public sealed class WatchDeskTests
 
         Assert.InRange(answers, 9, 12);
         Assert.Equal(Enumerable.Range(1, 100).Select(static i => $"{i} Put k{i}={new string('v', 1000)}"), all);
+    }
+
+    [Fact]
+    public void Answers_Continue_AfterTwoBillionRequests()
+    {
+        WatchDesk desk = new(3, 1 << 20);
+        FieldInfo turn = typeof(WatchDesk).GetField("_turn", BindingFlags.Instance | BindingFlags.NonPublic)!;
+        turn.SetValue(desk, int.MaxValue);
+        ShardPosition[] positions = [.. Enumerable.Range(0, 3).Select(static i => new ShardPosition(new(i), PositionKind.After, 0))];
+        ChangesRequest.Read(ChangesRequest.Encode(ChangesRequest.DefaultBytes, KeyRanges.Of([default]), positions), 3, out var request);
+        byte[][] answers = [.. Enumerable.Range(0, 6).Select(_ => desk.Answer(request!, [], isFinal: true)!)];
+        Assert.Equal(answers[..3], answers[3..]);
+        Assert.NotEqual(answers[0], answers[1]);
     }
 
     [Fact]

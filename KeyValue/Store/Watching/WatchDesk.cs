@@ -26,7 +26,7 @@ public sealed class WatchDesk
     private readonly Dictionary<ReadOnlyMemory<byte>, WaitingRequest> _byContent = new(KeyComparer.Instance);
     private readonly Dictionary<ReadOnlyMemory<byte>, byte[]> _answers = new(KeyComparer.Instance);
     private readonly ChangesAnswerBuilder _builder = new();
-    private int _turn;
+    private long _turn;
     private bool _isLasting;
 
     /// <summary>Creates a desk.</summary>
@@ -116,7 +116,7 @@ public sealed class WatchDesk
         _isLasting = true;
         bool tells = false;
         // If the answer cannot contain all shards, begin with another shard each time.
-        int count = request.Positions.Count, start = count == 0 ? 0 : _turn++ % count;
+        int count = request.Positions.Count, start = count == 0 ? 0 : (int)(_turn++ % count);
         int examined = 0;
         for (; examined < count && _builder.Length <= request.MaxBytes; examined++) tells |= AddPart(request, request.Positions[(start + examined) % count], heads, isFinal);
         if (!tells && !isFinal && examined == count) return null;
