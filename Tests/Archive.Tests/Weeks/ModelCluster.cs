@@ -33,6 +33,9 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
     /// <summary>Whether the last report lets large writes wait for the writer.</summary>
     public bool IsPaced { get; private set; }
 
+    /// <summary>Whether each answer is slow and full, as if the writer never caught up.</summary>
+    public bool IsFlooded { get; set; }
+
     public string Content => Describe(_items.Values);
 
     /// <summary>All keys with their values and versions.</summary>
@@ -75,8 +78,9 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
 
     public Task<bool> LeadsAsync() => Task.FromResult(true);
 
-    public Task<byte[]?> ReadChangesAsync(string node, byte[] request)
+    public async Task<byte[]?> ReadChangesAsync(string node, byte[] request)
     {
+        if (IsFlooded) await Task.Delay(TimeSpan.FromMilliseconds(100), new VirtualTime.Clock(time));
         Assert.False(ChangesRequest.Read(request, _revisions.Length, out ChangesRequest? asked).IsError);
         ChangesAnswerBuilder answer = new();
         answer.Begin();
@@ -85,12 +89,14 @@ internal sealed class ModelCluster(Guid id, VirtualTime time) : IArchivedStore
             (List<Change> window, long revision) = (_window[position.Shard.Value], _revisions[position.Shard.Value]);
             bool isBehind = revision - position.Revision > window.Count;
             answer.BeginPart(position.Shard);
+            // The writer skips a revision that it has.
+            if (IsFlooded) answer.Add(ChangeKind.Put, position.Revision, "k"u8, new byte[1 << 20]);
             foreach (Change change in window.TakeLast(isBehind ? 0 : (int)(revision - position.Revision)))
                 answer.Add(change.Kind, change.Revision, change.Key.Span, change.Value.Span);
             answer.EndPart(isBehind ? ChangesStatus.Behind : ChangesStatus.Ok, isBehind ? position.Revision : revision);
         }
 
-        return Task.FromResult<byte[]?>(answer.ToArray());
+        return answer.ToArray();
     }
 
     public Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken)

@@ -52,6 +52,23 @@ public sealed class WriterTests
     });
 
     [Fact]
+    public void NewRun_PacesTheWrites_BeforeItHasCaughtUp() => Run(1, static async (world, _) =>
+    {
+        world.Trouble = Trouble.NoWrites;
+        await world.WorkAsync(15 * Minute);
+        world.Cluster.DropWindow();
+        (world.Trouble, world.Cluster.IsFlooded) = (default, true);
+        for (int i = 0; !world.Trace.Exists(static line => line.Contains("[9403]", StringComparison.Ordinal)); i++)
+        {
+            Assert.True(i < 120, "The lost changes cause no gap.");
+            await world.WorkAsync(Second);
+        }
+
+        await world.WorkAsync(5 * Second);
+        Assert.True(world.Cluster.IsPaced);
+    });
+
+    [Fact]
     public void Verify_NoticesALostEnd_AndAFailedUpload() => Run(1, static async (world, _) =>
     {
         string newest = ObjectName.OfSegment(world.Writer.Describe().Segment).Text;
