@@ -140,9 +140,8 @@ internal sealed class GlobalOptions
     public ConnectOptions OptionsOf(ParseResult parsed) => new()
     {
         Gateways = parsed.GetRequiredValue(Gateway),
-        FallbackGateway = _started == default && !IsGiven(parsed, Gateway) && !IsGiven(parsed, Http) && ConfigOf(parsed) is null
-            ? ApplicationGateway
-            : null,
+        FallbackGateway = NamesCluster(parsed) ? null : ApplicationGateway,
+        ServerHttp = NamesCluster(parsed) ? null : DefaultHttp,
         Config = ConfigOf(parsed),
         ClusterId = parsed.GetValue(ClusterId),
         Security = SecurityOf(parsed),
@@ -187,6 +186,9 @@ internal sealed class GlobalOptions
     /// <summary>Reads the file of <see cref="Config"/>, with the secret and the certificate files of a command line.</summary>
     /// <exception cref="ClientException">It is missing or wrong.</exception>
     public ClusterConfiguration ReadConfiguration(ParseResult parsed, string path) => SecurityOf(parsed).ReadConfiguration(path);
+
+    private bool NamesCluster(ParseResult parsed) =>
+        _started != default || IsGiven(parsed, Gateway) || IsGiven(parsed, Http) || ConfigOf(parsed) is not null;
 
     // Without the check, a line that replaces only one of the two addresses would use the default one, which belongs to another cluster.
     private string AddressOf(ParseResult parsed, Option<string> needed, Option<string> other) =>

@@ -13,6 +13,9 @@ internal sealed record ConnectOptions
     /// <summary>The gateway to use if none of <see cref="Gateways"/> accepts a connection; null if the user named the cluster.</summary>
     public string? FallbackGateway { get; init; }
 
+    /// <summary>The HTTP address that a server at <see cref="Gateways"/> has; null if the user named the cluster.</summary>
+    public string? ServerHttp { get; init; }
+
     /// <summary>The configuration file of a cluster of processes, which has the nodes' addresses; null to use <see cref="Gateways"/>.</summary>
     public string? Config { get; init; }
 

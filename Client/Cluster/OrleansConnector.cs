@@ -76,7 +76,12 @@ internal sealed class OrleansConnector : IClusterConnector
         GatewayAddresses first = Parse(options.Gateways);
         try
         {
-            return (await ProbeAsync(first, options, cancellationToken)).Gateways != first;
+            if ((await ProbeAsync(first, options, cancellationToken)).Gateways != first) return true;
+
+            // The further processes of an application take the same gateway ports as a server.
+            using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            limit.CancelAfter(options.AnswerTimeout);
+            return options.ServerHttp is { } http && !await LocalGateway.AcceptsAsync(IPEndPoint.Parse(http), limit.Token);
         }
         catch (ClientException)
         {

@@ -67,6 +67,13 @@ public sealed class ConnectorTests
         server.Listen();
         Assert.False(await connector.UsesFallbackAsync(options, Stop));
 
+        // The second process of the application has that port, unless a server's HTTP port answers.
+        using Socket http = Bind();
+        options = options with { ServerHttp = $"{http.LocalEndPoint}" };
+        Assert.True(await connector.UsesFallbackAsync(options, Stop));
+        http.Listen();
+        Assert.False(await connector.UsesFallbackAsync(options, Stop));
+
         static Socket Bind()
         {
             Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
