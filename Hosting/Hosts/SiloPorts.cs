@@ -7,12 +7,14 @@ namespace Quorleans.Hosting;
 
 /// <summary>Gives further processes on a machine free silo and gateway ports, if the application has left Orleans' defaults.</summary>
 /// <remarks>
-/// The first process of a data directory keeps the defaults even if they are in use, unless it joins a cluster. A copy of the application
-/// in another folder then fails to start. On other ports, it would run beside the first with a store of its own.
+/// Orleans listens with <c>ReuseAddress</c>, so two silos can share a port, and each gets some of the other's connections. The first
+/// process of a data directory therefore leaves the defaults to another application, and takes ports that the CLI does not try by itself.
 /// </remarks>
 /// <param name="services">The silo's services.</param>
 internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptions<EndpointOptions>
 {
+    private const int StepsAside = 10;
+
     /// <inheritdoc/>
     public void PostConfigure(string? name, EndpointOptions options)
     {
@@ -25,15 +27,22 @@ internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptio
         IPAddress address = options.AdvertisedIPAddress ?? IPAddress.Loopback;
         IReadOnlyList<ConfiguredNode> seeds = ApplicationPlan.ReadJoin(store);
         bool isFirst = folders.IsFirstProcess && !JoinPlan.AreNeighbours(seeds, folders, store.Port, store.Sets.Port);
+        bool wantsDefaults = isFirst && seeds.Count == 0;
+        int[] defaults = !movesSilo ? [options.GatewayPort] : !movesGateway ? [options.SiloPort] : [options.SiloPort, options.GatewayPort];
+        if (wantsDefaults && MayKeep(defaults)) return;
+        int skipped = wantsDefaults ? StepsAside : isFirst ? 0 : 1;
         if (movesSilo) options.SiloPort = Choose(options.SiloPort, PortClaims.Step, nameof(options.SiloPort));
         if (movesGateway) options.GatewayPort = Choose(options.GatewayPort, 1, nameof(options.GatewayPort));
+        if (!wantsDefaults) return;
+        folders.PortWarning = $"Another program has Orleans' default ports. This one has a store of its own in '{folders.Path}', "
+            + $"which the CLI reaches only with --gateway {new IPEndPoint(address, options.GatewayPort)}.";
 
-        int Choose(int first, int step, string option)
-        {
-            if (!isFirst || seeds.Count > 0)
-                return folders.Ports.Claim(address, PortClaims.From(first, step).Skip(isFirst ? 0 : 1), $"Orleans:Endpoints:{option}");
-            folders.Ports.TryClaim(address, first);
-            return first;
-        }
+        // Another silo that is still starting has claimed all of them. A single claim may be an unrelated UDP port.
+        bool MayKeep(int[] ports) =>
+            Array.FindAll(ports, port => folders.Ports.TryClaim(address, port)).Length > 0
+            && ports.All(port => PortClaims.IsFree(address, port));
+
+        int Choose(int first, int step, string option) =>
+            folders.Ports.Claim(address, PortClaims.From(first, step).Skip(skipped), $"Orleans:Endpoints:{option}");
     }
 }

@@ -85,6 +85,7 @@ internal sealed partial class NodeHost
         Progress.Enter(StartStep.CheckSettings);
         if (Plan.DescribeOpenPorts() is { } ports) LogOpenPorts(_logger, ports);
         foreach (string ignored in Plan.Ignored) LogProblem(_logger, ignored);
+        if (Plan.Join?.Folders.PortWarning is { } moved) LogProblem(_logger, moved);
         if (!Plan.HostsNode) return;
         if (Plan.Discovery != PeerDiscovery.Alone) KeepThreadsReady();
         string folder = listed is null ? Plan.Configuration.DataFolder : Path.GetDirectoryName(listed.Data) ?? "";

@@ -91,7 +91,8 @@ internal sealed partial class ArchiveSite : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _storage.Dispose();
 
-    [LoggerMessage(9405, LogLevel.Warning, "The archive is not being written. {Problem} The store goes on, and the node tries again.")]
+    [LoggerMessage(9405, LogLevel.Warning, "The archive is not being written. {Problem} The store goes on, and the node tries again. "
+        + "`quorleans doctor` names the remedy.")]
     private partial void LogFailed(string problem);
 
     [LoggerMessage(9406, LogLevel.Information, "The archive is being written again.")]

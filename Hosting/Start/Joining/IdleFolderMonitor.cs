@@ -6,7 +6,7 @@ namespace Quorleans.Hosting;
 /// <summary>
 /// Reports node folders in this process's data directory that no process hosts. After a restart that overlapped its predecessor, this
 /// process has a new node without a vote, and the store needs the predecessor's folder. The process then ends, and its next start takes
-/// that folder.
+/// that folder. The process also ends if its own folder is deleted.
 /// </summary>
 /// <param name="host">This node, which is open and unlisted.</param>
 /// <param name="time">The clock.</param>
@@ -24,6 +24,13 @@ internal sealed partial class IdleFolderMonitor(NodeHost host, TimeProvider time
 
     private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
+        // Writes to deleted files succeed, and are lost with the process.
+        if (!ClusterFile.HasNode(host.Self!.Data))
+        {
+            host.EndProcess($"Its folder '{host.Self.Data}' was deleted or moved, so it cannot keep any write.");
+            return Timeout.InfiniteTimeSpan;
+        }
+
         if (host.Peers.Configuration.Nodes.Count == 1) return Pause;
         string[] all = [.. _folders.ListNodes().Where(node => host.Peers.TryFind(node) is not null)];
         string idle = string.Join(", ", all.Where(node => !_folders.IsClaimed(node)));
@@ -56,6 +63,7 @@ internal sealed partial class IdleFolderMonitor(NodeHost host, TimeProvider time
     }
 
     [LoggerMessage(232, LogLevel.Warning, "'{Path}' has the folders of {Count} nodes, but no process runs {Idle}. The store needs a "
-        + "majority of the nodes that hold its data. Start one more copy of the application for each of these folders.")]
+        + "majority of the nodes that hold its data. Start one more copy of the application for each of these folders; "
+        + "a web application needs other --urls for each.")]
     private static partial void LogIdle(ILogger logger, string path, int count, string idle);
 }

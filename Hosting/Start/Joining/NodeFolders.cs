@@ -37,6 +37,9 @@ internal sealed class NodeFolders(string path) : IDisposable
     /// <summary>The ports that this process has claimed.</summary>
     public PortClaims Ports { get; } = new();
 
+    /// <summary>The warning that another application has the default ports; null if none has.</summary>
+    public string? PortWarning { get; set; }
+
     /// <summary>Whether no other process used the directory's default ports when this one asked first.</summary>
     public bool IsFirstProcess => _isFirst ??= TryLock(".first");
 
@@ -135,13 +138,13 @@ internal sealed class NodeFolders(string path) : IDisposable
     /// <summary>Ends all claims.</summary>
     public void Dispose()
     {
+        // The next process that gets the lock .first must find the default ports free.
+        Ports.Dispose();
         lock (_lock)
         {
             foreach (FileStream? file in _held.Values) file?.Dispose();
             _held.Clear();
         }
-
-        Ports.Dispose();
     }
 
     private static string LockOf(string node) => $".{node}.lock";

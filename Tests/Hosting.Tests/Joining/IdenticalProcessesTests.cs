@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -12,6 +13,9 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>Processes with the same settings on one machine.</summary>
 public sealed class IdenticalProcessesTests
 {
+    // Other tests use Orleans' default ports at 127.0.0.1.
+    private static readonly IPAddress Aside = IPAddress.Parse("127.0.0.69");
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -128,7 +132,7 @@ public sealed class IdenticalProcessesTests
         {
             HostApplicationBuilder builder = silos.CreateBuilder();
             builder.UseOrleans(static silo =>
-                silo.UseQuorleans().Configure<EndpointOptions>(static options => options.AdvertisedIPAddress = IPAddress.Loopback));
+                silo.UseQuorleans().Configure<EndpointOptions>(static options => options.AdvertisedIPAddress = Aside));
             return builder.Build();
         })];
         try
@@ -142,6 +146,38 @@ public sealed class IdenticalProcessesTests
         {
             foreach (IHost host in hosts) host.Dispose();
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task SecondApplication_LeavesTheDefaultPortsToTheFirst_AndNamesItsGateway(bool isStarting)
+    {
+        await using JoiningSilos silos = new();
+        using PortClaims claims = new();
+        using TcpListener other = new(Aside, 30000);
+        if (isStarting) Assert.True(claims.TryClaim(Aside, 11111) && claims.TryClaim(Aside, 30000));
+        else other.Start();
+        HostApplicationBuilder builder = silos.CreateBuilder();
+        builder.UseOrleans(silo => silo.UseQuorleans(options => options.Port = silos.Port)
+            .Configure<EndpointOptions>(static options => options.AdvertisedIPAddress = Aside));
+        using IHost host = builder.Build();
+        await host.StartAsync(Stop);
+        EndpointOptions ports = host.Services.GetRequiredService<IOptions<EndpointOptions>>().Value;
+        await host.StopAsync(Stop);
+        Assert.Equal((11211, 30010), (ports.SiloPort, ports.GatewayPort));
+        Assert.Equal(1, silos.CountInLog($"--gateway {Aside}:30010"));
+    }
+
+    [Fact]
+    public async Task Process_WhoseFolderIsGone_Ends()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows does not move open files.");
+        await using JoiningSilos silos = new();
+        Silo silo = await silos.Begin("a").StartedAsync();
+        Directory.Move(silos.DataOf("a"), silos.DataOf("bin"));
+        await silo.EndsAsync();
+        Assert.Equal(1, silos.CountInLog("was deleted or moved"));
     }
 
     [Fact]
