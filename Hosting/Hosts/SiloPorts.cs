@@ -15,6 +15,9 @@ internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptio
 {
     private const int StepsAside = 10;
 
+    // Each IOptionsMonitor or IOptionsSnapshot configures the options again, when this silo may be listening itself.
+    private bool? _keepsDefaults;
+
     /// <inheritdoc/>
     public void PostConfigure(string? name, EndpointOptions options)
     {
@@ -29,7 +32,7 @@ internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptio
         bool isFirst = folders.IsFirstProcess && !JoinPlan.AreNeighbours(seeds, folders, store.Port, store.Sets.Port);
         bool wantsDefaults = isFirst && seeds.Count == 0;
         int[] defaults = !movesSilo ? [options.GatewayPort] : !movesGateway ? [options.SiloPort] : [options.SiloPort, options.GatewayPort];
-        if (wantsDefaults && MayKeep(defaults)) return;
+        if (wantsDefaults && (_keepsDefaults ??= MayKeep(defaults))) return;
         int skipped = wantsDefaults ? StepsAside : isFirst ? 0 : 1;
         if (movesSilo) options.SiloPort = Choose(options.SiloPort, PortClaims.Step, nameof(options.SiloPort));
         if (movesGateway) options.GatewayPort = Choose(options.GatewayPort, 1, nameof(options.GatewayPort));

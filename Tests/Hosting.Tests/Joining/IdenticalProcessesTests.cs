@@ -170,6 +170,20 @@ public sealed class IdenticalProcessesTests
     }
 
     [Fact]
+    public async Task DefaultPorts_StayInTheOptions_WhileTheSiloListensOnThem()
+    {
+        await using JoiningSilos silos = new();
+        HostApplicationBuilder builder = silos.CreateBuilder();
+        builder.UseOrleans(silo => silo.UseQuorleans(options => options.Port = silos.Port)
+            .Configure<EndpointOptions>(static options => options.AdvertisedIPAddress = Aside));
+        using IHost host = builder.Build();
+        await host.StartAsync(Stop);
+        EndpointOptions ports = host.Services.GetRequiredService<IOptionsFactory<EndpointOptions>>().Create(Options.DefaultName);
+        await host.StopAsync(Stop);
+        Assert.Equal((11111, 30000), (ports.SiloPort, ports.GatewayPort));
+    }
+
+    [Fact]
     public async Task Process_WhoseFolderIsGone_Ends()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows does not move open files.");
