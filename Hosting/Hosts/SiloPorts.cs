@@ -8,7 +8,7 @@ namespace Quorleans.Hosting;
 /// <summary>Gives further processes on a machine free silo and gateway ports, if the application has left Orleans' defaults.</summary>
 /// <remarks>
 /// Orleans listens with <c>ReuseAddress</c>, so two silos can share a port, and each gets some of the other's connections. The first
-/// process of a data directory therefore leaves the defaults to another application, and takes ports that the CLI does not try by itself.
+/// process of a data directory therefore leaves a default that is in use, and takes a port that the CLI does not try by itself.
 /// </remarks>
 /// <param name="services">The silo's services.</param>
 internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptions<EndpointOptions>
@@ -16,7 +16,7 @@ internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptio
     private const int StepsAside = 10;
 
     // Each IOptionsMonitor or IOptionsSnapshot configures the options again, when this silo may be listening itself.
-    private bool? _keepsDefaults;
+    private int[]? _taken;
 
     /// <inheritdoc/>
     public void PostConfigure(string? name, EndpointOptions options)
@@ -31,19 +31,24 @@ internal sealed class SiloPorts(IServiceProvider services) : IPostConfigureOptio
         IReadOnlyList<ConfiguredNode> seeds = ApplicationPlan.ReadJoin(store);
         bool isFirst = folders.IsFirstProcess && !JoinPlan.AreNeighbours(seeds, folders, store.Port, store.Sets.Port);
         bool wantsDefaults = isFirst && seeds.Count == 0;
-        int[] defaults = !movesSilo ? [options.GatewayPort] : !movesGateway ? [options.SiloPort] : [options.SiloPort, options.GatewayPort];
-        if (wantsDefaults && (_keepsDefaults ??= MayKeep(defaults))) return;
+        if (wantsDefaults)
+        {
+            int[] defaults = movesSilo ? [options.SiloPort] : [];
+            _taken ??= FindTaken(movesGateway ? [.. defaults, options.GatewayPort] : defaults);
+            (movesSilo, movesGateway) = (_taken.Contains(options.SiloPort), _taken.Contains(options.GatewayPort));
+        }
+
         int skipped = wantsDefaults ? StepsAside : isFirst ? 0 : 1;
         if (movesSilo) options.SiloPort = Choose(options.SiloPort, PortClaims.Step, nameof(options.SiloPort));
         if (movesGateway) options.GatewayPort = Choose(options.GatewayPort, 1, nameof(options.GatewayPort));
-        if (!wantsDefaults) return;
-        folders.PortWarning = $"Another program has Orleans' default ports. This one has a store of its own in '{folders.Path}', "
-            + $"which the CLI reaches only with --gateway {new IPEndPoint(address, options.GatewayPort)}.";
+        if (_taken is not [_, ..]) return;
+        folders.PortWarning = $"Another program has Orleans' default port {string.Join(" and ", _taken)}. This one has a store of its own "
+            + $"in '{folders.Path}', which the CLI reaches with --gateway {new IPEndPoint(address, options.GatewayPort)}.";
 
         // Another silo that is still starting has claimed all of them. A single claim may be an unrelated UDP port.
-        bool MayKeep(int[] ports) =>
-            Array.FindAll(ports, port => folders.Ports.TryClaim(address, port)).Length > 0
-            && ports.All(port => PortClaims.IsFree(address, port));
+        int[] FindTaken(int[] ports) => Array.FindAll(ports, port => folders.Ports.TryClaim(address, port)) is []
+            ? ports
+            : Array.FindAll(ports, port => !PortClaims.IsFree(address, port));
 
         int Choose(int first, int step, string option) =>
             folders.Ports.Claim(address, PortClaims.From(first, step).Skip(skipped), $"Orleans:Endpoints:{option}");

@@ -149,14 +149,15 @@ public sealed class IdenticalProcessesTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task SecondApplication_LeavesTheDefaultPortsToTheFirst_AndNamesItsGateway(bool isStarting)
+    [InlineData(null, 11211, 30010)]
+    [InlineData(30000, 11111, 30010)]
+    [InlineData(11111, 11211, 30000)]
+    public async Task SecondApplication_LeavesOnlyTheTakenPorts_AndNamesItsGateway(int? listening, int siloPort, int gatewayPort)
     {
         await using JoiningSilos silos = new();
         using PortClaims claims = new();
-        using TcpListener other = new(Aside, 30000);
-        if (isStarting) Assert.True(claims.TryClaim(Aside, 11111) && claims.TryClaim(Aside, 30000));
+        using TcpListener other = new(Aside, listening ?? 0);
+        if (listening is null) Assert.True(claims.TryClaim(Aside, 11111) && claims.TryClaim(Aside, 30000));
         else other.Start();
         HostApplicationBuilder builder = silos.CreateBuilder();
         builder.UseOrleans(silo => silo.UseQuorleans(options => options.Port = silos.Port)
@@ -165,8 +166,8 @@ public sealed class IdenticalProcessesTests
         await host.StartAsync(Stop);
         EndpointOptions ports = host.Services.GetRequiredService<IOptions<EndpointOptions>>().Value;
         await host.StopAsync(Stop);
-        Assert.Equal((11211, 30010), (ports.SiloPort, ports.GatewayPort));
-        Assert.Equal(1, silos.CountInLog($"--gateway {Aside}:30010"));
+        Assert.Equal((siloPort, gatewayPort), (ports.SiloPort, ports.GatewayPort));
+        Assert.Equal(1, silos.CountInLog($"--gateway {Aside}:{gatewayPort}"));
     }
 
     [Fact]
