@@ -15,8 +15,8 @@ public sealed class SubscriptionWarmUpTests
     {
         using IHost host = new HostBuilder().UseOrleans(silo => silo.UseLocalhostClustering().AddQuorleansGrainStorageAsDefault()).Build();
         IServiceProvider services = host.Services;
-        await SubscriptionWarmUp.RunAsync(
+        Assert.Null(await Record.ExceptionAsync(() => SubscriptionWarmUp.RunAsync(
             services.GetRequiredService<StateJsonSerializer>(), services.GetRequiredService<GrainClasses>(),
-            services.GetRequiredService<IActivatorProvider>());
+            services.GetRequiredService<IActivatorProvider>())));
     }
 }
