@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Win32.SafeHandles;
 using Quorleans.KeyValue;
+using Quorleans.Raft.Storage;
 
 namespace Quorleans.Hosting;
 
@@ -18,16 +20,47 @@ internal sealed partial class IdleFolderMonitor(NodeHost host, TimeProvider time
     private readonly RepeatedProblem _log = new(leastGap: TimeSpan.Zero, time);
 
     /// <summary>Watches until it is cancelled.</summary>
-    public Task RunAsync(BackgroundLoops loops, CancellationToken cancellationToken) =>
-        new BackgroundLoop("the check of the data directory", StepAsync, time, logger) { FirstPause = Pause }
-            .RunAsync(loops, cancellationToken);
-
-    private async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
+    public async Task RunAsync(BackgroundLoops loops, CancellationToken cancellationToken)
     {
-        // Writes to deleted files succeed, and are lost with the process.
+        using SafeFileHandle? identity = OpenIdentity();
+        BackgroundLoop check = new("the check of the data directory", stop => StepAsync(identity, stop), time, logger)
+        {
+            FirstPause = Pause,
+        };
+        await check.RunAsync(loops, cancellationToken).ConfigureAwait(false);
+    }
+
+    // Only Linux tells where an open file is now. It appends " (deleted)" to the path of one that is gone.
+    private static string? FindMovedFolder(SafeFileHandle? identity) =>
+        identity is not null && new FileInfo($"/proc/self/fd/{identity.DangerousGetHandle()}").LinkTarget is { } file && File.Exists(file)
+            ? Path.GetDirectoryName(file)
+            : null;
+
+    private SafeFileHandle? OpenIdentity()
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() ? File.OpenHandle(Path.Combine(host.Self!.Data, NodeIdentity.FileName)) : null;
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            // The first step then finds out whether the folder is gone.
+            return null;
+        }
+    }
+
+    private async Task<TimeSpan> StepAsync(SafeFileHandle? identity, CancellationToken cancellationToken)
+    {
         if (!ClusterFile.HasNode(host.Self!.Data))
         {
-            host.EndProcess($"Its folder '{host.Self.Data}' was deleted or moved, so it cannot keep any write.");
+            if (FindMovedFolder(identity) is { } moved)
+            {
+                if (_log.IsDue(moved)) LogMoved(logger, host.Self.Data, moved);
+                return Pause;
+            }
+
+            // Writes to deleted files succeed, and are lost with the process.
+            host.EndProcess($"Its folder '{host.Self.Data}' was deleted, so it cannot keep any write.");
             return Timeout.InfiniteTimeSpan;
         }
 
@@ -66,4 +99,8 @@ internal sealed partial class IdleFolderMonitor(NodeHost host, TimeProvider time
         + "majority of the nodes that hold its data. Start one more copy of the application for each of these folders; "
         + "a web application needs other --urls for each.")]
     private static partial void LogIdle(ILogger logger, string path, int count, string idle);
+
+    [LoggerMessage(237, LogLevel.Warning, "The node's folder '{Path}' is now '{Moved}'. The node cannot create files, and its next start "
+        + "will not find the data. Move the folder back.")]
+    private static partial void LogMoved(ILogger logger, string path, string moved);
 }

@@ -185,14 +185,19 @@ public sealed class IdenticalProcessesTests
     }
 
     [Fact]
-    public async Task Process_WhoseFolderIsGone_Ends()
+    public async Task Process_GoesOnInAMovedFolder_AndEndsWhenItIsDeleted()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows does not move open files.");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux tells where an open file is.");
         await using JoiningSilos silos = new();
         Silo silo = await silos.Begin("a").StartedAsync();
         Directory.Move(silos.DataOf("a"), silos.DataOf("bin"));
+        await silos.LogsAsync("Move the folder back");
+        await silo.Clerk.AppendAsync("k", "x", Stop);
+        Assert.Equal("x", await silo.Clerk.GetStringAsync("k", Stop));
+        Assert.Equal(0, silos.CountInLog("was deleted"));
+        Directory.Delete(silos.DataOf("bin"), recursive: true);
         await silo.EndsAsync();
-        Assert.Equal(1, silos.CountInLog("was deleted or moved"));
+        Assert.Equal(1, silos.CountInLog("was deleted"));
     }
 
     [Fact]
