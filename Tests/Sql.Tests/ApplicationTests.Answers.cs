@@ -142,6 +142,24 @@ public sealed partial class ApplicationTests
     }
 
     [Fact]
+    public async Task SeveralResultsWithoutDapper_HaveTheDriversReader_AndAreChecked()
+    {
+        await using GrainDatabase db = await OpenTicketsAsync();
+        const string count = "select count(*) from ticket where Priority > @low";
+        long expected = db.Connection.ExecuteScalar<long>(count, new { low = Priority.Low });
+        using DuckDBCommand command = Assert.IsType<DuckDBCommand>(db.Connection.CreateCommand(), exactMatch: false);
+        command.CommandText = $"select sum(Quantity) from ticket; {count};";
+        command.Parameters.Add(new DuckDBParameter("low", "Low"));
+        using (DuckDBDataReader reader = command.ExecuteReader(System.Data.CommandBehavior.CloseConnection))
+        {
+            Assert.True(reader.NextResult() && reader.Read());
+            Assert.Equal(expected, reader.GetInt64(0));
+        }
+
+        Assert.Equal(System.Data.ConnectionState.Closed, db.Connection.State);
+    }
+
+    [Fact]
     public async Task DriversFeatures_KeepWorking()
     {
         await using GrainDatabase db = await OpenTicketsAsync();

@@ -16,6 +16,10 @@ internal sealed class CheckedCommand : DuckDBCommand
     /// <remarks>Dapper cannot convert a sum's <c>BigInteger</c>, whereas programs with plain ADO.NET unbox that type.</remarks>
     public bool BindByName { get; set; }
 
+    // Positions are counted in each statement, so these cannot be prepared together.
+    private bool HasPositions =>
+        Parameters.Cast<DbParameter>().Any(static parameter => parameter.ParameterName is null or "" or [>= '0' and <= '9', ..]);
+
     /// <inheritdoc/>
     public override void Cancel()
     {
@@ -46,6 +50,11 @@ internal sealed class CheckedCommand : DuckDBCommand
         // A statement may use a table that the one before it creates, so each is checked when its turn comes.
         Queue<string> statements = new(SqlText.Split(CommandText));
         bool closes = behavior.HasFlag(CommandBehavior.CloseConnection);
+
+        // A program with plain ADO.NET may cast the reader to the driver's class, so it gets another one only where that is needed.
+        bool mayRunWhole = !BindByName && (statements.Count == 1 ? closes : !HasPositions);
+        if (mayRunWhole && statements.All(statement => IsQueryWithoutInstants(database, statement)))
+            return Run(database, CommandText, (command, _) => command.ExecuteReader(behavior));
         ResultSet first = Next()!;
         return statements.Count == 0 && first.IsPlain && !closes ? first.Reader : new ResultReader(first, Next, closes ? Connection : null);
 
@@ -66,6 +75,14 @@ internal sealed class CheckedCommand : DuckDBCommand
     {
         _isCancelled = false;
         return Connection is CheckedConnection { State: ConnectionState.Open } own ? own.Owner : null;
+    }
+
+    private bool IsQueryWithoutInstants(GrainDatabase database, string statement)
+    {
+        QueryCheck check = new(database, database.Warn);
+        check.Prepare(statement, [.. Parameters.Cast<DbParameter>()]);
+        return check.IsQuery
+            && !Connection!.Describe(check.Planned).Any(static column => column.Type.Contains("TIME ZONE", StringComparison.Ordinal));
     }
 
     private T Run<T>(GrainDatabase database, string statement, Func<DuckDBCommand, QueryCheck, T> execute)
