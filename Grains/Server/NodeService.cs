@@ -75,6 +75,8 @@ public sealed class NodeService : IAsyncDisposable
         _nodeReports = new NodeReports(_replicas, _replicaReports, Submissions.Activity);
     }
 
+    private event Action? ClusterChanged;
+
     /// <summary>The node's name.</summary>
     public string Node => _replicas.Node;
 
@@ -222,7 +224,7 @@ public sealed class NodeService : IAsyncDisposable
         {
             service = new NodeService(directory, options, cluster, logger);
             await service._replicas.StartAsync(options, transport, service._machines.Create).ConfigureAwait(false);
-            service._watches.Raft = service.Raft;
+            service.FollowRaft();
             return service;
         }
         catch
@@ -340,16 +342,23 @@ public sealed class NodeService : IAsyncDisposable
     internal async Task<string?> ClearAsync(Guid damage)
     {
         string? problem = await _replicas.ClearAsync(damage).ConfigureAwait(false);
-        if (problem is null) _watches.Raft = Raft;
+        if (problem is null) FollowRaft();
         return problem;
     }
 
     /// <summary>Adds a handler of <see cref="RaftNode.ClusterChanged"/> for the rest of the node's life.</summary>
-    internal void OnClusterChange(Action wake) => Raft?.ClusterChanged += wake;
+    internal void OnClusterChange(Action wake) => ClusterChanged += wake;
 
     /// <inheritdoc cref="StateMachines.VersionOf"/>
     internal int VersionOf(string group) => _machines.VersionOf(group);
 
     /// <summary>Ends the clients' watches. A silo that stops would otherwise wait for their calls to the node's grain.</summary>
     internal void EndWatches() => _watches.Dispose();
+
+    // A node whose log is damaged gets its replicas only when it is cleared, long after the background loops have subscribed.
+    private void FollowRaft()
+    {
+        _watches.Raft = Raft;
+        Raft?.ClusterChanged += () => ClusterChanged?.Invoke();
+    }
 }

@@ -211,6 +211,16 @@ public sealed class FormatTests : IDisposable
             Assert.Contains("has lost its log", refused.Problem, StringComparison.Ordinal);
         }
 
+        if (losesLedger) return;
+
+        // The background loops have subscribed while the node had no replicas.
+        await using NodeService cleared = await StartAsync();
+        TaskCompletionSource woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        cleared.OnClusterChange(() => woken.TrySetResult());
+        Assert.Null(await cleared.ClearAsync((await cleared.DescribeNodeAsync()).Damage));
+        await cleared.CreateGroupAsync(new GroupId("g3", 8), [("n4", cleared.NodeId)]);
+        await woken.Task.WaitAsync(Eventually.Timeout, TestContext.Current.CancellationToken);
+
         Task<NodeService> StartAsync() => NodeService.OpenAsync(
             new NodeServiceOptions { Node = "n4", DataDirectory = data, LogSegmentBytes = 16 << 10 },
             description, new NoTransport(), NullLogger.Instance);
