@@ -96,6 +96,12 @@ public sealed class SecretTests
         foreach (string greeting in (string[])["Quorleans peer link v1\r\n", "Quorleans call link v1\r\n"])
             Assert.DoesNotContain(greeting, await IsClosedAsync(silos.PortsOf(0)[2], System.Text.Encoding.ASCII.GetBytes(greeting)));
 
+        PeerService port = silos.ServicesOf(0).GetRequiredService<NodeHost>().Peers.Local!.Value.Service;
+        byte[] group = "\"g1\""u8.ToArray();
+        foreach (string path in (string[])[PeerProtocol.CutPath, PeerProtocol.ChangesPath])
+            await Assert.ThrowsAsync<PeerException>(() => port.AnswerAsync(HttpMethod.Post, path, group, new() { HasTls = false }));
+        Assert.NotEmpty((await port.AnswerAsync(HttpMethod.Post, PeerProtocol.CutPath, group, new() { HasTls = true })).Bytes);
+
         void Configure(QuorleansOptions options) => options.Secret = hasSecret ? _secret : null;
 
         void Trust(TlsOptions tls)
