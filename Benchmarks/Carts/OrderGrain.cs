@@ -45,7 +45,8 @@ public sealed class Order
 
     [Id(3)] public Dictionary<string, ICartGrain> Followers { get; init; } = [];
 
-    [Id(4)] public IReadOnlyList<string> Tags { get; set; } = ["gift", "express"];
+    // Orleans' own serializer cannot read the type that a collection expression would have here.
+    [Id(4)] public IReadOnlyList<string> Tags { get; set; } = new List<string> { "gift", "express" };
 
     [Id(5)] public Uri? Tracking { get; set; }
 
