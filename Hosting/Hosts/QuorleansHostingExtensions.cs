@@ -79,6 +79,8 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SplitStoreWarning>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeListReader>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GracefulStop>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LeavingSiloSweep>();
+        OrleansPrivates.Stops.AddTo(services);
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static provider => provider.GetRequiredService<StopGate>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OutageSweep>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, MessageLimitWarning>();

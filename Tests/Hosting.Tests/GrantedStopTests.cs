@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Runtime.Placement;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Tests.Shared;
@@ -63,6 +64,43 @@ public sealed class GrantedStopTests
     }
 
     [Fact]
+    public async Task CallOfAGrain_WhoseSiloAlreadyRejectsCalls_GoesToAnotherSilo()
+    {
+        await using ApplicationSilos silos = new(3);
+        HeldStop held = new();
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(number => silos.StartAsync(
+            number, static options => options.StopWait = TimeSpan.FromMinutes(10),
+            silo => _ = number == 2 ? silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(held) : null)));
+        try
+        {
+            SiloAddress leaving = silos.ServicesOf(2).GetRequiredService<ILocalSiloDetails>().SiloAddress;
+            IGrainFactory factory = silos.ServicesOf(0).GetRequiredService<IGrainFactory>();
+            IWhereGrain[] grains = [.. Enumerable.Range(0, 50).Select(key => factory.GetGrain<IWhereGrain>(key))];
+            RequestContext.Set(IPlacementDirector.PlacementHintKey, leaving);
+            IGrainFactory there = silos.ServicesOf(2).GetRequiredService<IGrainFactory>();
+            await Task.WhenAll(grains.Select(grain => there.GetGrain<IWhereGrain>(grain.GetGrainId()).GetSilo()));
+            RequestContext.Clear();
+            Assert.Contains(leaving, await CallAllAsync());
+
+            Task stop = Terminate(silos, 2);
+            await held.Reached.Task.WaitAsync(Eventually.Timeout);
+            await Eventually.Holds("the caller has forgotten the addresses", () => Task.FromResult(
+                LeavingSiloSweep.FindCache(silos.ServicesOf(0))!.KeyValues.All(one => !leaving.Equals(one.ActivationAddress.SiloAddress))));
+
+            Assert.DoesNotContain(leaving, await CallAllAsync());
+            held.Released.SetResult();
+            await stop.WaitAsync(Eventually.Timeout);
+            await Task.WhenAll(Terminate(silos, 0), Terminate(silos, 1)).WaitAsync(Eventually.Timeout);
+
+            Task<SiloAddress[]> CallAllAsync() => Task.WhenAll(grains.Select(static grain => grain.GetSilo()));
+        }
+        finally
+        {
+            held.Released.TrySetResult();
+        }
+    }
+
+    [Fact]
     public async Task OpenRequest_GetsOnlyTheShutdownTimeout_AndLeavesTheRestToTheSilo()
     {
         using TestDirectory folder = TestDirectory.OnDisk();
@@ -90,4 +128,29 @@ public sealed class GrantedStopTests
         silos.ServicesOf(silo).GetRequiredService<IHostApplicationLifetime>().StopApplication();
         return silos.StopAsync(silo);
     }
+
+    // Holds a stop after the silo has begun to reject calls, and before it is dead.
+    private sealed class HeldStop : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public TaskCompletionSource Reached { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void Participate(ISiloLifecycle lifecycle) =>
+            lifecycle.Subscribe(nameof(HeldStop), ServiceLifecycleStage.RuntimeServices - 1, static _ => Task.CompletedTask, _ =>
+            {
+                Reached.SetResult();
+                return Released.Task;
+            });
+    }
+}
+
+public interface IWhereGrain : IGrainWithIntegerKey
+{
+    Task<SiloAddress> GetSilo();
+}
+
+public sealed class WhereGrain(ILocalSiloDetails silo) : Grain, IWhereGrain
+{
+    public Task<SiloAddress> GetSilo() => Task.FromResult(silo.SiloAddress);
 }

@@ -36,6 +36,8 @@ internal static class OrleansPrivates
         IncomingFilters = new("Orleans.Runtime.InsideRuntimeClient" + Runtime, "grainCallFilters", "List<IIncomingGrainCallFilter>"),
         MessageOfCall = new("Orleans.Runtime.GrainMethodInvoker" + Core, "message", "Message"),
         SendingSilo = new("Orleans.Runtime.Message" + Core, "SendingSilo", "SiloAddress { get; }"),
+        DirectoryCache = new(
+            "Orleans.Runtime.GrainDirectory.LocalGrainDirectory" + Runtime, "DirectoryCache", "IGrainDirectoryCache { get; }"),
         BridgeShared = new("Orleans.Core.StateStorageBridge`1" + Runtime, "_shared", "StateStorageBridgeShared<*>"),
         BridgeGrain = new("Orleans.Core.StateStorageBridge`1" + Runtime, "_grainContext", "IGrainContext"),
         BridgeStore = new(SharedOfBridge, "Store", "IGrainStorage"),
@@ -66,6 +68,7 @@ internal static class OrleansPrivates
         Sweep = new(
             "PubSubStore may keep the records of unused streams.", isGuarantee: false,
             new PrivateMember("Orleans.Streams." + PubSubStateName + Streaming)),
+        Stops = new("Calls may fail when another silo stops, in spite of StopWait.", isGuarantee: false, DirectoryCache),
         Reads = new("Reads of grain states may be slower.", isGuarantee: false, Scheduler),
         Tracing = new("The store's own grain calls may appear in traces.", isGuarantee: false, TracingFilter, OutgoingFilters);
 }

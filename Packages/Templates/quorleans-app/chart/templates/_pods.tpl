@@ -62,6 +62,10 @@ volumeMounts:
 {{- $_ = set $plain "Orleans__Endpoints__AdvertisedIPAddress" "$(POD_IP)" -}}
 {{- /* `kubectl port-forward` arrives at the pod's loopback. */ -}}
 {{- $_ = set $plain "Orleans__Endpoints__GatewayListeningEndpoint" "0.0.0.0:30000" -}}
+{{- /* A pod that stores nothing needs no grant. With this setting, its calls avoid stopping silos, too. */ -}}
+{{- with int $root.Values.stopWaitSeconds }}
+{{- $_ = set $plain "Orleans__Quorleans__StopWait" (printf "%02d:%02d:%02d" (div . 3600) (mod (div . 60) 60) (mod . 60)) }}
+{{- end -}}
 {{- /* The first three pods create the store together. All others join them. */ -}}
 {{- range until 3 }}
 {{- $_ = set $plain (printf "Orleans__Quorleans__Nodes__%d" .) (printf "%s-%d.%s.%s.svc" $name . $name $root.Release.Namespace) }}

@@ -4,9 +4,6 @@
   "Orleans__Quorleans__Address" (printf "$(POD).%s.%s.svc" $name .Release.Namespace)
   "Orleans__Quorleans__Zone" "$(POD_ZONE)"
   "Orleans__Quorleans__MayCreateStore" (.Values.newStore | default false) }}
-{{- with int .Values.stopWaitSeconds }}
-{{- $_ := set $settings "Orleans__Quorleans__StopWait" (printf "%02d:%02d:%02d" (div . 3600) (mod (div . 60) 60) (mod . 60)) }}
-{{- end }}
 {{- with .Values.archive.url }}
 {{- $_ := set $settings "Orleans__Quorleans__Archive" . }}
 {{- $_ = set $settings "Orleans__Quorleans__ArchiveRetention" (printf "%d.00:00:00" (int $.Values.archive.retentionDays)) }}
