@@ -128,6 +128,18 @@ public sealed class GracefulStopTests
             && !line.Contains("Quorleans", StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(ServiceLifecycleStage.ApplicationServices)]
+    [InlineData(ServiceLifecycleStage.Active)]
+    public async Task Host_WhoseStartupTaskFails_DoesNotWaitForItsClosedNode(int stage)
+    {
+        await using ApplicationSilos silos = new(1);
+        await Assert.ThrowsAsync<FormatException>(
+            () => silos.StartAllAsync(Secure, silo => silo.AddStartupTask(static (_, _) => throw new FormatException(), stage)));
+        silos.Abandon(0);
+        Assert.Equal(0, silos.CountInLog("updating status to"));
+    }
+
     [Fact]
     public void Notices_CountUntilTheLastOne_OrUntilTheyExpire_AndAreLimited()
     {
