@@ -26,6 +26,9 @@ internal sealed partial class MigratingGrainStorage(
     /// <summary>The states in the store.</summary>
     public QuorleansGrainStorage Own => own;
 
+    /// <summary>The name of the old provider.</summary>
+    public string OldName => old.Name;
+
     /// <inheritdoc/>
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);

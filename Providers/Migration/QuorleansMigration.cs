@@ -2,12 +2,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Storage;
 using Quorleans.Providers;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Migration;
 using Quorleans.Providers.Reminders;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
@@ -39,7 +41,7 @@ public static partial class QuorleansMigration
     /// <param name="services">The services of a running silo.</param>
     /// <param name="grainType">The grain type, such as <c>cart</c> for the class <c>CartGrain</c>.</param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
-    /// <param name="provider">The name of the Quorleans provider. Default: the default one.</param>
+    /// <param name="provider">The name of the Quorleans provider. Default: the one that the grain's class names for this state.</param>
     /// <param name="cancellationToken">Ends the copying.</param>
     /// <returns>The number of states that the old provider did not have as they are in Quorleans.</returns>
     /// <exception cref="InvalidOperationException">The provider has no <c>MigrateFrom</c>.</exception>
@@ -52,6 +54,7 @@ public static partial class QuorleansMigration
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(grainType);
         ArgumentNullException.ThrowIfNull(stateName);
+        if (provider == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME) provider = FindOwner(services, grainType, stateName) ?? provider;
         if (services.GetKeyedService<RegisteredStorage>(provider)?.Value is not MigratingGrainStorage storage)
             throw new InvalidOperationException(
                 $"'{provider}' is no Quorleans provider with MigrateFrom. Set that option to the old provider.");
@@ -77,7 +80,7 @@ public static partial class QuorleansMigration
                 $"The provider '{provider}' has no state '{stateName}' of the grain type '{grainType}'. `grains types` lists the types.");
         }
 
-        LogStatesCopied(logger, seen, stateName, grainType, written);
+        LogStatesCopied(logger, seen, stateName, grainType, written, storage.OldName);
         return written;
     }
 
@@ -116,6 +119,16 @@ public static partial class QuorleansMigration
         return copied;
     }
 
+    // Providers with equal prefixes see the same states, so the default one would copy another's states into the wrong old database.
+    private static string? FindOwner(IServiceProvider services, string grainType, string stateName)
+    {
+        if (services.GetService<GrainTypeResolver>() is not { } resolver) return null;
+        GrainClasses classes = new(services.GetRequiredService<IOptions<GrainTypeOptions>>(), resolver);
+        if (classes.All.GetValueOrDefault(GrainShape.NameOf(GrainType.Create(grainType))) is not { } grain) return null;
+        string[] owners = [.. (from state in GrainClasses.StatesOf(grain) where state.Name == stateName select state.Provider).Distinct()];
+        return owners is [var only] && services.GetKeyedService<RegisteredStorage>(only)?.Value is MigratingGrainStorage ? only : null;
+    }
+
     private static async Task<long> RemoveOthersAsync(
         IReminderTable table, ReminderCatalog catalog, ScopeFilter filter, CancellationToken cancellationToken)
     {
@@ -142,8 +155,8 @@ public static partial class QuorleansMigration
     private static partial void LogStatesCompared(ILogger logger, long count, string name, string type);
 
     [LoggerMessage(335, LogLevel.Information, "The old provider has all {Count} states '{Name}' of the grain type '{Type}'. "
-        + "{Written} of them were written.")]
-    private static partial void LogStatesCopied(ILogger logger, long count, string name, string type, long written);
+        + "{Written} of them were written to '{Provider}'.")]
+    private static partial void LogStatesCopied(ILogger logger, long count, string name, string type, long written, string provider);
 
     [LoggerMessage(
         336, LogLevel.Information, "Copied {Count} reminders of {Scope} to the silo's table, and removed {Removed} others there.")]

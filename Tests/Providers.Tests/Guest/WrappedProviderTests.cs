@@ -33,6 +33,24 @@ public sealed class WrappedProviderTests(WrappedProviderTests.Application applic
     }
 
     [Fact]
+    public async Task StatesOfANamedProvider_GoBackToItsOwnOldProvider_WithoutItsName()
+    {
+        await using InProcessTestCluster cluster = await TestSilos.StartAsync(1, static silo => silo.UseQuorleans()
+            .AddQuorleansGrainStorage("old", static options => options.KeyPrefix = "old")
+            .AddQuorleansGrainStorage("old-bank", static options => options.KeyPrefix = "old-bank")
+            .AddQuorleansGrainStorageAsDefault(static options => options.MigrateFrom("old"))
+            .AddQuorleansGrainStorage("bank", static options => options.MigrateFrom("old-bank")));
+        IServiceProvider services = cluster.Silos[0].ServiceProvider;
+        GrainId grain = GrainId.Create("vault", "ann");
+        await services.Storage("bank").WriteAsync(grain, "ann");
+
+        Assert.Equal(1, await QuorleansMigration.CopyStatesBackAsync<Cart>(services, "vault", StorageCalls.Name));
+
+        Assert.Equal("ann", (await services.Storage("old-bank").ReadAsync(grain)).State!.Owner);
+        Assert.False((await services.Storage("old").ReadAsync(grain)).RecordExists);
+    }
+
+    [Fact]
     public async Task Tenants_AreSeparatedByTheirPrefixes_AndGetTheCheckedSerializer()
     {
         GrainId grain = StorageCalls.NewGrain();
@@ -122,4 +140,9 @@ public sealed class WrappedProviderTests(WrappedProviderTests.Application applic
 
         public Task ClearStateAsync<T>(string name, GrainId grain, IGrainState<T> state) => next.ClearStateAsync(name, grain, state);
     }
+}
+
+public sealed class VaultGrain([PersistentState(StorageCalls.Name, "bank")] IPersistentState<Cart> cart) : Grain, IGrainWithStringKey
+{
+    public Cart Cart => cart.State;
 }
