@@ -110,6 +110,37 @@ public sealed partial class ApplicationTests
         Assert.DoesNotContain(db.Warnings, static warning => warning.Contains("without the checks", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("select strftime(@day, '%x') = @date and date_trunc('day', @day)::date::varchar = @date")]
+    [InlineData("select strftime(@day, '%x') = @date and date_trunc('day', @day)::date::varchar = @date from ticket where Placed = @noon")]
+    [InlineData("select hour(@noon) = 14 and @day::date::varchar = @date from ticket where Placed = date_trunc('hour', @noon)")]
+    [InlineData("select true from ticket where Placed = (@noon::timestamp at time zone 'Europe/Berlin')")]
+    [InlineData("select true from ticket where epoch(Placed) = date_part('epoch', @noon)")]
+    [InlineData("select epoch(@noon) = epoch(@date::timestamp) + 12 * 3600")]
+    [InlineData("with given as (select @day as x) select x = @date::date from given")]
+    [InlineData("with given as (select @noon as x) select true from ticket, given where Placed = x and Quantity = 1")]
+    [InlineData("create temp table w(t timestamp, d date, z timestamptz); insert into w values (@noon, @day, @noon); "
+        + "select hour(t) = 14 and d::varchar = @date and hour(z) = 12 from w")]
+    public async Task LocalTime_KeepsItsDateAndHour_UnlessItMeetsAnInstant(string sql)
+    {
+        using LocalZone zone = new("Europe/Berlin");
+        await using GrainDatabase db = await OpenTicketsAsync();
+        DateTime noon = Noon.ToLocalTime();
+        Assert.True(db.Connection.QuerySingle<bool>(sql, new { noon, day = noon.Date, date = $"{DateOnly.FromDateTime(noon):O}" }));
+    }
+
+    [Fact]
+    public async Task ReportOf07_WithAMixedLabelAndAHugeSum_KeepsWorking()
+    {
+        await using GrainDatabase db = await OpenTicketsAsync();
+        using DbDataReader reader = await db.Connection.ExecuteReaderAsync(
+            "select coalesce(Priority, 'All'), sum(Quantity * 2000000000000000000) from ticket group by rollup(Priority) order by 2, 1");
+        using System.Data.DataTable table = new();
+        table.Load(reader);
+        Assert.Equal(["All", 2e19m], table.Rows[^1].ItemArray);
+        Assert.Contains(db.Warnings, static warning => warning.Contains("an enum becomes text", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task SumsAndTimes_HaveTheirUsualTypes_AndThoseOfEarlierPrograms()
     {

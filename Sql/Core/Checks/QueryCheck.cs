@@ -34,6 +34,9 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
     public bool IsQuery =>
         _error == "" && _pivots is [] && _text.Words is ["SELECT" or "FROM" or "WITH" or "(", ..] && !Names("returning");
 
+    /// <summary>Whether a column, a constant or a parameter has integers of ten digits or more.</summary>
+    public bool HasLongIntegers => Columns.Any(static column => column.HasLongIntegers) || LongInteger().IsMatch(Planned);
+
     /// <inheritdoc cref="SqlText.Names"/>
     public bool Names(string name) => _text.Names(name);
 
@@ -49,6 +52,8 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
             if (token is { Argument: null, Written: ['@', _, ..] })
                 warn($"{token.Written} is the absolute value of {token.Written[1..]}, because the query has no parameter of that name");
         }
+
+        UseClocksIfNothingHasAZone();
 
         // An enum beside a number is an error without a plan, whereas nearly every type accepts a text.
         if (!database.Enums.IsEmpty && Arguments.Any(static argument => argument.IsInteger)) TypeConstants(WithNumbersAsText);
@@ -95,6 +100,9 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
     [GeneratedRegex("^Cannot (compare|mix|combine|deduce) .*VARCHAR")]
     private static partial Regex NeedsCast();
 
+    [GeneratedRegex("[0-9]{10}")]
+    private static partial Regex LongInteger();
+
     private void FindColumns()
     {
         Table[] named = [.. database.Tables.Where(table => _text.Names(table.Name))];
@@ -106,6 +114,16 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
             .. all.GroupBy(static column => (column.IsUnordered, column.Forms == Form.Json)).SelectMany(kind =>
                 kind.Any(column => _text.Names(column.Name)) ? kind.Where(column => _text.Names(column.Name)) : kind),
         ];
+    }
+
+    // The plan does not show where a value goes through joins and common table expressions. But here it can only meet other clocks.
+    private void UseClocksIfNothingHasAZone()
+    {
+        Token[] local = Array.FindAll(_text.Tokens, static token => token.Argument is { IsLocalTime: true });
+        if (local is [] || Columns.Any(column => column.IsUnordered && Names(column.Name))) return;
+        if (!TryPlan(token => local.Contains(token) ? $" {token.Argument!.Write(LocalTimes.AsClock)} " : WithValue(token))) return;
+        if (_plan.Any(LocalTimes.UsesInstant)) return;
+        foreach (Token token in local.Where(_typed.Add)) token.Replacement = token.Argument!.Write(LocalTimes.AsClock);
     }
 
     private bool TryPlan(Func<Token, string> form)
@@ -152,7 +170,8 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
     {
         bool needsType = WrongOrder.OrderedBy(node).Length > 1 || WrongOrder.PassesOn(node), isChanged = false;
         bool isDifference = node.Kind is "-" or "age" or "date_diff" or "datediff" or "date_sub" or "datesub";
-        if (!needsType && !isDifference && !Search().IsMatch(node.Kind)) return false;
+        if (LocalTimes.ReadsClockOfConstant(node)) UseClocksIn(node);
+        if (!needsType && !isDifference && !Search().IsMatch(node.Kind)) return isChanged;
         PlanNode[] operands = Array.ConvertAll(node.Operands, operand => operand.AsWritten(_text));
         PlanNode[] types = Array.ConvertAll(operands, static operand => ItemOf(operand.Type));
         if (types.Where(static type => type["id"].Text == "ENUM").Select(FindEnum).Distinct().ToArray() is [{ } known])
@@ -162,11 +181,7 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         }
 
         // C# compares a local time with a time without a zone by their clock readings.
-        if (types.Any(static type => type["id"].Text is "TIMESTAMP" or "DATE"))
-        {
-            foreach (PlanNode constant in operands.SelectMany(static operand => operand.All()).Where(static one => one.IsConstant))
-                if (_text.At(constant.Position) is { Argument: { IsLocalTime: true } time } token) Replace(token, time.Write(AsClock));
-        }
+        if (types.Any(static type => type["id"].Text is "TIMESTAMP" or "DATE")) UseClocksIn(operands);
 
         // A member of the type byte[] is Base64.
         if (operands.Any(static operand => !operand.IsConstant && operand.Type["id"].Text == "VARCHAR"))
@@ -182,7 +197,14 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
             if (sql is not null && _typed.Add(token)) (token.Replacement, isChanged) = (sql, true);
         }
 
-        static string AsClock(object? value) => Argument.LiteralOf(value is DateTime time ? new DateTime(time.Ticks) : value);
+        void UseClocksIn(params PlanNode[] expressions)
+        {
+            foreach (PlanNode constant in expressions.SelectMany(static one => one.All()).Where(static one => one.IsConstant))
+            {
+                if (_text.At(constant.Position) is { Argument: { IsLocalTime: true } time } token)
+                    Replace(token, time.Write(LocalTimes.AsClock));
+            }
+        }
     }
 
     // The item of a list, or the key of a map.

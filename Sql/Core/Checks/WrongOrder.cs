@@ -39,7 +39,10 @@ internal sealed partial class WrongOrder(SqlText text, Column[] columns, Action<
             {
                 ordersText |= operands.Any(static operand => operand.Type["id"].Text == "VARCHAR");
                 if ((FindProblem(plan, operands) ?? FindMixedEnum(node, operands)) is not { } problem) continue;
-                if (!ordersAll || (index == 0 && !text.Names("summarize"))) throw new RefusedQueryException(problem);
+
+                // A report's label, such as coalesce(Priority, 'Total'), often only decides between equal rows.
+                bool mayNotMatter = ordersAll || (problem == MixedEnum && index < node["orders"].Items.Count());
+                if (!mayNotMatter || (index == 0 && !text.Names("summarize"))) throw new RefusedQueryException(problem);
                 warn(problem);
             }
         }

@@ -49,7 +49,7 @@ internal sealed class CheckedCommand : DuckDBCommand
 
         // A statement may use a table that the one before it creates, so each is checked when its turn comes.
         Queue<string> statements = new(SqlText.Split(CommandText));
-        bool closes = behavior.HasFlag(CommandBehavior.CloseConnection);
+        bool closes = behavior == CommandBehavior.CloseConnection; // Beside other flags, the driver ignores this one.
 
         // A program with plain ADO.NET may cast the reader to the driver's class, so it gets another one only where that is needed.
         bool mayRunWhole = !BindByName && (statements.Count == 1 ? closes : !HasPositions);

@@ -39,7 +39,7 @@ internal sealed class ResultSet
         DapperIntegers.Register();
 
         // A column has one type for all rows, and a reader cannot go back. Only a statement that changes nothing can run twice.
-        if (check.Columns.Any(static column => column.HasLongIntegers) && check.IsQuery)
+        if (check.HasLongIntegers && check.IsQuery)
         {
             using (result.Reader) result.WidenIntegers();
             result.Reader = command.ExecuteReader();
