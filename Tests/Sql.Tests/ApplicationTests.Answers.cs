@@ -130,6 +130,15 @@ public sealed partial class ApplicationTests
     }
 
     [Fact]
+    public async Task EnumBesideANumberWithoutAName_IsRefused_WithTheExpressionToUse()
+    {
+        await using GrainDatabase db = await OpenTicketsAsync();
+        DbException refusal = await Assert.ThrowsAnyAsync<DbException>(() => db.Connection.QueryAsync(
+            "from ticket where greatest(Priority, @unnamed) < @high", new { unnamed = (Priority)77, high = Priority.High }));
+        Assert.Contains("enum_number(x)", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ReportOf07_WithAMixedLabelAndAHugeSum_KeepsWorking()
     {
         await using GrainDatabase db = await OpenTicketsAsync();

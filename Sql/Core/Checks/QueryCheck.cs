@@ -66,8 +66,10 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         {
             throw new RefusedQueryException($"{_message}; {WrongOrder.AdviceFor(Columns)}");
         }
-        else if (_message.Contains("ENUM(", StringComparison.Ordinal) && _message.StartsWith("Cannot compare", StringComparison.Ordinal))
+        else if (MixesEnum().IsMatch(_message)
+            || (NeedsCast().IsMatch(_message) && _typed.Any(static one => one.Argument?.IsInteger == true)))
         {
+            // A number that the enum lacks has become text, so the engine's message may not name the enum.
             throw new RefusedQueryException($"{_message}; use the name in quotes, or compare numbers, as in enum_number(x) >= 2");
         }
         else if (_error != Unplanned && _pivots is [])
@@ -99,6 +101,9 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
 
     [GeneratedRegex("^Cannot (compare|mix|combine|deduce) .*VARCHAR")]
     private static partial Regex NeedsCast();
+
+    [GeneratedRegex(@"^Cannot (compare|mix|combine|deduce) .*ENUM\(")]
+    private static partial Regex MixesEnum();
 
     [GeneratedRegex("[0-9]{10}")]
     private static partial Regex LongInteger();
