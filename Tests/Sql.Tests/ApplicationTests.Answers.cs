@@ -129,12 +129,14 @@ public sealed partial class ApplicationTests
         Assert.True(db.Connection.QuerySingle<bool>(sql, new { noon, day = noon.Date, date = $"{DateOnly.FromDateTime(noon):O}" }));
     }
 
-    [Fact]
-    public async Task EnumBesideANumberWithoutAName_IsRefused_WithTheExpressionToUse()
+    [Theory]
+    [InlineData(77)]
+    [InlineData("77")]
+    public async Task EnumBesideANumberWithoutAName_IsRefused_WithTheExpressionToUse(object unnamed)
     {
         await using GrainDatabase db = await OpenTicketsAsync();
         DbException refusal = await Assert.ThrowsAnyAsync<DbException>(() => db.Connection.QueryAsync(
-            "from ticket where greatest(Priority, @unnamed) < @high", new { unnamed = (Priority)77, high = Priority.High }));
+            "from ticket where greatest(Priority, @unnamed) < @high", new { unnamed, high = Priority.High }));
         Assert.Contains("enum_number(x)", refusal.Message, StringComparison.Ordinal);
     }
 

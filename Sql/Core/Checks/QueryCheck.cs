@@ -66,8 +66,7 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         {
             throw new RefusedQueryException($"{_message}; {WrongOrder.AdviceFor(Columns)}");
         }
-        else if (MixesEnum().IsMatch(_message)
-            || (NeedsCast().IsMatch(_message) && _typed.Any(static one => one.Argument?.IsInteger == true)))
+        else if (MixesEnum().IsMatch(_message) || (NeedsCast().IsMatch(_message) && _typed.Any(IsEnumAsText)))
         {
             // A number that the enum lacks has become text, so the engine's message may not name the enum.
             throw new RefusedQueryException($"{_message}; use the name in quotes, or compare numbers, as in enum_number(x) >= 2");
@@ -88,6 +87,8 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         if (_error != "" && _text.Words is not ["EXPLAIN", ..])
             warn("a statement ran without the checks for rounding and order, because the engine could not plan it beforehand");
     }
+
+    private static bool IsEnumAsText(Token typed) => typed.Replacement is ['\'', ..] && typed.Argument?.Parameter.Value is not byte[];
 
     private static string WithValue(Token token) =>
         (token.Replacement ?? token.Argument?.Write(Argument.LiteralOf)) is { } sql ? $" {sql} " : token.Written;
