@@ -23,8 +23,8 @@ internal sealed partial class ApplicationSilo(NodeHost host, SiloNodes nodes, IS
         (host.Joining, host.Ended, host.Registering) = (RegisterAsync, OnEnded, () => WebPorts.RequireFree(services));
         lifecycle.Subscribe("Quorleans nodes", NodeHost.OpenStage + 1, static _ => Task.CompletedTask, _ => _stopping.CancelAsync());
 
-        // A failed start never reaches the stage at which JoinLock does this, and the node may be closed before the silo stops.
-        // Orleans would then try for a minute to write each of its two last statuses.
+        // After a failed start, the node may be closed before the silo stops, and JoinLock's stage, which calls Leave, does not run.
+        // Without that call, Orleans would try for a minute to write each of its two last statuses.
         foreach (int stage in (int[])[ServiceLifecycleStage.BecomeActive, ServiceLifecycleStage.RuntimeInitialize + 1])
             lifecycle.Subscribe("Quorleans nodes", stage, static _ => Task.CompletedTask, _ => Leave());
 

@@ -122,7 +122,8 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         ];
     }
 
-    // The plan does not show where a value goes through joins and common table expressions. But here it can only meet other clocks.
+    // Parameters are not followed through joins and common table expressions. If no value in the statement has a zone, that is not
+    // needed: a local time then means its clock reading everywhere.
     private void UseClocksIfNothingHasAZone()
     {
         Token[] local = Array.FindAll(_text.Tokens, static token => token.Argument is { IsLocalTime: true });

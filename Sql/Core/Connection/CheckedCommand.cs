@@ -16,7 +16,7 @@ internal sealed class CheckedCommand : DuckDBCommand
     /// <remarks>Dapper cannot convert a sum's <c>BigInteger</c>, whereas programs with plain ADO.NET unbox that type.</remarks>
     public bool BindByName { get; set; }
 
-    // Positions are counted in each statement, so these cannot be prepared together.
+    // Each statement counts its positional parameters from one, so statements that have any must be prepared separately.
     private bool HasPositions =>
         Parameters.Cast<DbParameter>().Any(static parameter => parameter.ParameterName is null or "" or [>= '0' and <= '9', ..]);
 
