@@ -84,6 +84,30 @@ public sealed partial class ApplicationTests
     }
 
     [Theory]
+    [InlineData("select Total * $p, Total * $p as named, Total * $p other, first: $p, Quantity from ticket")]
+    [InlineData("select distinct count(*) filter (Priority >= 'High'), max(Total + $p) -- the end\n from ticket;")]
+    [InlineData("select * from (select Total is distinct from $p, [$p, 1][1], $p from ticket) order by 1")]
+    [InlineData("from ticket select (select max(Total) + $p from ticket), columns('^(Total|Quantity)$') * $p limit 1")]
+    [InlineData("select unnest({'a': $p, 'b': 1}), {'order': $p}.order, unnest([$p])")]
+    [InlineData("select percentile_disc(0.5) within group (order by Total + $p) from ticket where (select 1e999 > $p)")]
+    [InlineData("select Total > ? from ticket union all select true")]
+    public async Task Column_WithoutAnAlias_HasTheNameThatTheDriverGivesIt(string query)
+    {
+        await using GrainDatabase db = await OpenTicketsAsync();
+        using DbCommand ours = db.Connection.CreateCommand(), drivers = new DuckDBCommand { Connection = db.Connection };
+        Assert.Equal(NamesOf(drivers), NamesOf(ours));
+        Assert.Empty(db.Warnings);
+
+        string[] NamesOf(DbCommand command)
+        {
+            command.CommandText = query;
+            command.Parameters.Add(query.Contains('?') ? new DuckDBParameter(2.5) : new DuckDBParameter("p", 2.5));
+            using DbDataReader reader = command.ExecuteReader();
+            return [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
+        }
+    }
+
+    [Theory]
     [InlineData("Quantity >= @average", 2)]
     [InlineData("Total>=@total", 1)]
     [InlineData("@Total >= $total", 1)]

@@ -61,6 +61,7 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         {
             HiddenRounding.Check(_plan, _text, Columns);
             new WrongOrder(_text, Columns, warn).Check(_plan);
+            KeepColumnNames();
         }
         else if (NeedsCast().IsMatch(_message) && Columns.Any(column => column.IsUnordered && Names(column.Name)))
         {
@@ -131,6 +132,14 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         if (!TryPlan(token => local.Contains(token) ? $" {token.Argument!.Write(LocalTimes.AsClock)} " : WithValue(token))) return;
         if (_plan.Any(LocalTimes.UsesInstant)) return;
         foreach (Token token in local.Where(_typed.Add)) token.Replacement = token.Argument!.Write(LocalTimes.AsClock);
+    }
+
+    // The columns are found by their tokens, so the engine has the last word on whether an alias may stand there.
+    private void KeepColumnNames()
+    {
+        if (!ColumnNames.Keep(_text, database.Connection) || TryPlan(WithValue)) return;
+        foreach (Token token in _text.Tokens) token.Alias = null;
+        TryPlan(WithValue);
     }
 
     private bool TryPlan(Func<Token, string> form)

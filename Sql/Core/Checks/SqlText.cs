@@ -33,7 +33,7 @@ internal sealed partial class SqlText(string sql)
         (StringBuilder text, int bytes) = (new(), 0);
         foreach (Token token in Tokens)
         {
-            string part = form(token);
+            string part = token.Alias is { } alias ? $"{form(token)} as {Engine.Name(alias)} " : form(token);
             text.Append(part);
             token.End = bytes += Encoding.UTF8.GetByteCount(part);
         }
@@ -88,5 +88,8 @@ internal sealed partial class SqlText(string sql)
 
         /// <summary>The SQL that takes its place, or null.</summary>
         public string? Replacement { get; set; }
+
+        /// <summary>The name to give the column that ends with it, or null.</summary>
+        public string? Alias { get; set; }
     }
 }
