@@ -87,7 +87,7 @@ internal sealed class GrainsImportCommand : GrainStoreCommand
             : FormattableString.Invariant(
                 $"ok, {items}: {summary.Written} written, {summary.Equal} already equal, {summary.Kept} skipped"));
         if (summary.Kept == 0) return;
-        Output.Error.WriteLine("skipped, because the store has a newer or cleared one (--overwrite replaces it):");
+        Output.Error.WriteLine("skipped, because the store has a newer or cleared one (--overwrite would discard that change):");
         foreach (string item in summary.FirstKept) Output.Error.WriteLine($"  {item}");
         if (summary.Kept > summary.FirstKept.Count) Output.Error.WriteLine($"  and {summary.Kept - summary.FirstKept.Count} more");
     }
