@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Hosting;
-using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Client.Tests;
@@ -28,15 +28,15 @@ public enum Hosts
 /// <summary>A real cluster with scheduled backups, and a CLI that knows one gateway of it and has no way to call an HTTP port.</summary>
 internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
 {
-    private readonly TestDirectory _folder = TestDirectory.OnDisk();
+    private readonly ApplicationSilos _silos = new(1);
     private readonly SharedConnector _connector = new(new OrleansConnector());
     private readonly int _port = Ports.FindRun(6);
-    private readonly string _secret = Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(32));
     private readonly MemoryStream _out = new();
     private readonly StringWriter _error = new();
     private readonly ClientOutput _output;
     private readonly ClientApplication _cli;
-    private Func<Task> _stop = static () => Task.CompletedTask;
+    private IAsyncDisposable? _nodes;
+    private Task _stopping = Task.CompletedTask;
     private string[] _options = [];
 
     public GatewayCluster()
@@ -52,11 +52,11 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
 
     public bool HasArchive { get; init; }
 
-    public string Folder => _folder.Path;
+    public string Folder => _silos.Folder;
 
     public string Gateway => FormattableString.Invariant($"127.0.0.1:{_port}");
 
-    public string Secret => _secret;
+    public string Secret => _silos.Secret;
 
     /// <summary>Whether the silo of <see cref="Hosts.Application"/> has the option <c>MapReduce</c>.</summary>
     public bool RunsTasks { get; init; } = true;
@@ -73,38 +73,31 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
     public async Task StartAsync(Hosts host, CancellationToken cancel)
     {
         string secretFile = Path.Combine(Folder, "secret");
-        await File.WriteAllTextAsync(secretFile, _secret, cancel);
+        await File.WriteAllTextAsync(secretFile, Secret, cancel);
         _options = ["--gateway", Gateway, "--timeout", "120"];
         if (host != Hosts.Application) _options = [.. _options, "--secret-file", secretFile];
         ArchiveOptions? archive = HasArchive ? new(Path.Combine(Folder, "archive")) : null;
         BackupOptions backup = new() { Folder = Path.Combine(Folder, "backups") };
         if (host == Hosts.Application)
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ContentRootPath = Folder });
-            builder.Configuration["Orleans:Quorleans:Backup:Folder"] = "backups";
-            if (archive is not null) builder.Configuration["Orleans:Quorleans:Archive"] = archive.Location;
-            builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port + 2, _port)
+            _silos.Settings["Orleans:Quorleans:Backup:Folder"] = "backups";
+            if (archive is not null) _silos.Settings["Orleans:Quorleans:Archive"] = archive.Location;
+            await _silos.DeployAsync(0, silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port + 2, _port)
                 .UseQuorleans(options => (options.MapReduce, options.Port) = (RunsTasks ? new MapReduceOptions() : null, _port + 3)));
-            IHost application = builder.Build();
-            await application.StartAsync(cancel);
-            Task running = application.WaitForShutdownAsync(CancellationToken.None);
-            _stop = async () =>
-            {
-                ((IHostApplicationLifetime)application.Services.GetService(typeof(IHostApplicationLifetime))!).StopApplication();
-                await running;
-                await ((IAsyncDisposable)application).DisposeAsync();
-            };
+
+            // `node stop` only asks the application to end.
+            _silos.ServicesOf(0).GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
+                .Register(() => _stopping = Task.Run(() => _silos.StopAsync(0), CancellationToken.None));
         }
         else if (host == Hosts.Embedded)
         {
-            EmbeddedCluster cluster = new(Change(new EmbeddedClusterOptions
+            RunningCluster running = new(options => Change(options with
             {
                 DataDirectory = Path.Combine(Folder, "data"), Nodes = 2, Replicas = 1, GatewayPort = _port, SiloPort = _port + 2,
-                RestartEvictedNodes = false,
-                Secret = _secret, Backup = backup, Archive = archive,
+                Secret = Secret, Backup = backup, Archive = archive,
             }));
-            _stop = () => cluster.DisposeAsync().AsTask();
-            await cluster.StartAsync(cancel);
+            _nodes = running;
+            await running.Cluster.StartAsync(cancel);
         }
         else
         {
@@ -117,7 +110,7 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
             {
                 Configuration = ClusterConfigurationFile.Read(config), Node = "n1", Backup = backup, Archive = archive,
             });
-            _stop = () => node.DisposeAsync().AsTask();
+            _nodes = node;
             await node.StartAsync(cancel);
         }
     }
@@ -147,10 +140,11 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _connector.DisposeAsync();
-        await _stop();
+        if (_nodes is not null) await _nodes.DisposeAsync();
+        await _stopping;
+        await _silos.DisposeAsync();
         _output.Dispose();
         await _error.DisposeAsync();
         await _out.DisposeAsync();
-        _folder.Dispose();
     }
 }
