@@ -15,10 +15,14 @@ cache=$(dotnet nuget locals global-packages --list | sed 's/^global-packages: //
 
 # Removes the files and tests that releases.txt lists for the release in the current folder. A filter would still have to compile them.
 omit() {
-  local release file method
+  local release file method text
   release=$(sed -n 's#.*<VersionPrefix>\([0-9]*\.[0-9]*\).*#\1#p' Directory.Build.props)
-  awk -v release=",$release," 'index("," $1 ",", release)' "$root/Tests/Packages/releases.txt" | while read -r _ file method; do
+  awk -v release=",$release," 'index("," $1 ",", release)' "$root/Tests/Packages/releases.txt" | while read -r _ file method text; do
     [ -n "$method" ] || { rm "Tests/$file"; continue; }
+    if [ "$method" = row ]; then
+      TEXT=$text perl -0pi -e 's/^    \[InlineData.*\Q$ENV{TEXT}\E.*\n//m or die "No row with $ENV{TEXT}"' "Tests/$file"
+      continue
+    fi
     METHOD=$method perl -0pi -e 's/^    \[(?:.+\n)+?    public .* $ENV{METHOD}\((?s:.*?)^(?=\n    \S|\})//m or die "No $ENV{METHOD}"' \
       "Tests/$file"
   done
