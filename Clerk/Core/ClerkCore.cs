@@ -181,16 +181,18 @@ public sealed partial class ClerkCore
         else EnqueueBehindFences(operation, nowMs);
     }
 
-    // Until the fence is applied, the evicted silo could still change a key that this operation reads or writes.
+    // Until the fence is applied, the evicted silo could still change a key that this operation reads or writes. So could a
+    // write that has timed out, until the session's floor has passed it.
     private void EnqueueBehindFences(ClerkOperation operation, long nowMs)
     {
-        if (operation.Shard is not { OpenFences: > 0 } || operation.Kind == OperationKind.Fence)
+        bool isFenced = operation.Shard is { OpenFences: > 0 };
+        if (operation.Kind == OperationKind.Fence || (!isFenced && operation.Shard?.Session.WouldOvertake(operation) != true))
         {
             Enqueue(operation);
             return;
         }
 
-        operation.LastProblem = "its shard has not fenced an evicted silo yet";
+        operation.LastProblem = isFenced ? "its shard has not fenced an evicted silo yet" : "an earlier write of its key may still arrive";
         ParkUntil(operation, nowMs + LockPause(++operation.Refusals));
     }
 

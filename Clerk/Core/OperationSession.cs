@@ -9,6 +9,7 @@ internal struct OperationSession
 {
     private ClerkOperation? _head;
     private ClerkOperation? _tail;
+    private List<(long Sequence, byte[] Key)>? _timedOut;
 
     /// <summary>
     /// The highest sequence number up to which all writes of this shard are complete or given up. Each batch contains it. Replicas refuse
@@ -35,5 +36,31 @@ internal struct OperationSession
         else operation.SessionNext.SessionPrevious = operation.SessionPrevious;
         operation.SessionNext = operation.SessionPrevious = null;
         Floor = _head is not null ? _head.Sequence - 1 : Math.Max(Floor, operation.Sequence);
+        if (_timedOut is not null) ForgetTimeoutsUpTo(Floor);
+    }
+
+    /// <summary>Records a removed write that has timed out, and may still take effect.</summary>
+    /// <remarks>
+    /// Writes time out in the order of their numbers, so the floor has usually passed it. A transaction's later round has a higher number
+    /// than its age suggests.
+    /// </remarks>
+    public void NoteTimeout(long sequence, ReadOnlySpan<byte> key)
+    {
+        if (sequence > Floor) (_timedOut ??= []).Add((sequence, key.ToArray()));
+    }
+
+    /// <summary>Whether an earlier write of the same key has timed out, and could still be applied after this one.</summary>
+    public readonly bool WouldOvertake(ClerkOperation write)
+    {
+        if (_timedOut is null || (write is TransactionPart part ? part.Whole?.Whole : write) is not { IsDone: false } whole) return false;
+        foreach ((long sequence, byte[] key) in _timedOut)
+            if (sequence < write.Sequence && whole.Key.Span.SequenceEqual(key)) return true;
+        return false;
+    }
+
+    private void ForgetTimeoutsUpTo(long floor)
+    {
+        _timedOut!.RemoveAll(write => write.Sequence <= floor);
+        if (_timedOut.Count == 0) _timedOut = null;
     }
 }

@@ -285,11 +285,13 @@ internal sealed partial class TransactionCoordinator(ClerkCore clerk, ClerkOptio
     {
         // The other shards execute a committed transaction in any case.
         if (run.Stage is RunStage.Ended or RunStage.Committing or RunStage.Resolving) return;
-        bool mayBeCommitted = run.Stage == RunStage.Deciding && ClerkCore.MayHaveHappened(run.Whole);
+        bool mayBeCommitted = ClerkCore.MayHaveHappened(run.Whole);
         foreach (TransactionPart part in run.Parts)
             if (!part.IsDone) clerk.Leave(part);
+        if (mayBeCommitted && nowMs >= run.Whole.DeadlineMs && run.Parts is [var open])
+            open.Shard!.Session.NoteTimeout(open.Sequence, run.Whole.Key.Span);
         run.Parts.Clear();
-        if (mayBeCommitted) AskPrimary(run, nowMs);
+        if (mayBeCommitted && run.Stage == RunStage.Deciding) AskPrimary(run, nowMs);
         else AbortOthers(run, nowMs);
     }
 

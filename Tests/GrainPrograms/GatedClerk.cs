@@ -72,7 +72,7 @@ internal sealed partial class GatedClerk(IClerk inner) : IClerk
         string name = Encoding.ASCII.GetString(key.Span);
         return GrainKey().Match(name) is { Success: true } match && Run.Find(match.Groups[1].Value) is { } run
             ? run.Store.RequestAsync(
-                $"{verb} {name[..name.IndexOf('/', StringComparison.Ordinal)]} {match.Groups[2]}", verb == "get", execute)
+                $"{verb} {name[..name.IndexOf('/', StringComparison.Ordinal)]} {match.Groups[2]}", name, verb == "get", execute)
             : execute();
     }
 
@@ -89,6 +89,7 @@ internal sealed partial class GatedClerk(IClerk inner) : IClerk
         string name = Encoding.ASCII.GetString(key.Span);
         if (!name.StartsWith("$grains/", StringComparison.Ordinal) || GrainKey().Match(name) is not { Success: true } match) return;
         if (match.Groups[2].Length != 1 || Run.Find(match.Groups[1].Value) is not { } run) return;
+        if (record.IsEmpty) run.Store.NoteDeletion(name);
         int flags = record.IsEmpty ? 0 : record.Span[1];
         ReadOnlyMemory<byte> content = record.IsEmpty ? default : record[18..];
         if ((flags & InParts) != 0) content = (await inner.GetAsync($"{name}/parts/{Convert.ToHexString(record.Span[2..18])}/0000")).Value;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorleans.Clerk;
 
 namespace Quorleans.GrainPrograms;
@@ -6,6 +7,7 @@ namespace Quorleans.GrainPrograms;
 internal sealed class StoreGate(Model model)
 {
     private readonly List<(string Name, Action<Fate> Decide)> _held = [];
+    private readonly ConcurrentDictionary<string, int> _deletions = [];
     private Task _previous = Task.CompletedTask;
     private bool _holds;
     private int _running;
@@ -37,14 +39,30 @@ internal sealed class StoreGate(Model model)
         }
     }
 
-    public async Task<T> RequestAsync<T>(string name, bool isRead, Func<Task<T>> execute)
+    /// <summary>Records that the store has deleted a key.</summary>
+    public void NoteDeletion(string key) => _deletions.AddOrUpdate(key, 1, static (_, count) => count + 1);
+
+    /// <summary>Executes a request as the program decides.</summary>
+    /// <remarks>
+    /// The store refuses a late request after any later write of its key by the same Clerk (decision 0003). The gate refuses it only after
+    /// a deletion, because the provider's own comparisons must suffice for all other writes.
+    /// </remarks>
+    public Task<T> RequestAsync<T>(string name, string key, bool isRead, Func<Task<T>> execute)
+    {
+        int deletions = _deletions.GetValueOrDefault(key);
+        return RequestAsync(name, isRead, execute, () => _deletions.GetValueOrDefault(key) == deletions
+            ? execute()
+            : throw Error(ClerkError.DeadlineExceeded, OperationOutcome.Unknown));
+    }
+
+    private async Task<T> RequestAsync<T>(string name, bool isRead, Func<Task<T>> execute, Func<Task<T>> executeLate)
     {
         Fate fate = await WaitAsync(name).ConfigureAwait(false);
         try
         {
             if (isRead && fate is not (Fate.Pass or Fate.Delay)) throw Error(ClerkError.DeadlineExceeded, OperationOutcome.DidNotHappen);
             if (fate == Fate.Refuse) throw Error(ClerkError.DiskFull, OperationOutcome.DidNotHappen);
-            if (fate == Fate.Late) RequestAsync($"late {name}", isRead, execute).Ignore();
+            if (fate == Fate.Late) RequestAsync($"late {name}", isRead, executeLate, executeLate).Ignore();
             if (fate is Fate.Late or Fate.LoseRequest) throw Error(ClerkError.DeadlineExceeded, OperationOutcome.Unknown);
             T result = await InTurnAsync(execute).ConfigureAwait(false);
             if (fate == Fate.Delay)
