@@ -47,6 +47,9 @@ public sealed class EvictionTests
             () => appender.Append("events", "", []),
             () => reminders.RegisterOrUpdateReminder(GrainId.Create("cart", "ann"), "care", TimeSpan.FromDays(1), TimeSpan.FromDays(1)),
         ];
+
+        // The silos have started together, and learn of each other by gossip. A stream's producer would write to the store meanwhile.
+        await silos.HoldsAsync("n3 knows the silo of n1", () => Task.FromResult(victim.GetRequiredService<NodeHost>().IsUp("n1")));
         foreach (Func<Task> write in writes) await write();
 
         await EvictAsync(witness, victim);
