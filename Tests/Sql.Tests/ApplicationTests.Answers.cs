@@ -63,6 +63,9 @@ public sealed partial class ApplicationTests
     [InlineData("max((select max(p) from (select Priority p from ticket union all select 'Low')))", "error: enum becomes text")]
     [InlineData("max((select max(p) from (select Priority::varchar p from ticket union all select 'Low')))", "Normal")]
     [InlineData("count(*) filter ((Extra->>'rate') = 0)", "error: round the JSON")]
+    [InlineData("""
+        select max("1_max((Priority >= 'High'))") from (pivot ticket on Quantity in (1) using max(Priority >= 'High'), count(*))
+        """, "error: enum_number")]
     [InlineData("lag(Quantity, 1, 2.4) over ()", "error: default of LAG")]
     [InlineData("with recursive r(x) as (select 2 union all select x * 1.4 from r where x < 9) select max(x) from r", "error: recursion")]
     [InlineData("least(sum(Total), 4.555)", "error: round from 3 to 2")]
@@ -105,6 +108,26 @@ public sealed partial class ApplicationTests
             using DbDataReader reader = command.ExecuteReader();
             return [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
         }
+    }
+
+    [Theory]
+    [InlineData("Priority >= 'High'")]
+    [InlineData("Priority >= $name")]
+    [InlineData("Priority >= $member")]
+    [InlineData("Quantity >= $average")]
+    public async Task Comparison_KeepsItsAnswer_WhenItsColumnIsUsedByName_OrPivoted(string condition)
+    {
+        await using GrainDatabase db = await OpenTicketsAsync();
+        string rows = $"select Total, {condition} from ticket", sum = $"select sum(Total) filter (\"({condition})\")";
+        Assert.Equal(350, Ask($"{sum} from ({rows})"));
+        Assert.Equal(700, Ask($"create temp table t as {rows}; insert into t by name {rows}; {sum} from t"));
+        Assert.Empty(db.Warnings);
+        string pivot = $"pivot ticket on {condition} using sum(Total) group by _key";
+        Assert.Equal(350, Ask($"select sum(\"true\") from ({pivot})"));
+        Assert.Equal(350, Ask($"select sum(p.\"true\") as \"true\" from ({pivot} order by \"false\") p"));
+
+        decimal Ask(string query) =>
+            db.Connection.ExecuteScalar<decimal>(query, new { name = "High", member = Priority.High, average = 2.4m });
     }
 
     [Theory]

@@ -9,16 +9,18 @@ namespace Quorleans.Sql;
 internal static class ColumnNames
 {
     /// <summary>Gives each changed column without an alias the name that it has as written.</summary>
-    /// <returns>Whether there is such a column.</returns>
+    /// <returns>Whether it has named a further column.</returns>
     public static bool Keep(SqlText text, DbConnection parser)
     {
-        foreach ((Token first, Token last) in FindSelected(text))
+        bool isChanged = false;
+        foreach ((Token first, Token last) in FindSelected(text).Where(static item => item.Last.Alias is null))
         {
             Token[] item = text.Tokens[Array.IndexOf(text.Tokens, first)..(Array.IndexOf(text.Tokens, last) + 1)];
-            if (item.Any(static token => token.Replacement is not null || HasPosition(token))) last.Alias = NameOf(item, parser);
+            if (item.Any(static token => token.Replacement is not null || token.Argument is not null)) last.Alias = NameOf(item, parser);
+            isChanged |= last.Alias is not null;
         }
 
-        return text.Tokens.Any(static token => token.Alias is not null);
+        return isChanged;
     }
 
     private static bool HasPosition(Token token) => token is { Argument: not null, Written: "?" or [_, >= '0' and <= '9', ..] };

@@ -16,7 +16,7 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
     private const string Unplanned = "not implemented";
     private readonly HashSet<Token> _typed = [];
     private SqlText _text = null!;
-    private Token[] _pivots = [];
+    private OpenPivots? _pivots;
     private PlanNode[] _plan = [];
     private string _error = "", _message = "";
 
@@ -32,7 +32,7 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
 
     /// <summary>Whether the statement has a plan, and only reads.</summary>
     public bool IsQuery =>
-        _error == "" && _pivots is [] && _text.Words is ["SELECT" or "FROM" or "WITH" or "(", ..] && !Names("returning");
+        _error == "" && _pivots is null && _text.Words is ["SELECT" or "FROM" or "WITH" or "(", ..] && !Names("returning");
 
     /// <summary>Whether a column, a constant or a parameter has integers of ten digits or more.</summary>
     public bool HasLongIntegers => Columns.Any(static column => column.HasLongIntegers) || LongInteger().IsMatch(Planned);
@@ -59,9 +59,8 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         if (!database.Enums.IsEmpty && Arguments.Any(static argument => argument.IsInteger)) TypeConstants(WithNumbersAsText);
         if (TypeConstants(WithValue) || (CastEnumsToText() && TypeConstants(WithValue)))
         {
-            HiddenRounding.Check(_plan, _text, Columns);
-            new WrongOrder(_text, Columns, warn).Check(_plan);
-            KeepColumnNames();
+            CheckPlan();
+            TryPlanWithNames(WithValue);
         }
         else if (NeedsCast().IsMatch(_message) && Columns.Any(column => column.IsUnordered && Names(column.Name)))
         {
@@ -72,10 +71,13 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
             // A number that the enum lacks has become text, so the engine's message may not name the enum.
             throw new RefusedQueryException($"{_message}; use the name in quotes, or compare numbers, as in enum_number(x) >= 2");
         }
-        else if (_error != Unplanned && _pivots is [])
+        else if (_error != Unplanned && _pivots is null)
         {
             // The statement is wrong, or it relies on the driver's conversion of a parameter.
-            foreach (Token token in _text.Tokens) token.Replacement = null;
+            foreach (Token token in _text.Tokens) (token.Replacement, token.Alias) = (null, null);
+
+            // If only its typed constants have made it fail, it would now order their enums by the alphabet.
+            if (_typed.Count > 0 && !Arguments.Any(static argument => argument.IsInline) && Plan(WithValue)) CheckPlan();
         }
 
         return _text.Join(static token =>
@@ -85,8 +87,11 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
     /// <summary>Warns of a statement that has run although it had no plan.</summary>
     public void Succeeded()
     {
-        if (_error != "" && _text.Words is not ["EXPLAIN", ..])
-            warn("a statement ran without the checks for rounding and order, because the engine could not plan it beforehand");
+        if ((_error != "" || _pivots is { HasOmissions: true }) && _text.Words is not ["EXPLAIN", ..])
+        {
+            warn("a statement ran without the checks for rounding and order, because the engine could not plan it beforehand. "
+                + "Its answer may differ from that of C#; give columns aliases, cast parameters, and give a PIVOT its IN");
+        }
     }
 
     private static bool IsEnumAsText(Token typed) => typed.Replacement is ['\'', ..] && typed.Argument?.Parameter.Value is not byte[];
@@ -134,24 +139,36 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         foreach (Token token in local.Where(_typed.Add)) token.Replacement = token.Argument!.Write(LocalTimes.AsClock);
     }
 
-    // The columns are found by their tokens, so the engine has the last word on whether an alias may stand there.
-    private void KeepColumnNames()
+    private void CheckPlan()
     {
-        if (!ColumnNames.Keep(_text, database.Connection) || TryPlan(WithValue)) return;
-        foreach (Token token in _text.Tokens) token.Alias = null;
-        TryPlan(WithValue);
+        HiddenRounding.Check(_plan, _text, Columns);
+        new WrongOrder(_text, Columns, warn).Check(_plan);
     }
 
-    private bool TryPlan(Func<Token, string> form)
+    // A statement may refer to a column by the name that it has as written.
+    private bool TryPlan(Func<Token, string> form) => Plan(form) || TryPlanWithNames(form);
+
+    // The columns are found by their tokens, so the engine has the last word on whether an alias may stand there.
+    private bool TryPlanWithNames(Func<Token, string> form)
     {
-        string text = _text.Join(token => _pivots.Contains(token) ? $"{form(token)} in (null) " : form(token));
+        Token[] unnamed = Array.FindAll(_text.Tokens, static token => token.Alias is null);
+        if (!ColumnNames.Keep(_text, database.Connection)) return false;
+        if (Plan(form)) return true;
+        foreach (Token token in unnamed) token.Alias = null;
+        return Plan(form);
+    }
+
+    private bool Plan(Func<Token, string> form)
+    {
+        string text = _text.Join(token => _pivots?.Write(token, form(token)) ?? form(token));
         object? json = database.Connection.Run($"select json_serialize_plan({Engine.Text(text)})::varchar");
         using JsonDocument document = Query.ParseTree((string)json!);
         PlanNode root = new(document.RootElement.Clone());
         (_plan, _error, _message) = ([.. root["plans"].All()], root["error_type"].Text, root["error_message"].Text);
-
-        // A PIVOT without IN is two statements, which have no plan. With any list it has the same expressions.
-        return _error == "" || (_error == Unplanned && _pivots is [] && (_pivots = [.. _text.FindOpenPivots()]) is not [] && TryPlan(form));
+        if (_error == "") return true;
+        if (_pivots is not null) return _pivots.TryOmit(_message) && Plan(form);
+        if (_error == Unplanned && new OpenPivots(_text) is { Exist: true } found) _pivots = found;
+        return _pivots is not null && Plan(form);
     }
 
     /// <returns>Whether the statement has a plan.</returns>

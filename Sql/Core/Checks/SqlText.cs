@@ -44,24 +44,22 @@ internal sealed partial class SqlText(string sql)
     /// <summary>The token at a byte of the last <see cref="Join"/>, or null.</summary>
     public Token? At(long? position) => position is null ? null : Array.Find(Tokens, token => token.End > position);
 
-    /// <summary>The last token of each expression after the ON of a PIVOT that has no IN.</summary>
-    public IEnumerable<Token> FindOpenPivots()
+    /// <summary>The first and the last token of each expression after the ON of a PIVOT that has no IN.</summary>
+    public IEnumerable<(Token First, Token Last)> FindOpenPivots()
     {
         Token[] tokens = Array.FindAll(Tokens, static token => !token.IsSpace);
         string[] words = [.. tokens.Select(static token => token.Written.ToUpperInvariant()), ")"];
         foreach (int start in Enumerable.Range(0, tokens.Length).Where(i => words[i] is "PIVOT" or "PIVOT_WIDER"))
         {
-            (List<Token> ends, bool isOpen) = ([], false);
+            (int first, bool isOpen) = (0, false);
             for (int i = start + 1, depth = 0; i < words.Length; i++)
             {
                 bool isEnd = depth == 0 && words[i] is ")" or ";" or "USING" or "GROUP" or "ORDER" or "LIMIT";
-                if (isOpen && (isEnd || (depth == 0 && words[i] == ","))) ends.Add(tokens[i - 1]);
+                if (isOpen && i > first && (isEnd || (depth == 0 && words[i] == ","))) yield return (tokens[first], tokens[i - 1]);
                 if (isEnd) break;
-                if (depth == 0 && words[i] is "ON" or "," or "IN") isOpen = words[i] != "IN";
+                if (depth == 0 && words[i] is "ON" or "," or "IN") (first, isOpen) = (i + 1, words[i] != "IN");
                 depth += words[i] is "(" or "[" or "{" ? 1 : words[i] is ")" or "]" or "}" ? -1 : 0;
             }
-
-            foreach (Token end in ends) yield return end;
         }
     }
 

@@ -110,7 +110,7 @@ internal sealed partial class WrongOrder(SqlText text, Column[] columns, Action<
         if (operands.Concat(operands.Where(PassesOn).SelectMany(static choice => choice.Operands)).Any(IsEnumAsText))
         {
             return "an enum would be compared by the alphabet, because the other value is none of its names or stored values; use a name "
-                + "with its exact spelling, or compare numbers, as in enum_number(x) >= 2";
+                + "with its exact spelling in single quotes, outside views and macros, or compare numbers, as in enum_number(x) >= 2";
         }
 
         PlanNode[] texts = [.. operands.Where(static one => one.Type.Has("id", "VARCHAR")).Select(one => one.AsWritten(text))];
