@@ -26,7 +26,7 @@ internal sealed class GlobalOptions
 
     public Option<string> Gateway { get; } = new("--gateway")
     {
-        Description = $"The cluster's gateways; one that answers is enough. Without a server at the default, {ApplicationGateway} is used.",
+        Description = $"The cluster's gateways; one that answers is enough. If no default one does, {ApplicationGateway} is tried.",
         HelpName = "HOST:PORT[,...]",
         DefaultValueFactory = _ => DefaultGateways,
         Recursive = true,

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Completions;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Quorleans.Client;
@@ -38,10 +39,13 @@ internal static partial class CommandsPage
             // The options with an action are the library's, whose texts depend on the machine's language.
             .. command.Options.Where(static one => one is { Hidden: false, Action: null })
                 .Select(static one =>
-                    Row(one, $"{string.Join(", ", one.Aliases.Prepend(one.Name))} {one.HelpName}".Trim(), DefaultOf(one))),
+                    Row(one, $"{string.Join(", ", one.Aliases.Prepend(one.Name))} {ValueOf(one)}".Trim(), DefaultOf(one))),
         ];
         return rows.Length == 0 ? [] : ["\n| argument or option | meaning | default |\n|---|---|---|", .. rows];
     }
+
+    private static string ValueOf(Option option) => option.HelpName ?? (option.ValueType == typeof(bool) ? ""
+        : string.Join('|', option.GetCompletions(CompletionContext.Empty).Select(static choice => choice.Label)));
 
     private static object? DefaultOf(Option option) => option switch
     {
