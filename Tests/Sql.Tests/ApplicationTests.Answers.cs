@@ -130,6 +130,17 @@ public sealed partial class ApplicationTests
             db.Connection.ExecuteScalar<decimal>(query, new { name = "High", member = Priority.High, average = 2.4m });
     }
 
+    [Fact]
+    public async Task TimesAsKeys_WithEscapedOffsets_AreNotOrderedByTheirClocks()
+    {
+        // These replace all states of the generated queries.
+        await Task.WhenAll(Enumerable.Range(0, 12).Select(key => app.ImportAsync(Application.IdOf("oftime", key), """
+            {"Pairs":{"2026-10-25T02:30:00\u002B02:00":"2026-01-01T00:00:00Z","2026-10-25T02:10:00\u002B01:00":"2026-01-01T00:00:00Z"}}
+            """)));
+        (_, _, string error) = await app.RunAsync(["sql", "select max(x) from (select unnest(map_keys(Pairs)) x from oftime)"]);
+        Assert.Contains("use x::timestamptz for a key of Pairs", error);
+    }
+
     [Theory]
     [InlineData("Quantity >= @average", 2)]
     [InlineData("Total>=@total", 1)]

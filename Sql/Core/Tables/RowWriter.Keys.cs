@@ -60,6 +60,7 @@ internal sealed partial class RowWriter
     private void WriteMapKey(ReadOnlySpan<byte> key, Column column, Declared type)
     {
         CheckUnicode(key);
+        key = WithPlainSigns(key);
         if (type.Form == Form.None && key is [(byte)'{', ..] && GrainOfMapKey(key, type) is { } grain && column.AcceptsKeyOf(grain.Type))
         {
             WriteKey(Encoding.UTF8.GetBytes(grain.Key), catalog.KeysOf(GrainType.Create(grain.Type)), column);

@@ -64,6 +64,7 @@ internal sealed partial class RowWriter
         const int clock = 11;
         ReadOnlySpan<byte> text = JsonMarshal.GetRawUtf8Value(value)[1..^1];
         CheckUnicode(text);
+        if (type.Form != Form.Text) text = WithPlainSigns(text);
         if (TryWriteEnum(text, column, type)) return true;
         if ((type.Form & Form.Numbers) != 0 && Number().IsMatch(Encoding.UTF8.GetString(text))) return TryWriteNumber(text, column, type);
         if (type.Form == Form.Interval && TimeSpan.TryParseExact(value.GetString(), "c", Invariant, out TimeSpan span))
@@ -84,6 +85,11 @@ internal sealed partial class RowWriter
         if (form == Form.Text) column.Texts.Add(text, type);
         return column.Accepts(form) && WriteQuoted(text);
     }
+
+    // System.Text.Json escapes plus signs and quotes by their numbers, which would hide a time's offset or the members of a key.
+    private static ReadOnlySpan<byte> WithPlainSigns(ReadOnlySpan<byte> escaped) => escaped.IndexOf("\\u002"u8) < 0
+        ? escaped
+        : JsonEncodedText.Encode(Layout.Unescape(escaped), JavaScriptEncoder.UnsafeRelaxedJsonEscaping).EncodedUtf8Bytes;
 
     private bool WriteText(string text) => WriteEscaped(Encoding.UTF8.GetBytes(text));
 
