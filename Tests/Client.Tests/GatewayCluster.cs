@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Tests.Shared.Processes;
 
@@ -83,6 +84,7 @@ internal sealed class GatewayCluster : IClusterConnector, IAsyncDisposable
             _silos.Settings["Orleans:Quorleans:Backup:Folder"] = "backups";
             if (archive is not null) _silos.Settings["Orleans:Quorleans:Archive"] = archive.Location;
             await _silos.DeployAsync(0, silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port + 2, _port)
+                .Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = new ClerkOptions().OperationTimeout)
                 .UseQuorleans(options => (options.MapReduce, options.Port) = (RunsTasks ? new MapReduceOptions() : null, _port + 3)));
 
             // `node stop` only asks the application to end.
