@@ -3,8 +3,11 @@ using Token = Quorleans.Sql.SqlText.Token;
 
 namespace Quorleans.Sql;
 
-/// <summary>Gives a statement with a PIVOT without IN a form that the engine can plan.</summary>
-/// <remarks>Such a PIVOT is two statements. With any list it has the same expressions, but lacks the columns that its data names.</remarks>
+/// <summary>Lets the engine plan a PIVOT that has no IN list.</summary>
+/// <remarks>
+/// The data decides the columns of such a PIVOT, so it has no plan before it runs. A copy with <c>IN (NULL)</c> has one, with the same
+/// expressions but without those columns.
+/// </remarks>
 internal sealed partial class OpenPivots(SqlText text)
 {
     private readonly (Token First, Token Last)[] _expressions = [.. text.FindOpenPivots()];
@@ -12,7 +15,7 @@ internal sealed partial class OpenPivots(SqlText text)
 
     public bool Exist => _expressions.Length > 0;
 
-    /// <summary>Whether the plan lacks the use of a column, so that it cannot be checked.</summary>
+    /// <summary>Whether a column was replaced with NULL. The expressions that use it are then not checked.</summary>
     public bool HasOmissions => _omitted.Count > 0;
 
     /// <summary>A token in the statement that is planned.</summary>
