@@ -27,7 +27,7 @@ public sealed partial class ReleasedFormatTests
     public void ReleasedFormats_GetNoNewOperation() => Assert.Equal(
         [
             "put", "append", "delete", "cas", "txn", "increment", "put-if-absent", "append-limited", "get-and-delete", "put-expiring", "put-leased", "grant-lease", "renew-lease", "revoke-lease",
-            "pass-time", "commit-step", "fence", "patch", "compare-and-patch",
+            "pass-time", "commit-step", "fence", "patch", "compare-and-patch", "group-txn",
         ],
         OperationTable.All.Where(static info => info.IsWrite && ClusterFormats.Own.NeededByWrite(info.Format) <= Released).Select(static info => info.Name));
 
@@ -37,7 +37,7 @@ public sealed partial class ReleasedFormatTests
     {
         ClusterFormats formats = ClusterFormats.Own;
         Assert.Equal(
-            [5, 1, 1, 15],
+            [6, 1, 1, 15],
             new[] { formats.WriteBatches, formats.HandoffCommands, formats.ControllerCommands, formats.MembersCommands }
                 .Select(static list => list.Count(static version => version <= Released)));
     }
