@@ -19,6 +19,7 @@ public interface IRaftTransport
     /// <summary>
     /// Sends AppendEntries requests of several groups to one node, in one message if the transport supports it, because the cost of a message hardly
     /// depends on its size. Otherwise like <see cref="SendAsync"/>. The receiving node passes them to <see cref="RaftNode.HandleBatchAsync"/>.
+    /// Without an implementation, the node sends each request with <see cref="SendAsync"/>.
     /// </summary>
     /// <param name="node">The receiving node.</param>
     /// <param name="frames">The encoded requests: from two to <see cref="RaftNode.MaximumBatchFrames"/>.</param>
@@ -37,10 +38,10 @@ public interface IRaftTransport
     /// <returns>The encoded answer; null if there is no link for pulses, which is the default.</returns>
     Task<byte[]>? TrySendPulse(string node, byte[] frame) => null;
 
-    /// <summary>The earlier name of <see cref="SendBatchAsync"/>. A transport must implement one of the two.</summary>
+    /// <summary>The earlier name of <see cref="SendBatchAsync"/>.</summary>
     /// <param name="node">The receiving node.</param>
     /// <param name="frames">The encoded requests.</param>
     [Obsolete($"Implement {nameof(SendBatchAsync)}.")]
     Task<byte[][]> SendTogetherAsync(string node, GroupFrame[] frames) =>
-        Task.FromException<byte[][]>(new NotSupportedException($"{GetType()} must implement {nameof(SendBatchAsync)}."));
+        Task.FromException<byte[][]>(new NoBatchesException(GetType()));
 }

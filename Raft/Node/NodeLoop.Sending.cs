@@ -8,6 +8,7 @@ internal sealed partial class NodeLoop
     private const int MaximumBundleBytes = 2 << 20;
 
     private readonly List<Bundle> _bundles = [];
+    private volatile bool _transportHasBatches = true;
 
     private readonly record struct Outbound(ReplicaPort Port, Member To, RaftMessage Message);
 
@@ -23,7 +24,7 @@ internal sealed partial class NodeLoop
     internal void SendRequest(Replica replica, RaftMessage message)
     {
         if (!replica.Core.Membership.TryGet(message.To, out Member to)) _inbox.Post(new Undelivered(replica, message));
-        else if (message.Kind == MessageKind.AppendEntries && _transport.CanBatch(replica.Group))
+        else if (message.Kind == MessageKind.AppendEntries && _transportHasBatches && _transport.CanBatch(replica.Group))
             BundleOf(to.Node, message.Entries.Length > 0).Requests.Add(new Outbound(replica, to, message));
         else _ = SendAsync(new Outbound(replica, to, message));
     }
@@ -104,6 +105,8 @@ internal sealed partial class NodeLoop
             GroupFrame[] frames = Array.ConvertAll(requests, request => new GroupFrame(request.Port.Group, MessageCodec.Encode(Options.ClusterId, request.Port.Group, request.Message)));
             Task<byte[][]> call = _transport.SendBatchAsync(node, frames);
             await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // The transport has only SendAsync. This first batch counts as lost, and Raft repeats its requests one by one.
+            if (call.Exception?.InnerException is NoBatchesException) _transportHasBatches = false;
             if (call.IsCompletedSuccessfully && call.Result.Length == requests.Length)
                 for (int i = 0; i < requests.Length; i++)
                     if (ReadAnswer(requests[i], call.Result[i]) is { } answer)

@@ -97,6 +97,8 @@ public sealed partial class RaftNode
             refusal = new Outcome(OutcomeStatus.Unavailable, default, null, default, stopped);
         else if (!_ports.TryGetValue(group, out ReplicaPort? found) || (incarnation != 0 && found.Group.Incarnation != incarnation))
             refusal = new Outcome(OutcomeStatus.Unavailable, default, FindOther(group), default, $"Node {Options.Node} has no replica of {group}.");
+        else if (!isQuery && payload.Length > Options.MaxCommandBytes)
+            refusal = TooLarge(found, payload);
         else if (!(isQuery ? found.Reads : found.Writes).TryEnter(payload.Length, isUrgent))
             refusal = new Outcome(OutcomeStatus.Busy, default, null, default, TooMuchPending, found.RetryAfterMs);
         else if (found.Validate(payload, isQuery) is { } error)
@@ -104,6 +106,13 @@ public sealed partial class RaftNode
         else
             port = found;
         return port is not null;
+    }
+
+    private Outcome TooLarge(ReplicaPort port, ReadOnlyMemory<byte> command)
+    {
+        // The state machine may have a lower limit, which is then the one that its clients need to know.
+        string error = port.Validate(command, isQuery: false) ?? Options.ExplainTooLarge(command.Length);
+        return new Outcome(OutcomeStatus.Invalid, default, null, default, error);
     }
 
     private static Outcome LetGo(Admission admission, int bytes, string error)

@@ -1,3 +1,5 @@
+using Quorleans.Raft.Storage;
+
 namespace Quorleans.Raft.Node;
 
 /// <summary>Options of a node.</summary>
@@ -92,6 +94,11 @@ public sealed record RaftNodeOptions
 
     /// <summary>The duration of a follower's promise. It ends before any election timeout, so it delays no failover.</summary>
     internal long PromiseMs => LeaseReads ? (Raft.ElectionTicks - 1L) * Raft.TickMilliseconds : 0;
+
+    /// <summary>The size of the largest command. It must also fit into one batch of the log, with a page for the headers.</summary>
+    internal int MaxCommandBytes => Math.Min(Raft.MaxEntryBytes, WalOptions.DefaultBatchBytes - 4096);
+
+    internal string ExplainTooLarge(int bytes) => $"The batch has {bytes} bytes; an entry has at most {MaxCommandBytes}.";
 
     /// <summary>
     /// Reduces the sizes of segments and snapshots on a small disk, which must have space for a log of ten segments and two snapshots.

@@ -86,7 +86,7 @@ internal sealed partial class Replica : ReplicaPort
                 RefuseAsBusy(proposal, Writes, RaftNode.TooMuchPending);
                 break;
             case ProposeStatus.TooLarge:
-                proposal.SetResult(Answer(OutcomeStatus.Invalid, error: $"The batch has {proposal.Payload.Length} bytes; an entry has at most {_node.Options.Raft.MaxEntryBytes}."));
+                proposal.SetResult(Answer(OutcomeStatus.Invalid, error: _node.Options.ExplainTooLarge(proposal.Payload.Length)));
                 break;
             default:
                 proposal.SetResult(Answer(OutcomeStatus.NotLeader));

@@ -17,10 +17,20 @@ foreach ((NodeDirectory folder, Member member) in folders.Zip(members.Voters))
     if (!node.HasGroup(group.Name)) await node.CreateGroupAsync(group, member.Id, members, new Counter());
 }
 
-// Only the leader accepts a command. The others refuse it, and nothing is logged.
-Outcome outcome = default;
-for (int i = 0; outcome.Result.IsEmpty; i++, await Task.Delay(50)) outcome = await nodes[$"n{(i % 3) + 1}"].ProposeAsync(group.Name, group.Incarnation, new byte[1]);
-Console.WriteLine($"The counter is {BitConverter.ToInt64(outcome.Result.Span)}.");
+// Only the leader accepts a command. The others refuse it and log nothing, so it is safe to try the next node.
+Outcome outcome;
+int attempts = 0;
+do
+{
+    await Task.Delay(50);
+    RaftNode next = nodes[$"n{(attempts++ % 3) + 1}"];
+    outcome = await next.ProposeAsync(group.Name, group.Incarnation, new byte[1]);
+}
+while (outcome.Status is OutcomeStatus.NotLeader or OutcomeStatus.Busy);
+
+Console.WriteLine(outcome.Status == OutcomeStatus.Ok
+    ? $"The counter is {BitConverter.ToInt64(outcome.Result.Span)}."
+    : $"{outcome.Status}: {outcome.Error}");
 foreach (RaftNode node in nodes.Values) await node.DisposeAsync();
 foreach (NodeDirectory folder in folders) folder.Dispose();
 
@@ -45,5 +55,4 @@ internal sealed class Counter : IStateMachine
 internal sealed class LocalTransport(ConcurrentDictionary<string, RaftNode> nodes) : IRaftTransport
 {
     public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame) => nodes[to.Node].HandleAsync(group.Name, frame);
-    public Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames) => nodes[node].HandleBatchAsync([.. frames.Select(frame => frame.Bytes)]);
 }

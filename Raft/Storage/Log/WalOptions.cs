@@ -6,6 +6,8 @@ namespace Quorleans.Raft.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WalOptions
 {
+    internal const int DefaultBatchBytes = 64 << 20;
+
     /// <summary>
     /// The disk id: the random id of the node's data directory. It is part of every checksum. Another node's log, or a stored value that looks like
     /// log bytes, is therefore not accepted as part of this log.
@@ -27,7 +29,7 @@ public sealed record WalOptions
     /// <summary>
     /// The maximum size of the pending batch in bytes. Above it, <see cref="WriteAheadLog.CanAppend"/> returns false. Default: 64 MiB.
     /// </summary>
-    public int MaximumBatchBytes { get; init; } = 64 << 20;
+    public int MaximumBatchBytes { get; init; } = DefaultBatchBytes;
 
     /// <summary>The clock for latencies, and for retries when the disk is full.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;

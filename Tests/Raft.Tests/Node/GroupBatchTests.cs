@@ -127,6 +127,19 @@ public sealed class GroupBatchTests
     }
 
     [Fact]
+    public void ATransportWithoutBatches_GetsSingleRequests_AndKeepsTheLeaders()
+    {
+        VirtualTrio trio = StartLedBy("n1");
+        Term[] terms = Array.ConvertAll(Names, group => trio.State("n1", group).Term);
+        trio.BatchTransport = new TransportWithoutBatches();
+        Task<Outcome>[] first = ProposeToAll(trio);
+        trio.Tick(4 * trio.Raft.ElectionTicks);
+        Task<Outcome>[] later = ProposeToAll(trio);
+        Assert.All(first.Concat(later), static outcome => Assert.Equal(OutcomeStatus.Ok, VirtualTrio.StatusOf(outcome)));
+        Assert.Equal(terms, Names.Select(group => trio.State("n1", group).Term));
+    }
+
+    [Fact]
     public void LargeRequests_TravelInSeveralMessages()
     {
         VirtualTrio trio = StartLedBy("n1");
@@ -211,6 +224,11 @@ public sealed class GroupBatchTests
 
     private static byte[] Heartbeat(VirtualTrio trio, GroupId group, int to, Term term) => MessageCodec.Encode(
         trio.Cluster, group, new RaftMessage { Kind = MessageKind.AppendEntries, From = new MemberId(1), To = new MemberId(to), Term = term });
+
+    private sealed class TransportWithoutBatches : IRaftTransport
+    {
+        public Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame) => throw new IOException("only batches");
+    }
 
     private sealed class EarlierTransport : IRaftTransport
     {

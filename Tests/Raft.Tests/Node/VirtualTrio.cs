@@ -64,6 +64,9 @@ internal sealed class VirtualTrio
         _places.Remove(name);
     }
 
+    /// <summary>Receives the batches instead of the nodes; null for none.</summary>
+    internal IRaftTransport? BatchTransport { get; set; }
+
     internal Guid NodeId(string name) => _places[name].NodeId;
 
     internal ListMachine Machine(string name) => _places[name].Machine!;
@@ -205,6 +208,7 @@ internal sealed class VirtualTrio
 
         public Task<byte[][]> SendBatchAsync(string node, GroupFrame[] frames)
         {
+            if (trio.BatchTransport is { } other) return other.SendBatchAsync(node, frames);
             RaftNode receiver = Find(node, frames.Length);
             trio.Carried.Add($"{node}: {string.Join(' ', frames.Select(static frame => frame.Group.Name))}");
             return receiver.HandleBatchAsync(Array.ConvertAll(frames, frame => frame.Group.Name == trio.LosesFrameOf ? [] : frame.Bytes));
