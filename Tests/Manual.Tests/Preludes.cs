@@ -41,6 +41,7 @@ internal static class Preludes
         global using static Given;
         {{(page.Contains("aspire", StringComparison.OrdinalIgnoreCase) ? "global using Aspire.Hosting;" : "")}}
         {{(page.Contains("mapreduce", StringComparison.OrdinalIgnoreCase) ? "global using Quorleans.MapReduce;" : "")}}
+        {{(page == "docs/raft.md" ? RaftUsings : "")}}
 
         public static class Given
         {
@@ -55,6 +56,14 @@ internal static class Preludes
             {{Members(page)}}
         }
         """ + (page.Contains("aspire", StringComparison.OrdinalIgnoreCase) ? Projects : "");
+
+    private const string RaftUsings = """
+        global using System.Collections.Immutable;
+        global using System.Text.Json;
+        global using Quorleans.Raft;
+        global using Quorleans.Raft.Node;
+        global using Quorleans.Raft.Storage;
+        """;
 
     private const string Projects = """
         namespace Projects
@@ -89,6 +98,13 @@ internal static class Preludes
             public interface IOrderGrain : IGrainWithGuidKey { Task Cancel(); }
             public static GrainIndex<OrderState, string> byCustomer = null!;
             public static GrainIndex<OrderState, decimal> byTotal = null!;
+            """,
+        "docs/raft.md" => """
+            public static RaftNode node = null!;
+            public static IRaftTransport transport = null!;
+            public static ILogger logger = null!;
+            public static Guid cluster, diskOfN4;
+            public static IStateMachine CreateStateMachine(GroupId group) => null!;
             """,
         "docs/recipes.md" => """
             public static Task WriteReportAsync(long token, CancellationToken lost) =>

@@ -39,6 +39,9 @@ internal static class Programs
     /// <summary>The sample application without outbox and inbox.</summary>
     public static string UnsafeShop => Find("Quorleans.UnsafeShop");
 
+    /// <summary>The sample of the Raft library.</summary>
+    public static string RaftCluster => Find("Quorleans.Samples.RaftCluster");
+
     private static string Find(string name)
     {
         string assembly = Metadata($"Program:{name}");
