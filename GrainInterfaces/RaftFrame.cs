@@ -11,9 +11,18 @@ namespace Quorleans.GrainInterfaces;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftFrame(byte[] bytes)
 {
-    /// <summary>The encoded message.</summary>
     [Id(0)]
-    public byte[] Bytes { get; } = bytes;
+    private readonly byte[]? _beforeChecksum = bytes;
+
+    [Id(2)]
+    private uint? _checksum;
+
+    // A torn frame loses its last fields, and would pass for one of an earlier version. Here the message is lost with its checksum.
+    [Id(3)]
+    private byte[]? _afterChecksum;
+
+    /// <summary>The encoded message.</summary>
+    public byte[] Bytes => _afterChecksum ?? _beforeChecksum ?? [];
 
     /// <summary>
     /// The AppendEntries requests of further groups for the same node, or the responses to them; null for a single message. A node of an
@@ -21,4 +30,26 @@ public sealed class RaftFrame(byte[] bytes)
     /// </summary>
     [Id(1)]
     public byte[][]? Others { get; init; }
+
+    /// <summary>Whether the sender computes and checks checksums. Versions before 0.9 do neither.</summary>
+    internal bool HasChecksum => _checksum is not null;
+
+    /// <summary>Whether the frame has changed on its way.</summary>
+    internal bool IsDamaged => HasChecksum ? _checksum != ComputeChecksum() : _beforeChecksum is null;
+
+    /// <summary>Creates a frame with a checksum.</summary>
+    /// <param name="receiverChecks">Whether the receiver has sent a checksum itself. An earlier version finds no message then.</param>
+    internal static RaftFrame Checked(byte[] bytes, byte[][]? others, bool receiverChecks)
+    {
+        RaftFrame frame = receiverChecks ? new(null!) { Others = others, _afterChecksum = bytes } : new(bytes) { Others = others };
+        frame._checksum = frame.ComputeChecksum();
+        return frame;
+    }
+
+    private uint ComputeChecksum()
+    {
+        uint checksum = Crc32C.Append(0, Bytes);
+        foreach (byte[] other in Others ?? []) checksum = Crc32C.Append(checksum, other);
+        return checksum;
+    }
 }

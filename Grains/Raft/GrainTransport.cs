@@ -16,6 +16,9 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
     private readonly ConcurrentDictionary<(string Group, string Node), IRaftReplicaGrain> _replicas = new();
     private readonly PoolQueue _pool = new();
 
+    // Whether each node's last response had a checksum.
+    private readonly ConcurrentDictionary<string, bool> _checks = new(StringComparer.Ordinal);
+
     // Nodes of earlier versions, which take batches only at their node grain. An upgrade gives the node another silo.
     private readonly ConcurrentDictionary<string, (SiloAddress Silo, INodeGrain Grain)> _earlier = new(StringComparer.Ordinal);
 
@@ -45,7 +48,7 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
     {
         await _pool;
         IRaftReplicaGrain replica = ReplicaOf(group, node);
-        RaftFrame request = new(frame);
+        RaftFrame request = RaftFrame.Checked(frame, others: null, _checks.GetValueOrDefault(node));
         RaftFrame response = await (kind switch
         {
             MessageKind.RequestVote or MessageKind.Checkup => replica.RequestVote(request),
@@ -56,6 +59,7 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
             MessageKind.Join => replica.Join(request),
             _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Only requests are sent. Replies are the results of calls."),
         }).ConfigureAwait(false);
+        Check(node, response);
         return response.Bytes;
     }
 
@@ -65,14 +69,22 @@ public sealed class GrainTransport(IGrainFactory grains, SiloLocator silos) : IR
         byte[][] requests = Array.ConvertAll(frames, static frame => frame.Bytes);
         if (!_earlier.TryGetValue(node, out (SiloAddress Silo, INodeGrain Grain) earlier) || !earlier.Silo.Equals(silo))
         {
-            RaftFrame request = new(requests[0]) { Others = requests[1..] };
+            RaftFrame request = RaftFrame.Checked(requests[0], requests[1..], _checks.GetValueOrDefault(node));
             RaftFrame response = await ReplicaOf(frames[0].Group, node).AppendEntries(request).ConfigureAwait(false);
+            Check(node, response);
             if (response.Others is { } others) return [response.Bytes, .. others];
             // The node has handled only the first request. Raft tolerates that it gets this one again.
             _earlier[node] = earlier = (silo, grains.GetGrain<INodeGrain>(node));
         }
 
         return (await earlier.Grain.AppendEntries(new RaftFrames(requests)).ConfigureAwait(false)).Bytes;
+    }
+
+    // A node that has gone back to an earlier version refuses one request. Its refusal has no checksum, so it can read the next one.
+    private void Check(string node, RaftFrame response)
+    {
+        if (response.IsDamaged) throw new InvalidDataException($"A response of node {node} has a wrong checksum.");
+        if (_checks.GetValueOrDefault(node) != response.HasChecksum) _checks[node] = response.HasChecksum;
     }
 
     private IRaftReplicaGrain ReplicaOf(GroupId group, string node) => _replicas.GetOrAdd(

@@ -97,17 +97,7 @@ public sealed class RaftReplicaGrain(NodeService service, ShardingService shardi
         return Task.CompletedTask;
     }
 
-#pragma warning disable ORLEANS0014 // The continuation uses nothing of the activation, and need not wait for its scheduler.
-    private static async Task<RaftFrame> HandleBatchAsync(NodeService service, byte[][] frames) =>
-        (await service.HandleBatchAsync(new RaftFrames(frames)).ConfigureAwait(false)).Bytes is [var first, .. var others]
-            ? new RaftFrame(first) { Others = others }
-            : new RaftFrame([]) { Others = [] };
-#pragma warning restore ORLEANS0014
-
     // The loop may complete the task, because Orleans continues on the activation's scheduler. That saves waking a thread in between.
-    private Task<RaftFrame> HandleAsync(RaftFrame request) => RaftNode.AnswerOnLoop(
-        static call => call.request?.Others is { } others
-            ? HandleBatchAsync(call.service, [call.request.Bytes, .. others])
-            : call.service.HandleAsync(call.Group, call.request!),
-        (service, Key.Group, request));
+    private Task<RaftFrame> HandleAsync(RaftFrame request) =>
+        RaftNode.AnswerOnLoop(static call => call.service.HandleAsync(call.Group, call.request), (service, Key.Group, request));
 }

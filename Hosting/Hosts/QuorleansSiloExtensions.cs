@@ -96,6 +96,12 @@ public static class QuorleansSiloExtensions
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ArchiveService>();
         OrleansPrivates.Reads.AddTo(silo.Services);
         RefusedClients.AddTo(silo.Services);
+        silo.Services.PostConfigure<SiloConnectionOptions>(static connections =>
+        {
+            connections.ConfigureSiloInboundConnection(WholeMessageWriter.AddTo);
+            connections.ConfigureSiloOutboundConnection(WholeMessageWriter.AddTo);
+            connections.ConfigureGatewayInboundConnection(WholeMessageWriter.AddTo);
+        });
         silo.Services.AddJobs();
         silo.AddNodePlacement();
         StateLeaderPlacement.AddTo(silo.Services);

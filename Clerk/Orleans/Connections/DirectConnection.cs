@@ -136,9 +136,9 @@ internal abstract class DirectConnection(DirectChannel channel, Action<Action>? 
             channel.Stream.Write(_output.WrittenSpan);
             return true;
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception)
         {
-            // A part of the message may be lost, so no other may follow it.
+            // A part of the message may be lost, also for lack of memory, so no other may follow it.
             channel.Socket.Dispose();
             return false;
         }

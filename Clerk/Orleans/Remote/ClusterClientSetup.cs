@@ -25,6 +25,7 @@ internal static class ClusterClientSetup
         services.AddSingleton(makeDirectory);
         services.AddSingleton(static provider => provider.GetRequiredService<ClusterDirectory>().GatewayList);
         services.AddOptions<ClientConnectionOptions>().Configure<IServiceProvider>(Secure);
+        services.PostConfigure<ClientConnectionOptions>(static options => options.ConfigureConnection(WholeMessageWriter.AddTo));
         services.AddOptions<ClerkOptions>().PostConfigure<ClusterDirectory>(static (clerk, directory) => directory.Complete(clerk));
         if (needsLogin)
         {
