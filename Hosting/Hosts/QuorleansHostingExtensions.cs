@@ -93,12 +93,14 @@ public static class QuorleansHostingExtensions
     /// </summary>
     /// <remarks>
     /// It sets the probes and heartbeats in <see cref="ClusterMembershipOptions"/>, and the pause before a reconnection.
-    /// Later settings take precedence. A longer pause, as at a breakpoint, evicts the silo, too.
+    /// Later settings take precedence. A longer pause, as at a breakpoint, evicts the silo, too. A silo whose thread pool is blocked
+    /// keeps the full minute while its node responds.
     /// </remarks>
     public static ISiloBuilder UseQuorleansFailureDetection(this ISiloBuilder silo)
     {
         ArgumentNullException.ThrowIfNull(silo);
         silo.SetFailureDetection(longestProbe: TimeSpan.FromSeconds(2));
+        BusySilos.AddTo(silo.Services);
         return silo;
     }
 
@@ -191,7 +193,7 @@ public static class QuorleansHostingExtensions
             () => provider.GetRequiredService<PeerClient>().Local?.Node)
         {
             Silo = provider.GetService<ILocalSiloDetails>(), CleanupClock = provider.GetMembershipClock(),
-            Evictions = provider.GetService<SiloFence>(),
+            Evictions = provider.GetService<SiloFence>(), Busy = provider.GetService<BusySilos>(),
         });
         // Null when the application's own silos store the data.
         services.AddSingleton(static provider =>

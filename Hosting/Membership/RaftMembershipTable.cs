@@ -44,6 +44,9 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
     /// <summary>Fences evicted silos before Orleans learns of them; null outside of an application's silo.</summary>
     internal SiloFence? Evictions { get; init; }
 
+    /// <summary>Drops the votes against silos that are only busy; null without the fast failure detection.</summary>
+    internal BusySilos? Busy { get; init; }
+
     private DateTime Now => time.GetUtcNow().UtcDateTime;
 
     /// <summary>Answers from memory and drops all writes, for a silo that stops while the group has no majority.</summary>
@@ -148,6 +151,8 @@ public sealed class RaftMembershipTable(MembersClient members, TimeProvider time
         ArgumentNullException.ThrowIfNull(entry);
         ArgumentNullException.ThrowIfNull(tableVersion);
         if (!TryParse(tableVersion.VersionEtag, out long tableEtag) || !TryParse(etag, out long rowEtag)) return false;
+        // Orleans updates the row of another silo only to vote against it, or to declare it dead.
+        if (Busy?.Spares(entry.SiloAddress) == true) return false;
         DateTime now = Now;
         // Any silo may update any row, so the node comes from the row that was read before.
         string node = _nodes?.Find(entry.SiloAddress) is { } known ? known.Length == 0 ? NoNode : known : entry.SiloName;

@@ -18,7 +18,10 @@ namespace Quorleans.Hosting;
 internal sealed class PeerListener(DirectServer direct, PendingHandshakes pending) : IConnectionListenerFactory, IConnectionListener
 {
     private const int Backlog = 512, KeepAliveSeconds = 60, TlsHeaderBytes = 5, MaximumHelloBytes = 8 << 10;
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(1), LastLook = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(1), LastLook = TimeSpan.FromMilliseconds(32);
+
+    // Not every system ends a wait on a socket when the socket is closed.
+    private static readonly TimeSpan IdleLook = TimeSpan.FromSeconds(1);
 
     // Continuations run inline, because the transport's thread already belongs to the pool.
     private readonly SocketConnectionContextFactory _connections =
@@ -26,6 +29,7 @@ internal sealed class PeerListener(DirectServer direct, PendingHandshakes pendin
 
     private readonly Channel<ConnectionContext> _http = Channel.CreateBounded<ConnectionContext>(Backlog);
     private readonly List<Socket> _sockets = []; // one for each address
+    private volatile bool _isUnbound;
 
     private enum Kind
     {
@@ -64,7 +68,8 @@ internal sealed class PeerListener(DirectServer direct, PendingHandshakes pendin
         lock (_sockets) _sockets.Add(socket);
         socket.Listen(Backlog);
         EndPoint = socket.LocalEndPoint!;
-        _ = ListenAsync(socket);
+        // The port has its own thread, so that a process with a blocked thread pool still accepts direct connections.
+        new Thread(() => Listen(socket)) { IsBackground = true, Name = "peer port" }.UnsafeStart();
         return new ValueTask<IConnectionListener>(this);
     }
 
@@ -79,6 +84,7 @@ internal sealed class PeerListener(DirectServer direct, PendingHandshakes pendin
     /// <inheritdoc/>
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
+        _isUnbound = true;
         lock (_sockets) _sockets.ForEach(static socket => socket.Dispose());
         _http.Writer.TryComplete();
         pending.AbortAll();
@@ -89,46 +95,66 @@ internal sealed class PeerListener(DirectServer direct, PendingHandshakes pendin
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => UnbindAsync();
 
-    private async Task ListenAsync(Socket socket)
+    private void Listen(Socket listener)
     {
-        while (true)
+        List<PendingHandshakes.Handshake> unsorted = [];
+        TimeSpan pause = FirstLook;
+        while (!_isUnbound)
         {
-            try
+            PendingHandshakes.Handshake? accepted = Accept(listener, unsorted.Count > 0 ? pause : IdleLook);
+            if (accepted is not null)
             {
-                _ = SortAsync(await socket.AcceptAsync().ConfigureAwait(false));
+                unsorted.Add(accepted);
+                pause = FirstLook;
             }
-            catch (ObjectDisposedException)
+            else if (pause < LastLook)
             {
-                return;
+                pause *= 2;
             }
-            catch (SocketException e)
-            {
-                if (e.SocketErrorCode == SocketError.OperationAborted) return;
-                // The peer has closed the connection, or the process has too many open files.
-                await Task.Delay(LastLook).ConfigureAwait(false);
-            }
+
+            // The timeout of a handshake closes its socket, so a silent connection leaves this list, too.
+            unsorted.RemoveAll(TrySort);
+        }
+
+        foreach (PendingHandshakes.Handshake handshake in unsorted) handshake.Abort(reason: null);
+    }
+
+    private PendingHandshakes.Handshake? Accept(Socket listener, TimeSpan timeout)
+    {
+        Socket? socket = null;
+        try
+        {
+            if (!listener.Poll(timeout, SelectMode.SelectRead)) return null;
+            socket = listener.Accept();
+            return pending.Begin(socket);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException or InvalidOperationException or OutOfMemoryException)
+        {
+            // The port is closed, the peer has left, or the process lacks files or memory.
+            socket?.Dispose();
+            Thread.Sleep(LastLook);
+            return null;
         }
     }
 
-    private async Task SortAsync(Socket socket)
+    /// <returns>False if too few bytes have arrived to tell the kind of the connection.</returns>
+    private bool TrySort(PendingHandshakes.Handshake handshake)
     {
-        PendingHandshakes.Handshake? handshake = null;
         try
         {
-            handshake = pending.Begin(socket);
-            Kind kind;
-            // The timeout of the handshake closes the socket, which ends this loop.
-            for (TimeSpan pause = FirstLook; (kind = Peek(handshake)) == Kind.Unknown; pause = pause * 2 < LastLook ? pause * 2 : LastLook)
-                await Task.Delay(pause).ConfigureAwait(false);
-            if (kind == Kind.Http ? TryPassOn(handshake) : TryServe(handshake, kind == Kind.DirectWithTls)) return;
+            Kind kind = Peek(handshake);
+            if (kind == Kind.Unknown) return false;
+            bool isTaken = kind == Kind.Http ? TryPassOn(handshake) : TryServe(handshake, kind == Kind.DirectWithTls);
+            if (isTaken) return true;
         }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException or EndOfStreamException)
+        catch (Exception)
         {
-            // The peer has closed the connection, or its time is over.
+            // The peer has closed the connection, or its time is over. An exception that leaves this thread would end the process.
         }
 
-        handshake?.Abort(reason: null);
-        socket.Dispose();
+        handshake.Abort(reason: null);
+        handshake.Socket.Dispose();
+        return true;
     }
 
     private bool TryPassOn(PendingHandshakes.Handshake handshake)

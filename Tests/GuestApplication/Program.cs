@@ -40,6 +40,11 @@ app.MapPost("/blocks/{count:int}/{milliseconds:int}", static (int count, int mil
         RequestContext.Set(IPlacementDirector.PlacementHintKey, silo.SiloAddress);
         return grains.GetGrain<IGreeterGrain>($"{Environment.ProcessId}-{i}").Block(milliseconds);
     })));
+// Blocks every thread of the pool, also those that it adds, until a file is deleted.
+app.MapPost("/starve", static (string file) => Task.WhenAll(Enumerable.Range(0, 2000).Select(_ => Task.Factory.StartNew(() =>
+{
+    while (File.Exists(file)) Thread.Sleep(100);
+}, CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default))));
 app.MapGet("/terms/{group}/{node}", static async (string group, string node, IGrainFactory grains) =>
     (await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").GetState()).Term);
 // A word for each replica of a node: the group, and from its leader "=" and the voters, with "?" for one that does not answer.

@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
+using Quorleans.Clerk;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
-/// <summary>Processes of an application that freeze.</summary>
+/// <summary>Processes of an application that freeze, or are only busy.</summary>
 public sealed class FailureDetectionTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
@@ -36,6 +38,52 @@ public sealed class FailureDetectionTests : IDisposable
         await Eventually.Holds("all calls succeed", async () => !(await CountAsync(cluster[1], "after")).Contains(false));
         TestContext.Current.TestOutputHelper?.WriteLine($"All calls succeeded {Stopwatch.GetElapsedTime(frozen)} after the freeze.");
         await cluster.KillAsync(2);
+    }
+
+    [SlowFact]
+    public async Task FastDetection_SparesASiloWithABlockedThreadPool_AlsoWhileAnotherOneStarts()
+    {
+        await using GuestCluster cluster = new(_folder.Path)
+        {
+            Settings = ["FastFailureDetection=true", $"Orleans:Quorleans:Secret={ClusterSecret.Create()}"],
+        };
+        await cluster.StartAsync(0, 1, 2);
+        await cluster[0].HasSilosAsync(3);
+        await cluster.KillAsync(1);
+        await cluster[0].HasSilosAsync(2);
+
+        // While the leader of the membership table is busy, no silo can vote anyway.
+        string groups = await cluster[0].TryGetAsync("/groups/n1") ?? "";
+        GuestProcess busy = cluster[groups.Contains("members=", StringComparison.Ordinal) ? 2 : 0];
+        string block = Path.Combine(_folder.Path, "block");
+        await File.WriteAllTextAsync(block, "");
+        Task starving = busy.PostAsync($"/starve?file={Uri.EscapeDataString(block)}");
+        await cluster.BeginAsync(1);
+        await Task.Delay(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
+        File.Delete(block);
+        await starving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        await cluster.StartAsync(1);
+        Assert.False(busy.Process.HasExited, busy.Process.ToString());
+        await cluster[1].HasSilosAsync(3);
+        await Eventually.Holds("the spared silo serves", () => busy.TryCountAsync("grain", "after"));
+    }
+
+    [Fact]
+    public void SilentSilo_IsSparedForAMinute_AndOnlyWhileItsNodeResponds()
+    {
+        FakeTimeProvider time = new();
+        SiloSilence silence = new(time);
+        Assert.False(silence.Spares(TimeSpan.FromSeconds(5)));
+        silence.NodeResponds = true;
+        Assert.True(silence.Spares(TimeSpan.FromSeconds(59)));
+        Assert.False(silence.Spares(TimeSpan.FromSeconds(60)));
+
+        Assert.True(silence.Spares(sinceLastMessage: null));
+        time.Advance(TimeSpan.FromSeconds(60));
+        Assert.False(silence.Spares(sinceLastMessage: null));
+        Assert.True(silence.Spares(TimeSpan.FromSeconds(5)));
+        Assert.True(silence.Spares(sinceLastMessage: null));
     }
 
     [Fact]

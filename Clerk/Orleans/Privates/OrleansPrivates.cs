@@ -49,6 +49,8 @@ internal static class OrleansPrivates
         DisposeCursors = new("Orleans.Streams.StreamConsumerCollection" + Streaming, "DisposeAll", "Void (ILogger)"),
         Producers = new(PubSubState, "Producers", "*<PubSubPublisherState> { get; }"),
         Consumers = new(PubSubState, "Consumers", "*<PubSubSubscriptionState> { get; }"),
+        SinceLastMessage = new(
+            "Orleans.Runtime.Messaging.ConnectionManager" + Core, "GetElapsedSinceLastMessageReceived", "Nullable<TimeSpan> (SiloAddress)"),
         ProducerStream = new(Publisher, "Stream", "QualifiedStreamId"),
         ProducerAgent = new(Publisher, "Producer", "GrainId");
 
@@ -69,6 +71,7 @@ internal static class OrleansPrivates
             "PubSubStore may keep the records of unused streams.", isGuarantee: false,
             new PrivateMember("Orleans.Streams." + PubSubStateName + Streaming)),
         Stops = new("Calls may fail when another silo stops, in spite of StopWait.", isGuarantee: false, DirectoryCache),
+        BusySilos = new("The fast failure detection may evict a silo that is only busy.", isGuarantee: false, SinceLastMessage),
         Reads = new("Reads of grain states may be slower.", isGuarantee: false, Scheduler),
         Tracing = new("The store's own grain calls may appear in traces.", isGuarantee: false, TracingFilter, OutgoingFilters);
 }

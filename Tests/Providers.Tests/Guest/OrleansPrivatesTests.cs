@@ -24,7 +24,8 @@ public sealed class OrleansPrivatesTests
     public void Silo_ChecksTheUsesOfItsFeatures()
     {
         // FilterGuard checks the lists of filters, and only if the application has a filter.
-        Assert.Equal([OrleansPrivates.Filters], All<PrivateUse>().Except(UsesOf(static silo => silo.AddQuorleansStreams("shop"))));
+        IEnumerable<PrivateUse> ofAllFeatures = UsesOf(static silo => silo.AddQuorleansStreams("shop").UseQuorleansFailureDetection());
+        Assert.Equal([OrleansPrivates.Filters], All<PrivateUse>().Except(ofAllFeatures));
         Assert.Equal([OrleansPrivates.Fence], UsesOf(static _ => { }).Where(static use => use.IsGuarantee));
 
         static IEnumerable<PrivateUse> UsesOf(Action<ISiloBuilder> configure) =>
