@@ -14,7 +14,7 @@ internal sealed record CommandGroup(string Title, Command[] Commands)
         new("Health and nodes",
         [
             new DoctorCommand(context), new StatusCommand(context), new NodesCommand(context), new NodeCommand(context),
-            new AutopilotCommand(context),
+            new EventsCommand(context), new AutopilotCommand(context),
         ]),
         new("Backups and recovery",
         [

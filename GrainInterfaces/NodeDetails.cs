@@ -117,4 +117,7 @@ public sealed record NodeDetails
 
     /// <summary>Whether it answers the node that writes the archive; false from earlier programs.</summary>
     [Id(101)] internal bool ServesArchive { get; init; }
+
+    /// <summary>The newest results of its recorder; null from earlier programs, which keep no events.</summary>
+    [Id(120)] internal RecentRecords? Recent { get; init; }
 }

@@ -50,7 +50,10 @@ internal static class ServerWeb
         app.MapNodes(nodes);
         if (process?.Users is not null) app.MapQuorleansUsers(process.UserAdministration);
         ClusterObserver observer = new(
-            () => AnySilo(nodes), () => ListExpected(nodes), () => NameOf(nodes), process?.Cluster.Cluster, TimeProvider.System);
+            () => AnySilo(nodes), () => ListExpected(nodes), () => NameOf(nodes), process?.Cluster.Cluster, TimeProvider.System)
+        {
+            Host = () => process?.Services ?? AnySilo(nodes),
+        };
         ArchiveAccess archive = new(() => AnySilo(nodes), app.Lifetime.ApplicationStopped);
         app.MapStatus(observer, archive, _ => [.. links, new("Metrics", "/metrics"), new("Health", "/readyz")]);
         if (!options.Browser) return app;

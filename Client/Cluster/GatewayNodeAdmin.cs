@@ -70,6 +70,16 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
         return ClusterAssessment.Of(await SurveyAsync(cluster, cancellationToken));
     }
 
+    /// <inheritdoc/>
+    public async Task<EventList> GetEventsAsync(long sinceMs, CancellationToken cancellationToken)
+    {
+        await using ICluster cluster = await connector.ConnectAsync(options, cancellationToken);
+        ClusterOverview overview = ClusterAssessment.Of(await SurveyAsync(cluster, cancellationToken));
+        EventList events = await cluster.OpenJournals(overview).ReadEventsAsync(sinceMs, limit: 0).WaitAsync(cancellationToken);
+        if (events.Missing.Count < overview.Nodes.Count) return events;
+        throw new ClientException("no node answers with its events; nodes keep them from version 0.9 on. See: status");
+    }
+
     /// <summary>Lets a running node change the nodes or users.</summary>
     /// <param name="call">The call.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>

@@ -38,6 +38,10 @@ internal sealed class HttpNodeAdmin(Endpoint endpoint, ClusterCertificates? cert
         ExplainAsync(_client.GetOverviewAsync, cancellationToken);
 
     /// <inheritdoc/>
+    public Task<EventList> GetEventsAsync(long sinceMs, CancellationToken cancellationToken) =>
+        ExplainAsync(limit => _client.GetEventsAsync(sinceMs, limit), cancellationToken);
+
+    /// <inheritdoc/>
     public void Dispose() => _client.Dispose();
 
     private async Task<T> ExplainAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)

@@ -56,6 +56,9 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The same with another time for each answer than <see cref="ConnectOptions.AnswerTimeout"/>.</summary>
     Task<ClusterReports> SurveyAsync(TimeSpan answerTimeout, CancellationToken cancellationToken) => SurveyAsync(cancellationToken);
 
+    /// <summary>Returns a reader of the events of the nodes in an overview.</summary>
+    JournalReader OpenJournals(ClusterOverview overview);
+
     /// <summary>Transfers a group's leadership to a node.</summary>
     /// <returns>Null if the node leads now; otherwise the error message.</returns>
     Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken);

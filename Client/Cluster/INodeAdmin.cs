@@ -22,4 +22,7 @@ internal interface INodeAdmin
 
     /// <summary>The state of the cluster, from one of its nodes.</summary>
     Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken);
+
+    /// <summary>All events from a time on, in milliseconds since 1970.</summary>
+    Task<EventList> GetEventsAsync(long sinceMs, CancellationToken cancellationToken);
 }

@@ -119,6 +119,9 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
     public Task<ClusterReports> SurveyAsync(TimeSpan answerTimeout, CancellationToken cancellationToken) =>
         ClientSurvey.CollectAsync(host.Services, answerTimeout, cancellationToken);
 
+    /// <inheritdoc/>
+    public JournalReader OpenJournals(ClusterOverview overview) => new(overview, host.Services, connection.AnswerTimeout);
+
     // The silos of an application keep their membership table in a group, too. An embedded cluster has no such group.
     private async Task<IReadOnlyList<ReplicaReport>> FindTableAsync(ShardMap? map, CancellationToken cancellationToken)
     {

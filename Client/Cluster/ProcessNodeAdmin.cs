@@ -30,21 +30,32 @@ internal sealed class ProcessNodeAdmin(ClusterConfiguration configuration, Func<
     }
 
     /// <inheritdoc/>
-    public async Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken)
+    public Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken) =>
+        AskAllAsync(node => node.GetOverviewAsync(cancellationToken), OverviewChoice.Of, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<EventList> GetEventsAsync(long sinceMs, CancellationToken cancellationToken) => AskAllAsync(
+        node => node.GetEventsAsync(sinceMs, cancellationToken),
+        static answers => answers.Select(static one => one.Answer).OfType<EventList>().MinBy(static list => list.Missing.Count),
+        cancellationToken);
+
+    private async Task<T> AskAllAsync<T>(
+        Func<INodeAdmin, Task<T>> ask, Func<IReadOnlyList<(string Node, T? Answer)>, T?> choose, CancellationToken cancellationToken)
+        where T : class
     {
         ClientException? refusal = null;
-        (string, ClusterOverview?)[] answers = await Task.WhenAll(configuration.Nodes.Select(AskAsync));
-        return OverviewChoice.Of(answers) ?? throw refusal ?? new ClientException(
+        (string, T?)[] answers = await Task.WhenAll(configuration.Nodes.Select(AskAsync));
+        return choose(answers) ?? throw refusal ?? new ClientException(
             $"no node of {configuration.Source} answers at its http port; "
             + $"start them with: Quorleans.Silo --config {configuration.Source} --node NAME");
 
-        async Task<(string, ClusterOverview?)> AskAsync(ConfiguredNode node)
+        async Task<(string, T?)> AskAsync(ConfiguredNode node)
         {
             INodeAdmin process = reach(At(node));
             using IDisposable? owned = process as IDisposable;
             try
             {
-                return (node.Name, await process.GetOverviewAsync(cancellationToken).WaitAsync(timeout, cancellationToken));
+                return (node.Name, await ask(process).WaitAsync(timeout, cancellationToken));
             }
             catch (Exception e) when (e is ClientException or TimeoutException)
             {

@@ -65,6 +65,8 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
         public Task<Hosting.ClusterReports> SurveyAsync(TimeSpan answerTimeout, CancellationToken cancellationToken) =>
             cluster.SurveyAsync(answerTimeout, cancellationToken);
 
+        public Hosting.JournalReader OpenJournals(Hosting.ClusterOverview overview) => cluster.OpenJournals(overview);
+
         public Task<string?> TransferLeadershipAsync(string group, string node, CancellationToken cancellationToken) =>
             cluster.TransferLeadershipAsync(group, node, cancellationToken);
 

@@ -23,7 +23,8 @@ internal sealed class DoctorCommand : ClientCommand
 
     public DoctorCommand(ClientContext context)
         : base(context, "doctor", "Check a cluster, or a machine, and print problems with their remedies.",
-            "Checks nodes, leaders, votes, copies, disk space, sync times, clocks, file limits, lagging replicas and backups. "
+            "Begins with whether the store works, and how many nodes may still fail. "
+            + "Checks nodes, leaders, votes, copies, disk space, sync times, clocks, file limits, lagging replicas and backups. "
             + "The status page and status show the same alarms. The exit status is 1 if there is a problem.",
             "doctor", "doctor --gateway localhost:30000", "doctor --config cluster.json", "doctor --config cluster.json --may-stop n1",
             "doctor --config cluster.json --node n1", "doctor --data quorleans", "doctor --production", "doctor --json")
@@ -37,6 +38,8 @@ internal sealed class DoctorCommand : ClientCommand
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         string? machine = parsed.GetValue(_node.Node) ?? parsed.GetValue(_node.Data);
+        bool checksCluster = machine is null && parsed.GetValue(_mayStop) is null;
+        ClusterOverview? overview = checksCluster ? await LookAsync(parsed, cancellationToken) : null;
         (IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad) = (machine, parsed.GetValue(_mayStop)) switch
         {
             (not null, not null) =>
@@ -45,20 +48,11 @@ internal sealed class DoctorCommand : ClientCommand
                 throw ClientException.Usage("--production checks a whole cluster; leave out --node, --data and --may-stop"),
             (not null, _) => MachineCheck.Run(await FindAsync(parsed, cancellationToken)),
             (_, { } node) => await CheckStopAsync(parsed, node, cancellationToken),
-            _ => CheckCluster(await LookAsync(parsed, cancellationToken), parsed.GetValue(_production)),
+            _ => CheckCluster(overview!, parsed.GetValue(_production)),
         };
         if (parsed.GetValue(_mayStop) is null) bad = [.. bad, .. CheckOwnCertificate(parsed)];
-        if (Json(parsed))
-        {
-            foreach (string text in good) WriteJson("ok", null, text, null);
-            foreach (ClusterAlarm alarm in bad) WriteJson(AlarmOutput.LevelOf(alarm), alarm.Kind, alarm.Text, alarm.Action);
-        }
-        else
-        {
-            foreach (string text in good) Output.WriteFinding("ok", text);
-            foreach (ClusterAlarm alarm in bad) Output.WriteAlarm(alarm);
-        }
-
+        if (Json(parsed)) WriteJson(overview?.Verdict, good, bad);
+        else WriteText(overview?.Verdict, good, bad);
         return bad.All(ProductionChecklist.IsAdvice) ? ExitCode.Ok : ExitCode.Error;
     }
 
@@ -143,14 +137,32 @@ internal sealed class DoctorCommand : ClientCommand
         return (good, isProduction ? [.. overview.Alarms, .. ProductionChecklist.Find(overview)] : overview.Alarms);
     }
 
-    private void WriteJson(string level, string? kind, string text, string? action)
+    private void WriteText(ClusterVerdict? verdict, IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad)
     {
-        Output.WriteJson(line =>
+        if (verdict is not null) Output.WriteVerdict(verdict);
+        foreach (string text in good) Output.WriteFinding("ok", text);
+        foreach (ClusterAlarm alarm in bad) Output.WriteAlarm(alarm);
+    }
+
+    // Scripts take each line for a finding, so the verdict is a member of the first line.
+    private void WriteJson(ClusterVerdict? verdict, IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad)
+    {
+        foreach (string text in good) WriteLine("ok", null, text, null);
+        foreach (ClusterAlarm alarm in bad) WriteLine(AlarmOutput.LevelOf(alarm), alarm.Kind, alarm.Text, alarm.Action);
+
+        void WriteLine(string level, string? kind, string text, string? action) => Output.WriteJson(line =>
         {
             line.WriteString("level", level);
             if (kind is not null) line.WriteString("kind", kind);
             line.WriteString("text", text);
             if (action is not null) line.WriteString("action", action);
+            if (verdict is null) return;
+            line.WriteStartObject("verdict");
+            line.WriteString("level", verdict.Level);
+            line.WriteString("text", verdict.Text);
+            line.WriteNumber("mayFail", verdict.MayFail);
+            line.WriteEndObject();
+            verdict = null;
         });
     }
 

@@ -15,14 +15,23 @@ internal static class AlarmOutput
     public static void WriteAlarm(this ClientOutput output, ClusterAlarm alarm)
     {
         output.WriteFinding(LevelOf(alarm), alarm.Text);
-        Write(output, new string(' ', LevelWidth) + "→ ", alarm.Action);
+        output.WriteWrapped(new string(' ', LevelWidth) + "→ ", alarm.Action);
     }
 
     /// <summary>Prints a sentence after its level.</summary>
-    public static void WriteFinding(this ClientOutput output, string level, string text) => Write(output, level.PadRight(LevelWidth), text);
+    public static void WriteFinding(this ClientOutput output, string level, string text) =>
+        output.WriteWrapped(level.PadRight(LevelWidth), text);
 
-    // A terminal would break lines inside words and continue below the level. Other programs need each finding in one line.
-    private static void Write(ClientOutput output, string prefix, string text)
+    /// <summary>Prints the verdict, and one line for each further cause.</summary>
+    public static void WriteVerdict(this ClientOutput output, ClusterVerdict verdict)
+    {
+        output.WriteWrapped("", verdict.Text);
+        foreach (VerdictCause cause in verdict.Causes.Skip(1)) output.WriteWrapped("Also: ", cause.Text);
+        output.Out.WriteLine();
+    }
+
+    /// <summary>Prints a text after a prefix. A terminal would break it inside words. Other programs need it in one line.</summary>
+    public static void WriteWrapped(this ClientOutput output, string prefix, string text)
     {
         int width = output.IsTerminal ? output.Ansi.Profile.Width : int.MaxValue;
         output.Out.WriteLine(WordWrap.After(prefix, string.Join(' ', text.Split(' ', StringSplitOptions.RemoveEmptyEntries)), width));

@@ -13,7 +13,8 @@ namespace Quorleans.Grains.Raft;
 /// <param name="activity">Counts clients' operations.</param>
 internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports, NodeActivity activity)
 {
-    private static readonly string Version =
+    /// <summary>The version of the program.</summary>
+    public static readonly string Version =
         typeof(NodeReports).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 
     /// <summary>Returns the node's status.</summary>
@@ -58,6 +59,18 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             Damage = replicas.Damage,
         };
     }
+
+    /// <summary>Reads the figures for the charts, with the reads and writes since the start. Much cheaper than a status.</summary>
+    public NodeSample ReadGauges() => new()
+    {
+        Node = replicas.Node,
+        Reads = activity.Reads,
+        Writes = activity.Writes,
+        LatencyP99Us = (long)activity.LatencyP99Us,
+        SyncUs = replicas.Raft is { Statistics.Syncs: > 0 } raft ? (long)raft.Statistics.RecentSync.TotalMicroseconds : 0,
+        MemoryBytes = Environment.WorkingSet,
+        DiskFreeBytes = Space(replicas.Path).Free,
+    };
 
     /// <summary>The free bytes and the size of the disk of a folder; -1 if unknown.</summary>
     public static (long Free, long Size) Space(string path)

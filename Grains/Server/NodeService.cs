@@ -75,6 +75,9 @@ public sealed class NodeService : IAsyncDisposable
         _nodeReports = new NodeReports(_replicas, _replicaReports, Submissions.Activity);
     }
 
+    /// <summary>Raised on the node's loop when a replica has another role or leader. Handlers must be quick.</summary>
+    internal event Action? RoleChanged;
+
     private event Action? ClusterChanged;
 
     /// <summary>The node's name.</summary>
@@ -192,6 +195,12 @@ public sealed class NodeService : IAsyncDisposable
 
     /// <summary>Returns the value for <see cref="NodeDetails.StalledLoops"/>.</summary>
     internal Func<string[]> DescribeLoops { get; set; } = static () => [];
+
+    /// <summary>Returns the value for <see cref="NodeDetails.Recent"/>.</summary>
+    internal Func<RecentRecords?> DescribeRecent { get; set; } = static () => null;
+
+    /// <summary>The path of its data directory.</summary>
+    internal string DataDirectory => _replicas.Path;
 
     /// <summary>See <see cref="NodeDetails.Zone"/>.</summary>
     internal string? Zone { get; set; }
@@ -311,7 +320,7 @@ public sealed class NodeService : IAsyncDisposable
         with
         {
             Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker,
-            SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(),
+            SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(), Recent = DescribeRecent(),
             UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings, Archive = DescribeArchive(), ServesArchive = true,
         };
 
@@ -349,6 +358,16 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Adds a handler of <see cref="RaftNode.ClusterChanged"/> for the rest of the node's life.</summary>
     internal void OnClusterChange(Action wake) => ClusterChanged += wake;
 
+    /// <inheritdoc cref="NodeReports.ReadGauges"/>
+    internal NodeSample ReadGauges() => _nodeReports.ReadGauges();
+
+    /// <summary>The time for which a replica's previous leader had been silent, and whether that was an election timeout.</summary>
+    internal (long Ms, bool TimedOut) LeaderSilenceOf(ReplicaState replica)
+    {
+        if (Raft?.Options.Raft is not { } options) return default;
+        return ((long)replica.LeaderSilenceTicks * options.TickMilliseconds, replica.LeaderSilenceTicks >= options.ElectionTicks);
+    }
+
     /// <inheritdoc cref="StateMachines.VersionOf"/>
     internal int VersionOf(string group) => _machines.VersionOf(group);
 
@@ -360,5 +379,6 @@ public sealed class NodeService : IAsyncDisposable
     {
         _watches.Raft = Raft;
         Raft?.ClusterChanged += () => ClusterChanged?.Invoke();
+        Raft?.RoleChanged += _ => RoleChanged?.Invoke();
     }
 }

@@ -75,6 +75,7 @@ internal sealed partial class NodeHost
         Serve(service);
         StoreSettings settings = endpoint.Bootstrap.Settings;
         if (Peers.Configuration.Nodes.Count == 1) CheckOnlyNode(node, service, settings.HasTls);
+        StartRecorder(service);
         if (Plan.Profile.DiscoversPeers) _loops.AddRange(StartDiscovery(node, settings));
         // The replicas elect their leaders from now on, even if the host calls PrepareToJoinAsync later.
         Progress.Enter(StartStep.AwaitMajority);
@@ -325,6 +326,8 @@ internal sealed partial class NodeHost
         }
 
         StartSharding(silo);
+        // A node that the caller has opened has no recorder yet.
+        _loops.Add((Recorder ?? StartRecorder(node)).SurveyAsync(silo, _stopping.Token));
         (_started.Versions = silo.GetRequiredService<VersionService>()).Start(Loops);
         _loops.Add(ReplicaCheck.Create(silo, Time, _logger).RunAsync(Loops, _stopping.Token));
         if (Plan.HasTable)

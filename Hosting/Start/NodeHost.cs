@@ -65,6 +65,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>The cluster's description; null until it is found, and if a separate cluster stores the data.</summary>
     public ClusterDescription? Description { get; private set; }
 
+    /// <summary>Keeps the node's events and history; null until its log is open, and in a silo without a node.</summary>
+    public NodeRecorder? Recorder { get; private set; }
+
     /// <summary>The background loops of the node and its silo.</summary>
     public BackgroundLoops Loops { get; } = new();
 
@@ -110,6 +113,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     /// <summary>Ends the node like a crash: it writes, sends and answers nothing more.</summary>
     public void Kill()
     {
+        Recorder?.Kill();
         _service?.Kill();
         _transport.Dispose();
     }
@@ -143,6 +147,13 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         (_service, _endpoint!.Service.Raft) = (service, service.Raft);
         if (service.Raft is { } raft) _ = WatchDiskAsync(raft);
+    }
+
+    private NodeRecorder StartRecorder(NodeService service)
+    {
+        Recorder = new NodeRecorder(this, service, _loggers);
+        _loops.Add(Recorder.RunAsync(_stopping.Token));
+        return Recorder;
     }
 
     private async Task CloseOnceAsync(Task opening)

@@ -36,6 +36,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
         _handoff = new ShardHandoff(self, shardFunction, limits, handoff ?? HandoffLimits.Default);
         _state = new StoreState(shardFunction.ShardCount, ownsAll);
         _described = new ShardStatus[shardFunction.ShardCount];
+        _operations = new long[shardFunction.ShardCount];
     }
 
     /// <summary>Creates the empty store of a new cluster's first group.</summary>
@@ -142,6 +143,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
             if (_state.Phases[shard] != ShardPhase.Serving) RecordForExport(shard, now, batch.Client, batch.Encoded, operation);
             CachedResult result = _state.Shards[shard].Apply(batch.Client, operation, now, _limits, _state.Version, group?.At(i, shard));
             bodies += result.BodyBytes;
+            CountOperation(shard);
             if (!wantResult) continue;
             if (result.Body is null) _results.Add(result.Status, result.Version);
             else _results.AddBody(result.Status, result.Version, result.Body);
@@ -224,6 +226,7 @@ public sealed partial class KeyValueStateMachine : IStateMachine, IVersionedMach
     private bool IsElsewhere(ReadOnlySpan<byte> key, out int shard)
     {
         shard = _shardFunction.Of(key).Value;
+        CountOperation(shard);
         if (_state.Phases[shard] == ShardPhase.Serving || _state.Serves(shard)) return false;
         _handoff.Refuse(_state, shard, _results);
         return true;

@@ -23,6 +23,9 @@ public sealed partial class RaftCore
     /// </summary>
     internal bool HasPromised { get; set; }
 
+    /// <summary>The ticks for which the previous leader had been silent when this member gave it up. Only reports use it.</summary>
+    internal int LeaderSilenceTicks { get; private set; }
+
     /// <summary>Handles a message of a later term.</summary>
     /// <returns>Whether the message needs further handling.</returns>
     private bool AdoptTerm(RaftMessage message)
@@ -221,6 +224,7 @@ public sealed partial class RaftCore
             leader.IsNone || _termLeader.Term != Term || _termLeader.Leader == leader, $"Two leaders in term {Term}: {_termLeader.Leader} and {leader}.");
         if (!leader.IsNone) _termLeader = (Term, leader);
         if (role == Role && leader == Leader) return;
+        if (!Leader.IsNone) LeaderSilenceTicks = Role == RaftRole.Leader ? 0 : _electionElapsed;
         if (leader != Leader) FailForwardedReads();
         (Role, Leader, _roleChanged) = (role, leader, true);
     }

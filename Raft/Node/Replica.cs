@@ -429,6 +429,7 @@ internal sealed partial class Replica : ReplicaPort
         Role = Core.Role,
         Term = Core.Term,
         Leader = LeaderNode,
+        LeaderSilenceTicks = Core.LeaderSilenceTicks,
         First = Core.Log.FirstIndex,
         Last = Core.Log.LastIndex,
         Durable = Core.Durable,

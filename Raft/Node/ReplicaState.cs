@@ -51,6 +51,9 @@ public sealed record ReplicaState
     /// <summary>The leader's node as far as this replica knows, or null.</summary>
     public string? Leader { get; init; }
 
+    /// <summary>The ticks for which the previous leader had been silent when this replica gave it up.</summary>
+    internal int LeaderSilenceTicks { get; init; }
+
     /// <summary>The first index in memory.</summary>
     public LogIndex First { get; init; }
 

@@ -177,6 +177,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable, INodeControl
     /// <param name="cancellationToken">Ends the graceful stop. The remaining nodes stop abruptly.</param>
     public async Task StopAsync(CancellationToken cancellationToken = default)
     {
+        // The nodes stop one after the other. The last ones must not record that as an outage.
+        foreach (NodeStatus node in Nodes) GetServices(node.Node)?.GetService<NodeHost>()?.Recorder?.RecordStop();
         // The first nodes have the membership table, in which the others sign off.
         foreach (EmbeddedNode node in Enumerable.Reverse(_nodes))
             if (node.Status.State is not NodeState.Stopped) await StopGracefullyAsync(node, cancellationToken);

@@ -111,6 +111,7 @@ internal sealed class CallGuard(Authenticator users) : IIncomingGrainCallFilter
         (nameof(IAutopilotGrain), nameof(IAutopilotGrain.Plan)) => UserRole.Read,
         (nameof(IAutopilotGrain), nameof(IAutopilotGrain.Switch)) => UserRole.Operate,
         (nameof(IAutopilotGrain), _) => Node,
+        (nameof(IJournalGrain), _) => UserRole.Read,
         (nameof(IShardControllerGrain), nameof(IShardControllerGrain.GetState)) => UserRole.Read,
         (nameof(IJobCoordinatorGrain), nameof(IJobCoordinatorGrain.Find) or nameof(IJobCoordinatorGrain.List) or nameof(IJobCoordinatorGrain.ReadLog) or nameof(IJobCoordinatorGrain.GetState)) => UserRole.Read,
         (nameof(IJobCoordinatorGrain), nameof(IJobCoordinatorGrain.Heartbeat)) => Node,

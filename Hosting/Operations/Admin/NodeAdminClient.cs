@@ -60,6 +60,16 @@ public sealed class NodeAdminClient : IDisposable
         }
     }
 
+    /// <summary>All events from a time on.</summary>
+    internal async Task<EventList> GetEventsAsync(long sinceMs, CancellationToken cancellationToken)
+    {
+        string path = FormattableString.Invariant($"{EventList.Path}?since={sinceMs}&limit=0&wait={SurveySeconds}");
+        using HttpResponseMessage response = await _http.GetAsync(path, cancellationToken);
+        if (response.StatusCode != System.Net.HttpStatusCode.NotFound) return await ReadAsync<EventList>(response, cancellationToken);
+        throw new ClusterException(
+            ClusterError.WrongState, $"The program at {_http.BaseAddress} keeps no events. Ask a node of Quorleans 0.9 or later.");
+    }
+
     /// <summary>The users.</summary>
     internal Task<IReadOnlyList<UserReport>> ListUsersAsync(CancellationToken cancellationToken) =>
         SendAsync<IReadOnlyList<UserReport>>(HttpMethod.Get, UserApi.Path, null, cancellationToken);

@@ -49,6 +49,7 @@ public static class StatusPage
             int seconds = int.TryParse(http.Request.Query["wait"], CultureInfo.InvariantCulture, out int asked) ? asked : 1;
             await http.Response.WriteAsJsonAsync(await observer.LookAsync(seconds), Json, http.RequestAborted);
         });
+        endpoints.MapJournal(observer);
         // Not a part of the overview, whose other readers must not cause a count.
         endpoints.MapGet("/grains.json", http =>
         {

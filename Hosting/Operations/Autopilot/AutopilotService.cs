@@ -103,6 +103,7 @@ internal sealed partial class AutopilotService(
         _isPoked = true;
         if (isOn) LogResumed(logger, forgetsManual ? ", and may change earlier manual placements" : "");
         else LogPaused(logger);
+        host.Recorder?.RecordAutopilot(isOn ? "An operator has switched it on." : "An operator has paused it.");
         return null;
     }
 
@@ -228,6 +229,7 @@ internal sealed partial class AutopilotService(
             || (step is ChangeRecord note && note.Added.Any(static mark => mark.Kind is MarkKind.Departed or MarkKind.Rebuild));
         if (isLoss) LogLoss(logger, step.Text);
         else LogStep(logger, step.Text);
+        host.Recorder?.RecordAutopilot(step.Text, isLoss ? EventLevels.Warning : EventLevels.Info);
         string now = time.GetUtcNow().ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         _recent = [.. _recent.TakeLast(RecentSteps - 1), $"{now} {step.Text}"];
     }

@@ -10,7 +10,10 @@ internal static class ApplicationObserver
 {
     /// <summary>Creates the observer. It resolves no service before its first overview.</summary>
     /// <param name="host">The host's root services.</param>
-    public static ClusterObserver Of(IServiceProvider host) => new(_ => LookAsync(host), host.GetService<IClerk>, TimeProvider.System);
+    public static ClusterObserver Of(IServiceProvider host) => new(_ => LookAsync(host), host.GetService<IClerk>, TimeProvider.System)
+    {
+        Host = () => host.GetService<ClerkConnection>() is { } store ? store.Services : host,
+    };
 
     /// <summary>Refuses a host that has no store.</summary>
     /// <param name="host">The host's services.</param>

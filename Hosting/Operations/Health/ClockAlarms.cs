@@ -5,6 +5,9 @@ namespace Quorleans.Hosting;
 /// <summary>Finds the nodes whose clocks differ from those of the majority.</summary>
 internal static class ClockAlarms
 {
+    /// <summary>The text of the alarm that follows from nodes that are down.</summary>
+    public const string TooFewAnswers = "Too few nodes answer to agree on the time, so expiry and retention wait.";
+
     private const string Kind = "clock", Action = "Let chrony or another NTP service set the clocks.";
     private const long ToleranceMs = 1000;
 
@@ -17,7 +20,10 @@ internal static class ClockAlarms
         {
             return from clock in clocks
                    where Math.Abs(clock.Ms - agreed) > ToleranceMs
-                   select new ClusterAlarm(Kind, false, $"The clock of node {Compare(clock, agreed)} those of most nodes.", Action);
+                   select new ClusterAlarm(Kind, false, $"The clock of node {Compare(clock, agreed)} those of most nodes.", Action)
+                   {
+                       Node = clock.Node,
+                   };
         }
 
         if (clocks.Length == 0) return [];
@@ -35,8 +41,8 @@ internal static class ClockAlarms
     {
         if (overview.Groups.Count == 0 || overview.Groups.Any(static group => group.Leader is null)) return [];
         string[] silent = [.. from node in overview.Nodes where node.State != nameof(NodeState.Running) select node.Name];
-        const string text = "Too few nodes answer to agree on the time, so expiry and retention wait.";
-        return 2 * silent.Length < overview.Nodes.Count ? [] : [new(Kind, false, text, $"Start or remove {string.Join(", ", silent)}.")];
+        if (2 * silent.Length < overview.Nodes.Count) return [];
+        return [new(Kind, false, TooFewAnswers, $"Start or remove {string.Join(", ", silent)}.")];
     }
 
     private static string Compare((string Node, long Ms) clock, long otherMs) =>

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Globalization;
+using System.Text.Json.Serialization;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 
@@ -16,6 +17,14 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
     private const long LeastFreeBytes = 1L << 30, LeastFiles = 4096;
     private const double LeastFreeShare = 0.1, SlowSyncUs = 50_000;
 
+    /// <summary>The node that has the problem; null if it is not about one node, and from earlier programs.</summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? Node { get; init; }
+
+    /// <summary>The group that has the problem; null if it is not about one group, and from earlier programs.</summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? Group { get; init; }
+
     /// <summary>Finds the problems in an overview.</summary>
     /// <param name="overview">The overview; its alarms are not read.</param>
     /// <returns>The alarms, the serious ones first.</returns>
@@ -27,10 +36,16 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         if (overview.Nodes.FirstOrDefault(node => node.Name == overview.Node) is { Details: null } self && overview.Groups.Count == 0)
         {
             alarms.Add(new ClusterAlarm("node-down", true, $"Node {self.Name} is not up ({self.State}{(self.Detail is null ? "" : $": {self.Detail.TrimEnd('.')}")}).", "Ask another node for the cluster's state."));
-            return alarms;
+            return [alarms[0].WithoutTrace() with { Node = self.Name }];
         }
 
-        foreach (NodeOverview node in overview.Nodes) Look(node, overview, alarms);
+        foreach (NodeOverview node in overview.Nodes)
+        {
+            List<ClusterAlarm> own = [];
+            Look(node, overview, own);
+            alarms.AddRange(own.Select(alarm => alarm with { Node = node.Name }));
+        }
+
         alarms.AddRange(ClockAlarms.Find(overview));
         alarms.AddRange(GroupAlarms.Find(overview));
         if (BackupAlarms.Find(overview) is { } backup) alarms.Add(backup);
@@ -39,8 +54,11 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
             alarms.Add(new ClusterAlarm("no-leader", true, "No node is up, so no group has a leader.", "Bring a majority up."));
         if (overview.Shards == 0)
             alarms.Add(new ClusterAlarm("no-controller", true, "The shard controller does not answer, so no shard can move, and clients without the shard map cannot find groups.", $"Bring a majority of the nodes of {GroupNames.Controller} up."));
-        return [.. alarms.OrderByDescending(static alarm => alarm.IsSerious)];
+        return [.. alarms.Select(static alarm => alarm.WithoutTrace()).OrderByDescending(static alarm => alarm.IsSerious)];
     }
+
+    /// <summary>The same alarm without the stack trace of an error that it quotes.</summary>
+    internal ClusterAlarm WithoutTrace() => this with { Text = ErrorText.WithoutTrace(Text) };
 
     /// <summary>Whether a node has less than 1 GiB free, and less than a tenth of its disk.</summary>
     internal static bool LacksDiskSpace(NodeDetails node) =>

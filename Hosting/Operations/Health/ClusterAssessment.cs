@@ -24,13 +24,15 @@ internal static class ClusterAssessment
         AutopilotStatus? autopilot = reports.Nodes.Select(static node => node.Details?.Autopilot).OfType<AutopilotStatus>()
             .OrderByDescending(static status => status.Planner is not null).FirstOrDefault();
         GroupOverview[] groups = [.. GroupsOf(reports.Replicas, map).Select(group => Describe(group, [.. replicas[group]], map))];
+        IEnumerable<NodeOverview> nodes = reports.Nodes.Where(node => !HasDeparted(node)).Select(node => WithDownTime(node, reports));
         ClusterOverview overview = new()
         {
             AssessmentVersion = Version,
             Autopilot = autopilot,
             Node = reports.Node,
             ClockMs = reports.ClockMs,
-            Nodes = [.. reports.Nodes.Where(node => !HasDeparted(node)).OrderBy(static node => node.Name, StringComparer.Ordinal)],
+            Nodes = [.. nodes.OrderBy(static node => node.Name, StringComparer.Ordinal)],
+            ShardMap = map is null ? [] : ShardOverview.Of(map, groups, reports.Nodes),
             Groups = groups,
             Shards = reports.Controller.Answers ? map?.Shards.Length ?? 0 : 0,
             Moves = reports.Controller.Answers && map is not null ? MoveOverview.Of(map) : [],
@@ -63,6 +65,25 @@ internal static class ClusterAssessment
         return [.. nodes.Select(static node => new MemberStatus { Id = 0, Node = node.Name, NodeId = node.NodeId, Kind = "Voter" })];
     }
 
+    private static NodeOverview WithDownTime(NodeOverview node, ClusterReports reports)
+    {
+        if (node.IsRunning) return node;
+        IEnumerable<SilentNode> missed = reports.Nodes.SelectMany(static other => other.Details?.Recent?.Silent ?? []);
+        return node with { DownSinceMs = missed.Where(one => one.Node == node.Name).Min(static one => (long?)one.SinceMs) };
+    }
+
+    private static ReplicaOverview WithLog(ReplicaOverview replica, ReplicaStatus? answer, ReplicaStatus? leader)
+    {
+        // Of a node's lost disk and its new one, the new one has the higher id.
+        MemberStatus? progress = leader?.Members.Where(member => member.Node == replica.Node).MaxBy(static member => member.Id);
+        return replica with
+        {
+            Raft = answer is not null && Exists(answer) ? RaftOverview.Of(answer) : null,
+            MatchIndex = progress is { MatchIndex: >= 0 } ? progress.MatchIndex : null,
+            SnapshotBytes = progress is { SnapshotBytes: >= 0 } ? progress.SnapshotBytes : null,
+        };
+    }
+
     private static int GidOf(string group) => GroupNames.TryParse(group, out int gid) ? gid : 0;
 
     // A node without a replica of the group answers without a role.
@@ -90,6 +111,7 @@ internal static class ClusterAssessment
         return new GroupOverview(group, leads, current.Max(static replica => (long?)replica.Term) ?? 0, shards, replicas)
         {
             IsChanging = leader is { IsChanging: true },
+            DownLinks = leader is null ? [] : DownLink.Find(leader, replicas),
         };
 
         ReplicaOverview DescribeReplica(string node)
@@ -97,7 +119,7 @@ internal static class ClusterAssessment
             ReplicaStatus? answer = Array.Find(answers, replica => replica.Node == node);
             if (answer is not null && Exists(answer) && !current.Contains(answer))
                 answer = new ReplicaStatus { Group = group, Node = node, NodeId = answer.NodeId, State = NotMember };
-            return Describe(node, [.. members[node]], answer, leader, hasLeader: leads is not null);
+            return WithLog(Describe(node, [.. members[node]], answer, leader, hasLeader: leads is not null), answer, leader);
         }
     }
 

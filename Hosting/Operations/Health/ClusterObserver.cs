@@ -26,11 +26,15 @@ public sealed class ClusterObserver
         Func<IServiceProvider?> silo, Func<IReadOnlyList<NodeOverview>> known, Func<string> name, string? cluster, TimeProvider time)
         : this(timeout => MakeAsync(known(), silo(), name(), cluster, time, timeout), () => silo()?.GetService<IClerk>(), time)
     {
+        Host = silo;
     }
 
     /// <summary>Creates an observer that shares the results of a function.</summary>
     internal ClusterObserver(Func<TimeSpan, Task<ClusterOverview>> make, Func<IClerk?> store, TimeProvider time) =>
         (_make, _time, Grains, SetAside) = (make, time, new GrainCensus(store, time), new SetAsideSurvey(store, time));
+
+    /// <summary>Returns the services through which events are read: those of a silo, even while it starts, or of a client.</summary>
+    internal Func<IServiceProvider?> Host { get; init; } = static () => null;
 
     /// <summary>The stored grain types.</summary>
     internal GrainCensus Grains { get; }
@@ -56,6 +60,20 @@ public sealed class ClusterObserver
         }
     }
 
+    /// <summary>The newest events from a time on, of all nodes that answer within some seconds. A limit of 0 means all.</summary>
+    internal async Task<EventList> ReadEventsAsync(long sinceMs = 0, int limit = EventList.DefaultLimit, int seconds = 1)
+    {
+        JournalReader reader = await OpenJournalsAsync(seconds).ConfigureAwait(false);
+        return await reader.ReadEventsAsync(sinceMs, limit).ConfigureAwait(false);
+    }
+
+    /// <summary>The history of the last minutes: the cluster's, or one node's.</summary>
+    internal async Task<ClusterHistory> ReadHistoryAsync(int minutes = ClusterHistory.DefaultMinutes, string? node = null)
+    {
+        JournalReader reader = await OpenJournalsAsync(seconds: 1).ConfigureAwait(false);
+        return await reader.ReadHistoryAsync(minutes, node).ConfigureAwait(false);
+    }
+
     /// <summary>Assesses the cluster from a silo; without one, only from the expected nodes' states.</summary>
     internal static async Task<ClusterOverview> AssessAsync(
         IServiceProvider? silo, IReadOnlyList<NodeOverview> expected, string name, TimeProvider time, TimeSpan? timeout = null)
@@ -77,6 +95,10 @@ public sealed class ClusterObserver
         IReadOnlyList<JobView>? jobs = silo is null ? null : await ListJobsAsync(silo).ConfigureAwait(false);
         return await assessment.ConfigureAwait(false) with { Cluster = cluster, Jobs = jobs };
     }
+
+    // The reader asks only nodes that have just answered, so it can afford a longer timeout than the survey.
+    private async Task<JournalReader> OpenJournalsAsync(int seconds) =>
+        new(await LookAsync(seconds).ConfigureAwait(false), Host(), TimeSpan.FromSeconds(Math.Clamp(seconds, 3, MostSeconds)));
 
     private static Task<ClusterOverview> MakeAsync(
         IReadOnlyList<NodeOverview> expected, IServiceProvider? silo, string name, string? cluster, TimeProvider time, TimeSpan timeout) =>

@@ -37,6 +37,14 @@ public sealed record ClusterOverview
     /// <summary>The current alarms.</summary>
     public IReadOnlyList<ClusterAlarm> Alarms { get; init; } = [];
 
+    /// <summary>The summary of the alarms. A reader of the JSON computes its own.</summary>
+    [JsonInclude]
+    internal ClusterVerdict Verdict => ClusterVerdict.Of(this);
+
+    /// <summary>The shards, by the last known map if the shard controller does not answer.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<ShardOverview> ShardMap { get; init; } = [];
+
     /// <summary>The autopilot's state, with its plan if its planner has answered; null if no node reports one.</summary>
     [JsonInclude]
     internal AutopilotStatus? Autopilot { get; init; }
@@ -67,7 +75,15 @@ public sealed record ClusterOverview
 /// <param name="Detail">More about its state; null if there is none.</param>
 /// <param name="Details">The node's own report; null if it does not answer.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeOverview(string Name, string State, string? Address, string? Detail, NodeDetails? Details);
+public sealed record NodeOverview(string Name, string State, string? Address, string? Detail, NodeDetails? Details)
+{
+    /// <summary>The time since which other nodes have missed it; null if it runs, or if none of them knows.</summary>
+    [JsonInclude]
+    internal long? DownSinceMs { get; init; }
+
+    /// <summary>Whether it answers.</summary>
+    internal bool IsRunning => State == nameof(NodeState.Running);
+}
 
 /// <summary>A Raft group.</summary>
 /// <param name="Name">Its name, such as <c>g1</c>.</param>
@@ -81,6 +97,10 @@ public sealed record GroupOverview(string Name, string? Leader, long Term, int S
     /// <summary>Whether its leader is changing its members.</summary>
     [JsonInclude]
     internal bool IsChanging { get; init; }
+
+    /// <summary>The links of its leader that are down; empty if no leader answers.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<DownLink> DownLinks { get; init; } = [];
 
     /// <summary>The voters of its configuration, whether they work or not.</summary>
     internal IEnumerable<ReplicaOverview> Voters => Replicas.Where(static replica => replica.HasVote);
@@ -113,6 +133,18 @@ public sealed record ReplicaOverview(string Node, string State, string Role, lon
     internal const string Voter = "Voter";
 
     private const long LargestLag = 10_000;
+
+    /// <summary>Its term and its log; null if it does not answer.</summary>
+    [JsonInclude]
+    internal RaftOverview? Raft { get; init; }
+
+    /// <summary>The index up to which the leader knows that their logs are equal; null if no leader answers.</summary>
+    [JsonInclude]
+    internal long? MatchIndex { get; init; }
+
+    /// <summary>The bytes that it has received of a snapshot in transit; otherwise null.</summary>
+    [JsonInclude]
+    internal long? SnapshotBytes { get; init; }
 
     /// <summary>Whether the vote of its node belongs to an earlier disk.</summary>
     [JsonInclude]

@@ -8,6 +8,7 @@ internal static class EarlierOverview
     /// <summary>Assesses an overview again if an earlier program has made it.</summary>
     public static ClusterOverview Amend(ClusterOverview overview)
     {
+        overview = overview with { Alarms = [.. overview.Alarms.Select(static alarm => alarm.WithoutTrace())] };
         if (overview.AssessmentVersion > 0) return overview;
         HashSet<string> serving =
             [.. overview.Nodes.Where(static node => node.Details is { Problem: null }).Select(static node => node.Name)];

@@ -12,10 +12,10 @@ internal static class GroupAlarms
     /// <summary>Finds the problems of all groups.</summary>
     public static IEnumerable<ClusterAlarm> Find(ClusterOverview overview) =>
     [
-        .. overview.Groups.Where(group => group.Leader is null && overview.Needs(group)).Select(NoLeader),
+        .. overview.Groups.Where(group => group.Leader is null && overview.Needs(group))
+            .Select(static group => NoLeader(group) with { Group = group.Name }),
         .. LostVotes(overview),
-        .. overview.Groups.SelectMany(group => group.Replicas.Select(replica => OfReplica(group, replica, overview.IsPiloted)))
-            .OfType<ClusterAlarm>(),
+        .. OfReplicas(overview),
         .. NoSpareVotes(overview),
         .. SingleCopies(overview),
         .. ExposedGroups(overview),
@@ -54,7 +54,14 @@ internal static class GroupAlarms
         let lost = DescribeLostVotes(overview, node)
         where lost is not null
         select new ClusterAlarm("no-vote", false, $"Node {lost}.",
-            $"{(overview.IsPiloted ? Piloted : $"Run node replace {node}.")} Stop no other node before that.");
+            $"{(overview.IsPiloted ? Piloted : $"Run node replace {node}.")} Stop no other node before that.") { Node = node };
+
+    private static IEnumerable<ClusterAlarm> OfReplicas(ClusterOverview overview) =>
+        from one in overview.Groups
+        from replica in one.Replicas
+        let alarm = OfReplica(one, replica, overview.IsPiloted)
+        where alarm is not null
+        select alarm with { Node = replica.Node, Group = one.Name };
 
     private static ClusterAlarm? OfReplica(GroupOverview group, ReplicaOverview replica, bool isPiloted)
     {
@@ -115,7 +122,10 @@ internal static class GroupAlarms
         from one in overview.Groups
         where overview.Nodes.Count > 1 && one.Leader is not null && overview.Needs(one) && one.Voters.Count() == 1
         select new ClusterAlarm("single-copy", false, $"Group {one.Name} has only one replica, on node {one.Voters.First().Node}.",
-            overview.IsPiloted ? "Run three nodes or more. The autopilot gives them votes." : $"add-replica {one.Name} NODE");
+            overview.IsPiloted ? "Run three nodes or more. The autopilot gives them votes." : $"add-replica {one.Name} NODE")
+        {
+            Group = one.Name,
+        };
 
     private static string[] NamesOf(IEnumerable<ReplicaOverview> replicas) => [.. replicas.Select(static replica => replica.Node)];
 

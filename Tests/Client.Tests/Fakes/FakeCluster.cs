@@ -37,6 +37,8 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public IAutopilotGrain? Autopilot { get; set; }
 
+    public Hosting.JournalReader OpenJournals(Hosting.ClusterOverview overview) => new(overview, null, TimeSpan.Zero);
+
     /// <summary>The autopilot's state in each node's answer to a survey.</summary>
     public AutopilotStatus? Surveyed { get; set; }
 

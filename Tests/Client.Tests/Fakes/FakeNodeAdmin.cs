@@ -27,5 +27,9 @@ internal sealed class FakeNodeAdmin : INodeAdmin
 
     public Task<ClusterOverview> GetOverviewAsync(CancellationToken cancellationToken) => Task.FromResult(Overview);
 
+    public Func<long, EventList> Events { get; set; } = static _ => new EventList(0, [], 0, []);
+
+    public Task<EventList> GetEventsAsync(long sinceMs, CancellationToken cancellationToken) => Task.FromResult(Events(sinceMs));
+
     private static NodeReport Report(string node, string state) => new(node, state, "127.0.0.1:30001", 11111, "data", null);
 }

@@ -1,0 +1,69 @@
+using Quorleans.GrainInterfaces;
+
+namespace Quorleans.Hosting;
+
+/// <summary>The result of a node's last survey.</summary>
+/// <param name="NodesUp">The number of nodes that answered.</param>
+/// <param name="Silent">The others.</param>
+/// <param name="Open">The recorded problems that have not ended.</param>
+internal sealed record SurveyResult(int NodesUp, SilentNode[] Silent, ClusterEvent[] Open)
+{
+    /// <summary>Whether a node is recorded as down.</summary>
+    public bool MissesNode => Array.Exists(Open, static problem => problem.Kind == EventKinds.NodeDown);
+
+    /// <summary>The groups on other nodes that have no leader.</summary>
+    public IEnumerable<string> Leaderless =>
+        Open.Where(static problem => problem.Alarm == EventKinds.NoLeader).Select(static problem => problem.Group).OfType<string>();
+}
+
+/// <summary>Surveys the cluster for a node's recorder: rarely while all is well, and often while a node is down.</summary>
+internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRecorder recorder, SteadyClock clock)
+{
+    // Every node asks every node, so a larger cluster surveys less often.
+    private const long CalmPauseMs = 30_000, LargeCalmPauseMs = 60_000, TroubledPauseMs = 5000, ShortestPauseMs = 100;
+    private const int LargeCluster = 5;
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private volatile SurveyResult? _last;
+    private ProblemWatch? _watch;
+
+    /// <summary>The last result; null before the first survey.</summary>
+    public SurveyResult? Last => _last;
+
+    /// <summary>Surveys once, and returns the pause before the next survey.</summary>
+    public async Task<TimeSpan> StepAsync(CancellationToken stopping)
+    {
+        long askedMs = clock.NowMs;
+        ClusterOverview overview = await AssessAsync(stopping).ConfigureAwait(false);
+        // This silo is still joining, or was frozen during the survey. The silence of the others then says nothing about them.
+        if (!overview.Nodes.Any(node => node.Name == overview.Node && node.IsRunning)) return AnswerTimeout;
+        if (_watch is null)
+        {
+            _watch = new ProblemWatch(askedMs);
+            _watch.Restore(recorder.Journal.ReadEvents());
+        }
+
+        recorder.Journal.Copy(overview.Nodes.SelectMany(static node => node.Details?.Recent?.Samples ?? []));
+        recorder.Record(_watch.Observe(overview, askedMs));
+        SilentNode[] silent = [.. _watch.Silent.Select(node => node with { SinceMs = clock.ToWallMs(node.SinceMs) })];
+        _last = new SurveyResult(overview.Nodes.Count - silent.Length, silent, [.. _watch.Open]);
+
+        long pauseMs = overview.Nodes.Count < LargeCluster ? CalmPauseMs : LargeCalmPauseMs;
+        if (overview.Alarms.Any(MayEndSoon)) pauseMs = TroubledPauseMs;
+        if (_watch.NextDueMs is { } dueMs) pauseMs = Math.Clamp(dueMs - clock.NowMs, ShortestPauseMs, pauseMs);
+        return TimeSpan.FromMilliseconds(pauseMs);
+    }
+
+    private static bool MayEndSoon(ClusterAlarm alarm) => alarm.IsSerious || alarm.Kind is "node-down" or "lag" or "replica-idle";
+
+    private async Task<ClusterOverview> AssessAsync(CancellationToken stopping)
+    {
+        NodeOverview[] expected =
+            [.. host.Peers.Configuration.Nodes.Select(static node => new NodeOverview(node.Name, "", null, null, null))];
+        Task<ClusterReports> survey =
+            NodeCalls.SurveyAsync(silo, recorder.Journal.Node, expected, TimeProvider.System, AnswerTimeout, stopping);
+        ClusterReports reports = await survey.WaitAsync(stopping).ConfigureAwait(false);
+        // The survey takes a cancelled call for a node that does not answer.
+        stopping.ThrowIfCancellationRequested();
+        return ClusterAssessment.Of(reports);
+    }
+}
