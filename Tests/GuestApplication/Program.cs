@@ -12,6 +12,7 @@ builder.UseOrleans(silo => silo.AddMemoryStreams(NewsGrain.Provider).UseQuorlean
 }));
 if (builder.Configuration.GetValue<bool>("FastFailureDetection")) builder.UseOrleans(static silo => silo.UseQuorleansFailureDetection());
 WebApplication app = builder.Build();
+app.MapQuorleans();
 
 // Each request adds a mark of its own to a list, so that a lost and a doubled one show.
 app.MapPost("/marks/{list}/{mark}", static async (string list, string mark, IClerk clerk) => await clerk.AppendAsync($"marks/{list}", $"{mark} "));

@@ -36,6 +36,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new("quorleans mr run --mapper", "needs Python", "Tests/Client.Tests/MapReduceCommandTests.cs"),
         new("quorleans mr cancel", "races with the job's end", "Tests/Client.Tests/JobCommandTests.cs"),
         new("quorleans streams discard [0-9]", "needs a failing subscriber", "Tests/Client.Tests/StreamsCommandTests.cs"),
+        new("quorleans events .*--follow", "never ends", "Tests/Client.Tests/EventsCommandTests.cs"),
         new("quorleans autopilot plan", "shows a repair that takes minutes", "Tests/Client.Tests/AutopilotCommandTests.cs"),
         new("quorleans grains import .*--(redis|postgres)", "needs a database server", "Tests/Client.Tests/States/Databases"),
     ];

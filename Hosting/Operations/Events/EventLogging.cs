@@ -3,13 +3,41 @@ using Microsoft.Extensions.Logging;
 namespace Quorleans.Hosting;
 
 /// <summary>Writes events to a node's log. The end of a problem is a warning, too, so that a log with the problem has its end.</summary>
-internal static partial class EventLogging
+/// <param name="logger">Receives the messages.</param>
+/// <param name="node">The node.</param>
+/// <param name="joinedMs">The time at which its silo joined the cluster. Before that, the start has messages of its own.</param>
+internal sealed partial class EventLogging(ILogger logger, string node, long joinedMs)
 {
     /// <summary>The category of the messages.</summary>
     public const string Category = "Quorleans.Events";
 
-    /// <summary>Logs an event that a node has seen.</summary>
-    public static void Write(ILogger logger, string node, ClusterEvent change)
+    private const long RelatedMs = 5000;
+    private readonly Dictionary<string, ClusterEvent> _earlyElections = [];
+    private long _startEndsMs = joinedMs + ProblemWatch.StartGraceMs;
+
+    /// <summary>Logs an event that the node has seen. Not thread-safe.</summary>
+    public void Write(ClusterEvent change)
+    {
+        // Processes that still compile their code miss heartbeats. So an early election is news only if a node or a majority is lost.
+        bool isEarly = change.TimeMs < _startEndsMs;
+        if (isEarly && change.Kind is EventKinds.Leader or EventKinds.Flapping)
+        {
+            _earlyElections[change.Subject] = change;
+            return;
+        }
+
+        if (change.Kind is EventKinds.NodeDown or EventKinds.NoLeader) LogElectionsAround(change);
+        Log(change);
+    }
+
+    private void LogElectionsAround(ClusterEvent loss)
+    {
+        foreach (ClusterEvent election in _earlyElections.Values.Where(one => loss.TimeMs - one.TimeMs <= RelatedMs)) Log(election);
+        _earlyElections.Clear();
+        _startEndsMs = 0;
+    }
+
+    private void Log(ClusterEvent change)
     {
         Action<ILogger, string, string>? log = change.Kind switch
         {

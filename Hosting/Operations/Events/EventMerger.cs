@@ -13,13 +13,15 @@ internal static class EventMerger
         IEnumerable<Record> records = lists.SelectMany(static list => list.Value.Select(change => new Record(list.Key, change)))
             .OrderBy(static record => record.Change.TimeMs).ThenBy(static record => record.Observer, StringComparer.Ordinal);
         List<List<Record>> events = [];
-        Dictionary<string, List<Record>> newest = [];
+        Dictionary<(string Subject, bool IsNotice), List<Record>> newest = [];
         foreach (Record record in records)
         {
-            if (!newest.TryGetValue(record.Change.Subject, out List<Record>? same) || !Confirms(record, same))
+            // One node's notice of flapping must not separate the other nodes' records of the same change.
+            (string, bool) key = (record.Change.Subject, record.Change.Kind == EventKinds.Flapping);
+            if (!newest.TryGetValue(key, out List<Record>? same) || !Confirms(record, same))
             {
                 same = [];
-                newest[record.Change.Subject] = same;
+                newest[key] = same;
                 events.Add(same);
             }
 
@@ -30,10 +32,13 @@ internal static class EventMerger
         return [.. events.Select(same => Describe(same, IsOnlyAView(same[0].Change, elections)))];
     }
 
-    private static bool Confirms(Record record, List<Record> earlier) =>
-        earlier[0].Change.Kind == record.Change.Kind
-        && earlier[0].Change.State == record.Change.State
-        && !earlier.Exists(other => other.Observer == record.Observer);
+    private static bool Confirms(Record record, List<Record> earlier)
+    {
+        ClusterEvent first = earlier[0].Change;
+        if (earlier.Exists(other => other.Observer == record.Observer)) return false;
+        if (first.Kind == EventKinds.Flapping) return record.Change.TimeMs - first.TimeMs < FlapDamper.CalmMs;
+        return first.Kind == record.Change.Kind && first.State == record.Change.State;
+    }
 
     // A node that is cut off records that the others and their leaders are gone. Later it finds a leader that was there all the time.
     private static bool IsOnlyAView(ClusterEvent change, HashSet<(string Subject, string? State)> elections) => change.Kind switch

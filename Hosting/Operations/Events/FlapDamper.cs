@@ -9,7 +9,7 @@ namespace Quorleans.Hosting;
 internal sealed class FlapDamper
 {
     /// <summary>The number of changes in a row that pass.</summary>
-    public const int Burst = 10;
+    public const int Burst = 20;
 
     /// <summary>The time without a change after which a subject begins anew.</summary>
     public const long CalmMs = 15 * 60_000;
@@ -17,17 +17,21 @@ internal sealed class FlapDamper
     private const long FirstHoldMs = 30_000;
     private readonly Dictionary<string, Series> _subjects = [];
 
-    /// <summary>Counts the events of earlier runs, so that a node in a crash loop does not flood its own list.</summary>
+    /// <summary>Counts the events since the last orderly stop, so that a node in a crash loop does not flood its own list.</summary>
     public void Restore(IEnumerable<ClusterEvent> stored)
     {
-        foreach (ClusterEvent change in stored) Count(change).IsAnnounced = change.Kind == EventKinds.Flapping;
+        foreach (ClusterEvent change in stored)
+        {
+            if (change.Kind == EventKinds.NodeStop) _subjects.Clear();
+            else Count(change).IsAnnounced = change.Kind == EventKinds.Flapping;
+        }
     }
 
     /// <summary>Returns the event to record for a change: the change itself, a notice of flapping, or null.</summary>
     public ClusterEvent? Admit(ClusterEvent change)
     {
         Series series = Count(change);
-        if (series.Changes <= Burst) return change;
+        if (series.Changes <= Burst || change.Kind == EventKinds.NodeStop) return change;
         if (series.Held is not null) series.Omitted++;
         series.Held = change;
         if (series.IsAnnounced) return null;

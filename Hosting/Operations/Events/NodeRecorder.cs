@@ -13,7 +13,7 @@ namespace Quorleans.Hosting;
 /// Records a node's events and history from the moment its log is open. It uses neither Raft nor the store, so it works in an outage.
 /// <code>
 /// local replicas, every 2 s and after an election   LeaderWatch, LayoutWatch, NodeSampler
-/// all nodes, when those show a sign of trouble      ProblemSurvey, ProblemWatch
+/// all nodes, now and then and at signs of trouble   ProblemSurvey, ProblemWatch
 /// their events                                      FlapDamper, then NodeJournal and EventLogging
 /// readers                                           JournalReader, EventMerger, HistoryMerger
 /// </code>
@@ -73,7 +73,8 @@ internal sealed class NodeRecorder
     {
         ProblemSurvey survey = new(_host, silo, this, _clock);
         BackgroundLoop loop = new("the survey for events", survey.StepAsync, TimeProvider.System, _logger);
-        _silo = new JoinedSilo(survey, loop, silo.GetRequiredService<SiloLocator>(), silo.GetRequiredService<ShardingService>());
+        EventLogging log = new(_logger, _node.Node, _clock.NowMs);
+        _silo = new JoinedSilo(survey, loop, log, silo.GetRequiredService<SiloLocator>(), silo.GetRequiredService<ShardingService>());
         return loop.RunAsync(_host.Loops, stopping);
     }
 
@@ -108,16 +109,13 @@ internal sealed class NodeRecorder
             foreach (ClusterEvent change in admitted)
             {
                 Journal.Add(change with { TimeMs = _clock.ToWallMs(change.TimeMs) });
-                if (IsWorthALine(change)) EventLogging.Write(_logger, _node.Node, change);
+                _silo?.Log.Write(change);
             }
 
             // The disk may hang, so no caller waits for it.
             if (_saving.IsCompleted && Journal.HasUnsaved) _saving = Task.Run(Journal.Save);
         }
     }
-
-    // The start has its own messages about what it waits for, and its first elections are no news.
-    private bool IsWorthALine(ClusterEvent change) => _silo is not null && (_hasServed || change.Kind != EventKinds.Leader);
 
     private async Task SaveAfterAsync(Task earlier)
     {
@@ -191,5 +189,6 @@ internal sealed class NodeRecorder
         _signs = signs;
     }
 
-    private sealed record JoinedSilo(ProblemSurvey Survey, BackgroundLoop Loop, SiloLocator Locator, ShardingService Sharding);
+    private sealed record JoinedSilo(
+        ProblemSurvey Survey, BackgroundLoop Loop, EventLogging Log, SiloLocator Locator, ShardingService Sharding);
 }

@@ -20,11 +20,13 @@ internal sealed record SurveyResult(int NodesUp, SilentNode[] Silent, ClusterEve
 internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRecorder recorder, SteadyClock clock)
 {
     // Every node asks every node, so a larger cluster surveys less often.
-    private const long CalmPauseMs = 30_000, LargeCalmPauseMs = 60_000, TroubledPauseMs = 5000, ShortestPauseMs = 100;
+    private const long CalmPauseMs = 30_000, LargeCalmPauseMs = 60_000, TroubledPauseMs = 5000, ShortestPauseMs = 1000;
+    private const long TimerSlackMs = 20;
     private const int LargeCluster = 5;
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
     private volatile SurveyResult? _last;
     private ProblemWatch? _watch;
+    private long _earliestMs;
 
     /// <summary>The last result; null before the first survey.</summary>
     public SurveyResult? Last => _last;
@@ -32,7 +34,10 @@ internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRe
     /// <summary>Surveys once, and returns the pause before the next survey.</summary>
     public async Task<TimeSpan> StepAsync(CancellationToken stopping)
     {
+        // Each election wakes this loop, and surveys must not add to the overload that may have caused it.
+        await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, _earliestMs - clock.NowMs)), stopping).ConfigureAwait(false);
         long askedMs = clock.NowMs;
+        _earliestMs = askedMs + ShortestPauseMs;
         ClusterOverview overview = await AssessAsync(stopping).ConfigureAwait(false);
         // This silo is still joining, or was frozen during the survey. The silence of the others then says nothing about them.
         if (!overview.Nodes.Any(node => node.Name == overview.Node && node.IsRunning)) return AnswerTimeout;
@@ -49,7 +54,7 @@ internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRe
 
         long pauseMs = overview.Nodes.Count < LargeCluster ? CalmPauseMs : LargeCalmPauseMs;
         if (overview.Alarms.Any(MayEndSoon)) pauseMs = TroubledPauseMs;
-        if (_watch.NextDueMs is { } dueMs) pauseMs = Math.Clamp(dueMs - clock.NowMs, ShortestPauseMs, pauseMs);
+        if (_watch.NextDueMs is { } dueMs) pauseMs = Math.Clamp(dueMs + TimerSlackMs - clock.NowMs, ShortestPauseMs, pauseMs);
         return TimeSpan.FromMilliseconds(pauseMs);
     }
 

@@ -9,7 +9,7 @@ internal sealed class ProblemWatch(long startMs)
     /// <summary>The time for which a problem must last. A single survey may miss a slow node, or fall into an election.</summary>
     public const long ConfirmMs = 2000;
 
-    /// <summary>The time after a start in which other nodes may still be starting, and groups may lack replicas.</summary>
+    /// <summary>The time after a start in which other nodes may still be starting, and groups may lack leaders and replicas.</summary>
     public const long StartGraceMs = 30_000;
 
     private readonly Dictionary<string, Problem> _open = [];
@@ -74,8 +74,8 @@ internal sealed class ProblemWatch(long startMs)
     {
         if (!_open.TryGetValue(start.Subject, out Problem? problem))
         {
-            bool isUrgent = start.Kind == EventKinds.NodeDown ? _answered.Contains(start.Node!) : start.Level == EventLevels.Error;
-            long earliestMs = isUrgent ? startMs : startMs + StartGraceMs;
+            bool wasUp = start.Kind == EventKinds.NodeDown && _answered.Contains(start.Node!);
+            long earliestMs = wasUp ? startMs : startMs + StartGraceMs;
             problem = new Problem(start) { DueMs = Math.Max(earliestMs, nowMs + ConfirmMs) };
             _open[start.Subject] = problem;
         }
@@ -83,7 +83,8 @@ internal sealed class ProblemWatch(long startMs)
         problem.SeenMs ??= nowMs;
         if (problem.IsRecorded || nowMs < problem.DueMs) return null;
         problem.IsRecorded = true;
-        return problem.Start;
+        // The first overview may have fallen into an election, so the newer text is the better one.
+        return start with { TimeMs = problem.Start.TimeMs };
     }
 
     private static ClusterEvent DescribeStart(ClusterAlarm alarm, long nowMs)

@@ -11,6 +11,7 @@ internal static class Wording
     {
         < 1000 => Invariant($"{ms} ms"),
         < 10_000 => Invariant($"{ms / 1000.0:F1} s"),
+        >= 120_000 and < 3_600_000 => Invariant($"{ms / 60_000} min {ms / 1000 % 60} s"),
         _ => BackupAlarms.Format(ms),
     };
 
