@@ -1,13 +1,13 @@
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
-using Quorleans.Providers.Shapes;
+using Quorleans.Providers.Repair;
 
 namespace Quorleans.Client.Backup;
 
 /// <summary>Writes many items, with enough concurrent puts for large batches.</summary>
 /// <param name="clerk">The store.</param>
 /// <param name="advice">How to continue after an interruption or an error, as a sentence without its full stop.</param>
-internal sealed class StoreFiller(IClerk clerk, string advice)
+internal sealed class StoreFiller(IClerk clerk, string advice) : IStoreFiller
 {
     private const int MostPuts = 512;
     private const long MostBytes = 16 << 20;
@@ -76,8 +76,8 @@ internal sealed class StoreFiller(IClerk clerk, string advice)
     {
         try
         {
-            // The silos of a new cluster have recorded their classes already. The backup knows when each first appeared.
-            if (!Replaces && !key.Span.StartsWith(ShapeCatalog.Root)) await CreateAsync(key, value, timeToLiveMs, cancellationToken);
+            bool mayReplace = Replaces || KeyFamilies.Of(key.Span).Backup == InBackup.Merged;
+            if (!mayReplace) await CreateAsync(key, value, timeToLiveMs, cancellationToken);
             else if (timeToLiveMs is { } lifeMs) await clerk.PutAsync(key, value, TimeSpan.FromMilliseconds(lifeMs), cancellationToken);
             else await clerk.PutAsync(key, value, cancellationToken);
         }

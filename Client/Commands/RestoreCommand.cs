@@ -4,7 +4,7 @@ using Quorleans.Client.Backup;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
-using Quorleans.Providers.Shapes;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -146,9 +146,8 @@ internal sealed class RestoreCommand : ClusterCommand
             else return;
         }
 
-        // A silo records its classes when it starts.
         static byte[]? SkipOwn(ReadOnlySpan<byte> key) =>
-            key.StartsWith(ShapeCatalog.Root) ? KeyRange.OfPrefix(ShapeCatalog.Root).To.ToArray() : BackupContent.Skip(key);
+            KeyFamilies.Of(key) is { Backup: not InBackup.Saved } family ? family.Range.To.ToArray() : null;
     }
 
     private static ClientException NotEmpty(byte[] prefix, ReadOnlySpan<byte> first)

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Repair;
 
 namespace Quorleans.Client.Loss;
 
@@ -13,13 +14,19 @@ namespace Quorleans.Client.Loss;
 /// </summary>
 /// <param name="clerk">A Clerk for system keys.</param>
 /// <param name="group">The group.</param>
-internal sealed class AcceptedLoss(IClerk clerk, string group)
+internal sealed class AcceptedLoss(IClerk clerk, string group) : ILostRanges
 {
-    private readonly string _prefix = $"$loss/{{{group}}}/";
+    private readonly string _prefix = $"{KeyFamilies.Losses.Name}{{{group}}}/";
     private readonly Dictionary<string, LostKeys> _ranges = [];
 
     /// <summary>The ranges that were added or loaded.</summary>
     public LostKeys[] Ranges => [.. _ranges.Values.OrderBy(static range => range.Shard)];
+
+    IEnumerable<LostRange> ILostRanges.Ranges => Ranges.Select(static range => new LostRange(range.Shard, range.From, range.To));
+
+    /// <inheritdoc/>
+    public Task AddKeysAsync(byte[][] keys, CancellationToken cancellationToken) =>
+        AddAsync(keys.Select(key => new LostKeys(clerk.Shards.Of(key).Value, key, [.. key, 0])), cancellationToken);
 
     /// <summary>Reads the ranges of earlier commands.</summary>
     public async Task LoadAsync(CancellationToken cancellationToken)

@@ -6,6 +6,7 @@ using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Streams.Queues;
 
@@ -14,6 +15,7 @@ namespace Quorleans.Client.Loss;
 /// <summary>Makes states, indexes and queues usable after a group has dropped keys. Each step can be repeated.</summary>
 internal sealed class LossRepair
 {
+    private const string Advice = "Repeat the command to continue";
     private readonly GrainStore _store;
     private readonly AcceptedLoss _loss;
     private readonly StateRepair _states;
@@ -26,10 +28,8 @@ internal sealed class LossRepair
     public LossRepair(GrainStore store, string group, Action<string> say)
     {
         (_store, _loss, _say) = (store, new AcceptedLoss(store.Clerk, group), say);
-        _states = new StateRepair(store, _loss, say);
+        _states = new StateRepair(store.Clerk, store.States, _loss, say, key => say($"restoring {TextEscaper.Quote(key)}"));
     }
-
-    private static ReadOnlySpan<byte> Outboxes => "$outbox/"u8;
 
     private IClerk Clerk => _store.Clerk;
 
@@ -67,14 +67,16 @@ internal sealed class LossRepair
         await _states.FindAsync(cancellationToken);
 
         // The indexes may have lost entries, or name lost states.
-        bool affectsIndexes = _loss.Touches(StateScope.StatesRoot) || _loss.Touches("$index/"u8);
+        bool affectsIndexes = _loss.Touches(StateScope.StatesRoot) || _loss.Touches(KeyFamilies.Indexes.Prefix);
         if (affectsIndexes) await CatalogStore.BeginRestoreAsync(Clerk, cancellationToken);
         if (backup is not null) await RestoreAsync(backup, cancellationToken);
         await _states.CompleteAsync(cancellationToken);
         if (affectsIndexes) await CatalogStore.EndRestoreAsync(Clerk, cancellationToken);
-        foreach (QueueRepair queue in _queues.Values) await queue.CompleteAsync(cancellationToken);
-        if (hasStreams && _loss.Touches(Outboxes)) _say("lost any events that were waiting in the outboxes of these ranges");
-        if (hasStreams && _loss.Touches("$inbox/"u8)) _say("the inboxes of these ranges may handle an undelivered event again");
+        foreach (QueueRepair queue in _queues.Values) await queue.CompleteAsync(new StoreFiller(Clerk, Advice), cancellationToken);
+        if (hasStreams && _loss.Touches(KeyFamilies.Outboxes.Prefix))
+            _say("lost any events that were waiting in the outboxes of these ranges");
+        if (hasStreams && _loss.Touches(KeyFamilies.Inboxes.Prefix))
+            _say("the inboxes of these ranges may handle an undelivered event again");
         if (backup is not null) await _loss.ForgetAsync(cancellationToken);
         return true;
     }
@@ -110,7 +112,7 @@ internal sealed class LossRepair
 
     private Task RestoreAsync(BackupReader backup, CancellationToken cancellationToken)
     {
-        StoreFiller store = new(Clerk, "Repeat the command to continue") { Replaces = false };
+        StoreFiller store = new(Clerk, Advice) { Replaces = false };
         TimesToLive times = new();
         return store.FillAsync(async () =>
         {
@@ -119,9 +121,7 @@ internal sealed class LossRepair
                 if (times.TryTake(key.Span, value.Span)) continue;
                 long? lifeMs = times.Take(key.Span);
                 if (await _states.TryTakeAsync(key, value, cancellationToken)) continue;
-
-                // An outbox entry of the backup has most likely entered its queue since, and no inbox would recognize a second copy.
-                if (!BackupContent.Includes(key.Span) || !_loss.Covers(key.Span) || key.Span.StartsWith(Outboxes)) continue;
+                if (KeyFamilies.Of(key.Span).Loss == AfterLoss.Dropped || !_loss.Covers(key.Span)) continue;
                 if (QueueKeys.BeginningOf(key.Span) is { } queue)
                 {
                     await PauseAsync(queue, cancellationToken);

@@ -13,7 +13,7 @@ public sealed class TimesToLive
     private readonly Dictionary<string, long> _times = new(StringComparer.Ordinal);
 
     /// <summary>The first bytes of such an item's key.</summary>
-    public static ReadOnlySpan<byte> Prefix => "$ttl/"u8;
+    public static ReadOnlySpan<byte> Prefix => KeyFamilies.Lifetimes.Prefix;
 
     /// <summary>Takes an item if it is the lifetime of a key.</summary>
     /// <param name="key">The item's key.</param>

@@ -18,7 +18,7 @@ internal sealed class QuorleansDistributedCache(IClerk clerk, string keyPrefix, 
 
     // The times of this process's last renewals. A large entry does not show them, because a renewal does not write it.
     private readonly ConcurrentDictionary<string, long> _renewals = new(StringComparer.Ordinal);
-    private readonly byte[] _beginning = [.. "$cache/"u8, .. KeyText.Escape(keyPrefix), .. "/"u8];
+    private readonly byte[] _beginning = [.. KeyFamilies.Cache.Prefix, .. KeyText.Escape(keyPrefix), .. "/"u8];
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 

@@ -16,7 +16,7 @@ internal sealed class QuorleansLeaseProvider(IClerk clerk, string serviceId, Tim
     private const int MaxAttempts = 3;
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-    private readonly byte[] _beginning = [.. "$leases/"u8, .. KeyText.Escape(serviceId), .. "/"u8];
+    private readonly byte[] _beginning = [.. KeyFamilies.Leases.Prefix, .. KeyText.Escape(serviceId), .. "/"u8];
 
     /// <inheritdoc/>
     public Task<AcquireLeaseResult[]> Acquire(string category, LeaseRequest[] leaseRequests)

@@ -49,7 +49,7 @@ internal sealed class InboxSweeper(IClerk clerk, TimeProvider time)
         Dictionary<long, long>? trimmed = null;
         List<Task> deletions = [];
         long kept = 0;
-        ScanRequest all = new() { Prefix = "$inbox/"u8.ToArray() };
+        ScanRequest all = new() { Prefix = KeyFamilies.Inboxes.Prefix.ToArray() };
         await foreach (ScanItem item in clerk.ScanAllAsync(all, cancellationToken).ConfigureAwait(false))
         {
             trimmed ??= await ReadTrimmedAsync(cancellationToken).ConfigureAwait(false);

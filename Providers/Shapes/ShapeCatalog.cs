@@ -22,7 +22,7 @@ internal sealed class ShapeCatalog(IReadOnlyList<GrainShape> grains, IReadOnlyLi
         .SelectMany(NamesOf, static (shape, name) => (shape, name)).ToLookup(static one => one.name, static one => one.shape);
 
     /// <summary>The beginning of the keys of all catalogs.</summary>
-    public static ReadOnlySpan<byte> Root => "$shapes/"u8;
+    public static ReadOnlySpan<byte> Root => KeyFamilies.Shapes.Prefix;
 
     /// <summary>The catalog of a store that has none.</summary>
     public static ShapeCatalog Empty { get; } = new([], []);

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Providers.States;
 
@@ -28,7 +29,7 @@ internal readonly record struct ImportMark(long SourceVersion, long Version, UIn
     private const int Bytes = 1 + 8 + 8 + 16 + 1;
 
     /// <summary>The beginning of the keys of all marks.</summary>
-    public static ReadOnlySpan<byte> Root => "$imported/"u8;
+    public static ReadOnlySpan<byte> Root => KeyFamilies.ImportMarks.Prefix;
 
     /// <summary>The mark of an item that the application wrote: no import replaces it.</summary>
     public static ImportMark Foreign { get; } = new(long.MaxValue, -1, 0, false);

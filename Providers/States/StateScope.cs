@@ -1,4 +1,5 @@
 using System.Text;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Keys;
 using Quorleans.Providers.Reminders;
 using Quorleans.Providers.Storage;
@@ -11,10 +12,10 @@ namespace Quorleans.Providers.States;
 internal readonly record struct StateScope(string ServiceId, string KeyPrefix)
 {
     /// <summary>The beginning of the keys of all states.</summary>
-    public static ReadOnlySpan<byte> StatesRoot => "$grains/"u8;
+    public static ReadOnlySpan<byte> StatesRoot => KeyFamilies.States.Prefix;
 
     /// <summary>The beginning of the keys of all reminders.</summary>
-    public static ReadOnlySpan<byte> RemindersRoot => "$reminders/"u8;
+    public static ReadOnlySpan<byte> RemindersRoot => KeyFamilies.Reminders.Prefix;
 
     /// <summary>The keys of a state in this scope.</summary>
     public StateKey StateOf(GrainId grain, string name) => new StateKeys(ServiceId, KeyPrefix).Of(grain, name);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Keys;
 
 namespace Quorleans.Providers.Storage;
@@ -21,7 +22,7 @@ internal sealed class StateKeys
     public StateKeys(string serviceId, string keyPrefix)
     {
         ArrayBufferWriter<byte> key = new();
-        key.Write("$grains/"u8);
+        key.Write(KeyFamilies.States.Prefix);
         if (keyPrefix.Length > 0)
         {
             key.Write(KeyText.Escape(keyPrefix));
@@ -67,7 +68,7 @@ internal sealed record StateKey(byte[] Record, byte[]? Identity)
     public byte[] PartList => [.. Record, .. "/parts"u8];
 
     /// <summary>The key of the marks of handled events, and the beginning of the keys of each stream's ranges.</summary>
-    public byte[] Inbox => [.. "$inbox/"u8, .. Record.AsSpan("$grains/".Length)];
+    public byte[] Inbox => [.. KeyFamilies.Inboxes.Prefix, .. Record.AsSpan(KeyFamilies.States.Prefix.Length)];
 
     /// <summary>The grain's hash tag with its braces. A key with it is in the state's shard.</summary>
     public byte[] Tag => Record[Record.AsSpan().IndexOf((byte)'{')..(Record.AsSpan().IndexOf((byte)'}') + 1)];

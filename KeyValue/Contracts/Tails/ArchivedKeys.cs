@@ -12,20 +12,10 @@ internal static class ArchivedKeys
     public static ReadOnlySpan<byte> Tail => "$archive/tail/"u8;
 
     /// <summary>The prefixes of the records of running processes and of one cluster, which a restored store must not have.</summary>
-    public static byte[][] Omitted { get; } =
-    [
-        [.. "$mr/"u8], [.. "$mr-jobs/"u8], [.. "$members/"u8], [.. "$backup/"u8], [.. "$index/lock/"u8], [.. "$loss/"u8],
-        [.. "$archive/"u8],
-    ];
+    public static byte[][] Omitted { get; } = ListOmitted();
 
     /// <summary>Whether a key belongs in the archive.</summary>
-    public static bool Includes(ReadOnlySpan<byte> key)
-    {
-        if (key is not [(byte)'$', ..]) return true;
-        foreach (byte[] prefix in Omitted)
-            if (key.StartsWith(prefix)) return key.SequenceEqual(Mark);
-        return true;
-    }
+    public static bool Includes(ReadOnlySpan<byte> key) => KeyFamilies.Of(key).Archive == InArchive.Saved || key.SequenceEqual(Mark);
 
     /// <summary>Whether a key is that of a chunk. It lies in the shard of its tail, whatever the shard function says.</summary>
     public static bool IsChunk(ReadOnlySpan<byte> key) => key.Length == Tail.Length + sizeof(long) && key.StartsWith(Tail);
@@ -49,5 +39,16 @@ internal static class ArchivedKeys
     public static KeyRange RangeOfFamily(ReadOnlySpan<byte> key) =>
         GrainLength(key) is > 0 and int length ? KeyRange.OfPrefix(key[..length]) : KeyRange.OfKey(key);
 
-    private static int GrainLength(ReadOnlySpan<byte> key) => key.StartsWith("$grains/"u8) ? key.IndexOf((byte)'}') + 1 : 0;
+    private static byte[][] ListOmitted()
+    {
+        List<byte[]> prefixes = [];
+        foreach (KeyFamily family in KeyFamilies.All)
+        {
+            if (family.Archive == InArchive.Omitted) prefixes.Add(family.Prefix.ToArray());
+        }
+
+        return [.. prefixes];
+    }
+
+    private static int GrainLength(ReadOnlySpan<byte> key) => key.StartsWith(KeyFamilies.States.Prefix) ? key.IndexOf((byte)'}') + 1 : 0;
 }

@@ -73,5 +73,5 @@ internal static class BatchGrowth
     private static bool IsBookkeeping(in OperationView operation) =>
         operation.Kind == OperationKind.GrantLease
         || (operation.Kind == OperationKind.PutLeased && operation.Value.Length <= SmallClaimBytes)
-        || operation.Key.StartsWith("$mr/"u8) || operation.Key.StartsWith("$mr-jobs/"u8);
+        || operation.Key.StartsWith(KeyFamilies.Jobs.Prefix) || operation.Key.StartsWith(KeyFamilies.JobList.Prefix);
 }

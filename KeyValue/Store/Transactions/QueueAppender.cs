@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using static Quorleans.KeyValue.QueueLayout;
 
 namespace Quorleans.KeyValue.Store;
 
@@ -18,14 +19,6 @@ internal sealed class QueueAppender(ShardFunction shards)
     private readonly Dictionary<(int Operation, int Step), (int Shard, long First)> _numbers = [];
     private readonly PayloadWriter _key = new();
     private readonly byte[] _digits = new byte[20];
-
-    private static ReadOnlySpan<byte> Tail => "head/tail"u8;
-
-    private static ReadOnlySpan<byte> State => "head/state"u8;
-
-    private static ReadOnlySpan<byte> Events => "head/events"u8;
-
-    private static ReadOnlySpan<byte> Bytes => "head/bytes"u8;
 
     /// <summary>Numbers the records of a batch's first operations. With <paramref name="needs"/> it notes their keys there.</summary>
     public void Number(StoreState state, ReadOnlySpan<byte> payload, int count, KeyNeeds? needs)
@@ -145,9 +138,10 @@ internal sealed class QueueAppender(ShardFunction shards)
     /// <returns>Null if the queue does not exist, or is being restored.</returns>
     private long? ReadTail(KeySpace keys, ReadOnlySpan<byte> queue, out bool isRestored)
     {
-        // After an accepted loss, a replay assumes that the append has succeeded. A put instead would shift the versions of other states.
+        // After an accepted loss, a replay may find stand-ins for the queue's head. It assumes that the append has succeeded. If it put
+        // the outbox entry instead, that would take a revision of the grain's shard, and all later versions there would be off by one.
         long opened = keys.Read(Key(queue, State), out ReadOnlySpan<byte> state);
-        bool isOpen = state.SequenceEqual("open"u8) || keys.Items.IsStandIn(_key.Written, opened);
+        bool isOpen = state.SequenceEqual(Open) || keys.Items.IsStandIn(_key.Written, opened);
         long appended = keys.Read(Key(queue, Tail), out ReadOnlySpan<byte> tail);
         isRestored = opened > appended;
         return !isOpen ? null : keys.Items.IsStandIn(_key.Written, appended) ? 0 : ParseTail(tail);
@@ -163,14 +157,14 @@ internal sealed class QueueAppender(ShardFunction shards)
 
     private ReadOnlySpan<byte> RecordKey(ReadOnlySpan<byte> queue, long sequence)
     {
-        Key(queue, "r/"u8);
+        Key(queue, Records);
         _key.Raw(Text(sequence, "X16"));
         return _key.Written;
     }
 
     private ReadOnlySpan<byte> IndexKey(scoped in QueueRoute record, long sequence)
     {
-        Key(record.Queue, "s/"u8);
+        Key(record.Queue, QueueLayout.Index);
         _key.Raw(record.Stream);
         _key.Byte((byte)'/');
         _key.Raw(Text(sequence, "X16"));

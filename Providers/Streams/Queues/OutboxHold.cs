@@ -23,7 +23,7 @@ internal sealed class OutboxHold
     {
         ReadOnlySpan<byte> grain = QueueOutbox.GrainOf(entry).Span;
         (_clerk, _tag, _id, _value) = (clerk, grain[grain.IndexOf((byte)'{')..].ToArray(), id, value);
-        _key = [.. "$outbox-holds/"u8, .. _tag, (byte)'/', .. id];
+        _key = [.. KeyFamilies.OutboxHolds.Prefix, .. _tag, (byte)'/', .. id];
     }
 
     /// <summary>Whether an abort has begun.</summary>

@@ -1,3 +1,5 @@
+using Quorleans.KeyValue;
+
 namespace Quorleans.Providers.Streams.Queues;
 
 /// <summary>The keys of a queue that its reader watches.</summary>
@@ -10,7 +12,7 @@ internal readonly record struct QueueHead(QueuePosition End, long Epoch, bool Is
     public bool HasOutbox { get; init; }
 
     /// <summary>The state of a queue that may be read.</summary>
-    public static ReadOnlyMemory<byte> Open { get; } = "open"u8.ToArray();
+    public static ReadOnlyMemory<byte> Open { get; } = QueueLayout.Open.ToArray();
 
     /// <summary>The state of a queue that a restore overwrites.</summary>
     public static ReadOnlyMemory<byte> Restoring { get; } = "restoring"u8.ToArray();

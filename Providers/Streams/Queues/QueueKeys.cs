@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Keys;
 
 namespace Quorleans.Providers.Streams.Queues;
@@ -21,9 +22,19 @@ internal sealed class QueueKeys
     public QueueKeys(string beginning)
     {
         _beginning = Encoding.ASCII.GetBytes(beginning);
-        (Head, Tail, Events, Bytes) = (Of("head/"u8), Of("head/tail"u8), Of("head/events"u8), Of("head/bytes"u8));
-        (State, HasOutbox, Receipts) = (Of("head/state"u8), Of("head/outbox"u8), Of("receipts"u8));
-        (Delivered, Trimmed, Records, Failures) = (Of("delivered"u8), Of("trimmed"u8), Of("r/"u8), Of("failure/"u8));
+        Head = Of("head/"u8);
+        Tail = Of(QueueLayout.Tail);
+        Events = Of(QueueLayout.Events);
+        Bytes = Of(QueueLayout.Bytes);
+        State = Of(QueueLayout.State);
+        Records = Of(QueueLayout.Records);
+        Indexes = Of(QueueLayout.Index);
+        HasOutbox = Of("head/outbox"u8);
+        Receipts = Of("receipts"u8);
+        Delivered = Of("delivered"u8);
+        Trimmed = Of("trimmed"u8);
+        Failures = Of("failure/"u8);
+        Asides = Of("aside/"u8);
     }
 
     /// <summary>The prefix of all keys.</summary>
@@ -62,11 +73,17 @@ internal sealed class QueueKeys
     /// <summary>The prefix of the descriptions of records that are set aside.</summary>
     public byte[] Failures { get; }
 
+    /// <summary>The prefix of the copies of records that are set aside.</summary>
+    public byte[] Asides { get; }
+
+    /// <summary>The prefix of the indexes of all streams.</summary>
+    public byte[] Indexes { get; }
+
     /// <summary>The prefix of the keys of the queue that a key, or an entry of its outbox, belongs to; null for any other key.</summary>
     public static string? BeginningOf(ReadOnlySpan<byte> key)
     {
-        if (key.StartsWith("$outbox/"u8) && key.IndexOf("/{"u8) is > 8 and var grain)
-            return $"$streams/{{{Encoding.ASCII.GetString(key["$outbox/".Length..grain])}}}/";
+        if (key.StartsWith(KeyFamilies.Outboxes.Prefix) && key.IndexOf("/{"u8) is > 8 and var grain)
+            return $"$streams/{{{Encoding.ASCII.GetString(key[KeyFamilies.Outboxes.Prefix.Length..grain])}}}/";
         return key.StartsWith("$streams/{"u8) && key.IndexOf("}/"u8) is > 0 and var end ? Encoding.ASCII.GetString(key[..(end + 2)]) : null;
     }
 
@@ -77,7 +94,7 @@ internal sealed class QueueKeys
     public static byte[] At(byte[] prefix, long sequence) => [.. prefix, .. QueuePosition.ToHex(sequence)];
 
     /// <summary>The prefix of a stream's index, which has an entry for each of its records with events.</summary>
-    public byte[] Index(StreamId stream) => [.. _beginning, .. "s/"u8, .. NameOf(stream.FullKey.Span), (byte)'/'];
+    public byte[] Index(StreamId stream) => [.. Indexes, .. NameOf(stream.FullKey.Span), (byte)'/'];
 
     /// <summary>The name of a stream in the index, from its namespace and key.</summary>
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> stream)
@@ -91,7 +108,7 @@ internal sealed class QueueKeys
     public byte[] Failure(long sequence, Guid subscription) => [.. Failures, .. Pair(sequence, subscription)];
 
     /// <summary>The key of the copy of a record that is set aside for a subscription.</summary>
-    public byte[] Aside(long sequence, Guid subscription) => [.. _beginning, .. "aside/"u8, .. Pair(sequence, subscription)];
+    public byte[] Aside(long sequence, Guid subscription) => [.. Asides, .. Pair(sequence, subscription)];
 
     private static byte[] Pair(long sequence, Guid subscription) =>
         Encoding.ASCII.GetBytes(FormattableString.Invariant($"{sequence:X16}/{subscription:N}"));

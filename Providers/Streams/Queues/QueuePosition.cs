@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Providers.Streams.Queues;
 
@@ -10,7 +11,7 @@ namespace Quorleans.Providers.Streams.Queues;
 internal readonly record struct QueuePosition(long Sequence, long Events, long Bytes)
 {
     /// <summary>The length of a number as text. The store compares such texts as numbers, and overwrites them in a full node.</summary>
-    public const int Digits = 16;
+    public const int Digits = QueueRoute.Digits;
 
     /// <summary>A number as hexadecimal digits.</summary>
     public static byte[] ToHex(long number) => Encoding.ASCII.GetBytes(number.ToString("X16", CultureInfo.InvariantCulture));

@@ -1,12 +1,12 @@
 using Quorleans.Clerk;
 using Quorleans.Providers.Streams.Queues;
 
-namespace Quorleans.Client.Backup;
+namespace Quorleans.Providers.Repair;
 
 /// <summary>Keeps running silos from reading or changing the queues of streams until a restore has written all its items.</summary>
 /// <param name="clerk">A Clerk for system keys.</param>
 /// <param name="store">Writes the restore's items.</param>
-internal sealed class RestoredQueues(IClerk clerk, StoreFiller store)
+internal sealed class RestoredQueues(IClerk clerk, IStoreFiller store)
 {
     private readonly Dictionary<string, Restored> _queues = [];
 

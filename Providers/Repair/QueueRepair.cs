@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Quorleans.Clerk;
-using Quorleans.Client.Backup;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Streams.Queues;
 
-namespace Quorleans.Client.Loss;
+namespace Quorleans.Providers.Repair;
 
 /// <summary>Derives a queue's head, positions and index from the records that are left. Producers may append meanwhile.</summary>
 /// <remarks>A position that was lost goes back as far as it may have been, so events can be repeated but not skipped.</remarks>
@@ -13,10 +12,9 @@ namespace Quorleans.Client.Loss;
 /// <param name="beginning">The result of <see cref="QueueKeys.BeginningOf"/>.</param>
 /// <param name="loss">The lost ranges.</param>
 /// <param name="say">Reports a change.</param>
-internal sealed class QueueRepair(IClerk clerk, string beginning, AcceptedLoss loss, Action<string> say)
+internal sealed class QueueRepair(IClerk clerk, string beginning, ILostRanges loss, Action<string> say)
 {
     private readonly QueueKeys _keys = new(beginning);
-    private readonly byte[] _asides = Encoding.ASCII.GetBytes(beginning + "aside/"), _index = Encoding.ASCII.GetBytes(beginning + "s/");
 
     // All records up to this sequence number are known to be delivered.
     private long _delivered;
@@ -47,11 +45,11 @@ internal sealed class QueueRepair(IClerk clerk, string beginning, AcceptedLoss l
         if (key.SequenceEqual(_keys.Delivered)) _delivered = Math.Max(_delivered, QueuePosition.Decode(value).Sequence);
         return key.StartsWith(_keys.Records)
             ? QueueKeys.SequenceOf(key) > _delivered
-            : key.StartsWith(_asides) || key.StartsWith(_keys.Failures);
+            : key.StartsWith(_keys.Asides) || key.StartsWith(_keys.Failures);
     }
 
     /// <summary>Repairs the queue, and lets its reader continue.</summary>
-    public async Task CompleteAsync(CancellationToken cancellationToken)
+    public async Task CompleteAsync(IStoreFiller store, CancellationToken cancellationToken)
     {
         await RaiseTailAsync(cancellationToken);
         Txn read = Txn.Of(Do.Get(_keys.Tail), Do.Get(_keys.Events), Do.Get(_keys.Bytes), Do.Get(_keys.Trimmed));
@@ -60,7 +58,6 @@ internal sealed class QueueRepair(IClerk clerk, string beginning, AcceptedLoss l
         QueuePosition? trimmed = head[3].Found ? QueuePosition.Decode(head[3].Value.Span) : null;
         QueuePosition delivered = trimmed ?? default, end = delivered;
         HashSet<long> kept = [];
-        StoreFiller store = new(clerk, "Repeat the command to continue");
         await store.FillAsync(async () =>
         {
             ScanRequest records = new() { Prefix = _keys.Records, To = QueueKeys.At(_keys.Records, tail + 1) };
@@ -108,8 +105,8 @@ internal sealed class QueueRepair(IClerk clerk, string beginning, AcceptedLoss l
         {
             await foreach (ScanItem item in ScanAsync(_keys.Records, cancellationToken))
                 last = Math.Max(last, QueueKeys.SequenceOf(item.Key.Span));
-            await foreach (ScanItem item in ScanAsync(_asides, cancellationToken))
-                last = Math.Max(last, QueuePosition.FromHex(item.Key.Span[_asides.Length..]));
+            await foreach (ScanItem item in ScanAsync(_keys.Asides, cancellationToken))
+                last = Math.Max(last, QueuePosition.FromHex(item.Key.Span[_keys.Asides.Length..]));
         }
 
         byte[] tail = QueuePosition.ToHex(last);
@@ -122,12 +119,12 @@ internal sealed class QueueRepair(IClerk clerk, string beginning, AcceptedLoss l
     private async Task DropEntriesAsync(long tail, HashSet<long> kept, CancellationToken cancellationToken)
     {
         SortedDictionary<string, int> streams = new(StringComparer.Ordinal);
-        await foreach (ScanItem entry in ScanAsync(_index, cancellationToken))
+        await foreach (ScanItem entry in ScanAsync(_keys.Indexes, cancellationToken))
         {
             long sequence = QueueKeys.SequenceOf(entry.Key.Span);
             if (sequence > tail || kept.Contains(sequence) || !loss.Covers(QueueKeys.At(_keys.Records, sequence))) continue;
             await clerk.DeleteAsync(entry.Key, cancellationToken);
-            string stream = Encoding.ASCII.GetString(entry.Key.Span[_index.Length..^(QueuePosition.Digits + 1)]);
+            string stream = Encoding.ASCII.GetString(entry.Key.Span[_keys.Indexes.Length..^(QueuePosition.Digits + 1)]);
             if (sequence > _delivered) streams[stream] = streams.GetValueOrDefault(stream) + 1;
         }
 
@@ -147,9 +144,9 @@ internal sealed class QueueRepair(IClerk clerk, string beginning, AcceptedLoss l
                 say(FormattableString.Invariant($"lost {failure.Events} events of the stream {failure.Stream} that were set aside"));
         }
 
-        await foreach (ScanItem item in ScanAsync(_asides, cancellationToken))
+        await foreach (ScanItem item in ScanAsync(_keys.Asides, cancellationToken))
         {
-            ReadOnlyMemory<byte> pair = item.Key[_asides.Length..];
+            ReadOnlyMemory<byte> pair = item.Key[_keys.Asides.Length..];
             StreamRecord record = StreamRecord.Decode(QueuePosition.FromHex(pair.Span), item.Value.Span);
             Guid subscription = Guid.Parse(Encoding.ASCII.GetString(pair.Span[(QueuePosition.Digits + 1)..]));
             byte[] key = _keys.Failure(record.Sequence, subscription);

@@ -1,22 +1,20 @@
 using System.Globalization;
 using Orleans.Storage;
 using Quorleans.Clerk;
-using Quorleans.Client.States;
-using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
-using Quorleans.Providers;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
-namespace Quorleans.Client.Loss;
+namespace Quorleans.Providers.Repair;
 
 /// <summary>Leaves each state in the lost ranges whole: as it is, as a backup has it, or deleted.</summary>
 /// <remarks>The parts of a large state belong to one write, so a backup's parts cannot complete the store's.</remarks>
-/// <param name="store">The store.</param>
+/// <param name="clerk">A Clerk for system keys.</param>
 /// <param name="loss">The lost ranges.</param>
-/// <param name="say">Reports a change.</param>
-internal sealed class StateRepair(GrainStore store, AcceptedLoss loss, Action<string> say)
+/// <param name="say">Reports a loss.</param>
+/// <param name="restored">Gets the key of each state that comes from the backup.</param>
+internal sealed class StateRepair(IClerk clerk, StateStore states, ILostRanges loss, Action<string> say, Action<byte[]> restored)
 {
     private const string Parts = "/parts/";
 
@@ -30,15 +28,15 @@ internal sealed class StateRepair(GrainStore store, AcceptedLoss loss, Action<st
     /// <summary>Finds the damaged states. Call it while the indexes exist, because they name states that have vanished.</summary>
     public async Task FindAsync(CancellationToken cancellationToken)
     {
-        RangeReader read = RangeReaders.Of(store.Clerk);
-        foreach (LostKeys range in loss.Ranges)
+        RangeReader read = RangeReaders.Of(clerk);
+        foreach (LostRange range in loss.Ranges)
         {
             KeyRange keys = OfWholeGrains(range).Intersect(KeyRange.OfPrefix(StateScope.StatesRoot));
             if (keys.IsEmpty) continue;
             HashSet<string> records = [];
             await foreach (ScanItem item in read(keys, RangeReaders.All, cancellationToken))
             {
-                if (store.Clerk.Shards.Of(item.Key.Span).Value != range.Shard) continue;
+                if (clerk.Shards.Of(item.Key.Span).Value != range.Shard) continue;
                 string key = IndexKeys.Text(item.Key);
                 if (StateEntry.IsRecord(item.Key.Span))
                 {
@@ -58,15 +56,12 @@ internal sealed class StateRepair(GrainStore store, AcceptedLoss loss, Action<st
             void NoteIfMissing(string record)
             {
                 byte[] key = IndexKeys.Bytes(record);
-                if (store.Clerk.Shards.Of(key).Value == range.Shard && !records.Contains(record) && loss.Covers(key)) _damaged.Add(record);
+                if (clerk.Shards.Of(key).Value == range.Shard && !records.Contains(record) && loss.Covers(key)) _damaged.Add(record);
             }
         }
 
         // A later command with a backup must restore the states that this one deletes.
-        await loss.AddAsync(
-            [.. _damaged.Select(IndexKeys.Bytes).Where(key => !loss.Covers(key))
-                .Select(key => new LostKeys(store.Clerk.Shards.Of(key).Value, key, [.. key, 0]))],
-            cancellationToken);
+        await loss.AddKeysAsync([.. _damaged.Select(IndexKeys.Bytes).Where(key => !loss.Covers(key))], cancellationToken);
     }
 
     /// <summary>Sees each item of a backup, in order, and restores large and damaged states.</summary>
@@ -100,11 +95,11 @@ internal sealed class StateRepair(GrainStore store, AcceptedLoss loss, Action<st
     {
         foreach (string record in _damaged)
         {
-            GetResult found = await store.Clerk.GetAsync(record, cancellationToken);
+            GetResult found = await clerk.GetAsync(record, cancellationToken);
             if (found.Found)
             {
                 if (await ReadIfBrokenAsync(IndexKeys.Bytes(record), found.Value, cancellationToken) is not var (key, etag)) continue;
-                if (!await TryAsync(store.States.DeleteAsync(key, new object(), etag.Text, cancellationToken))) continue;
+                if (!await TryAsync(states.DeleteAsync(key, new object(), etag.Text, cancellationToken))) continue;
             }
 
             say($"lost the state {record}");
@@ -112,16 +107,16 @@ internal sealed class StateRepair(GrainStore store, AcceptedLoss loss, Action<st
 
         foreach (var writes in _partCounts.GroupBy(static one => one.Key.Record))
         {
-            GetResult found = await store.Clerk.GetAsync(writes.Key, cancellationToken);
+            GetResult found = await clerk.GetAsync(writes.Key, cancellationToken);
             StateKey key = new(IndexKeys.Bytes(writes.Key), StateRecord.IdentityOf(found.Value.Span));
             if (!loss.Covers(key.Record) && !loss.Covers(key.PartList)) continue;
-            foreach (var write in writes) await store.States.Parts.ListAsync(key, write.Key.Write, write.Value, cancellationToken);
-            await store.States.Parts.CleanAsync(key, cancellationToken);
+            foreach (var write in writes) await states.Parts.ListAsync(key, write.Key.Write, write.Value, cancellationToken);
+            await states.Parts.CleanAsync(key, cancellationToken);
         }
     }
 
     // A range may begin and end among the keys of one state.
-    private static KeyRange OfWholeGrains(LostKeys range)
+    private static KeyRange OfWholeGrains(LostRange range)
     {
         (int first, int last) = (Array.IndexOf(range.From, (byte)'}'), Array.IndexOf(range.To, (byte)'}'));
         return new(first < 0 ? range.From : range.From[..first], last < 0 ? range.To : KeyRange.OfPrefix(range.To.AsSpan(..(last + 1))).To);
@@ -171,15 +166,19 @@ internal sealed class StateRepair(GrainStore store, AcceptedLoss loss, Action<st
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
     {
         if (Decode(key, value) is not (var state, { IsInParts: true })) return null;
-        (StateETag etag, _, bool lacksParts) = await store.States.ReadAsync(state, acceptsMissingParts: true, cancellationToken);
+        (StateETag etag, _, bool lacksParts) = await states.ReadAsync(state, acceptsMissingParts: true, cancellationToken);
         return lacksParts ? (state, etag) : null;
     }
 
     private async Task RestoreAsync(StateKey key, byte[]? content, CancellationToken cancellationToken)
     {
-        GetResult found = await store.Clerk.GetAsync(key.Record, cancellationToken);
+        GetResult found = await clerk.GetAsync(key.Record, cancellationToken);
         StateETag? etag = found.Found ? (await ReadIfBrokenAsync(key.Record, found.Value, cancellationToken))?.ETag : default(StateETag);
-        if (etag is { } expected && await TryAsync(store.WriteAsync(key, expected, content, cancellationToken)))
-            say($"restoring {TextEscaper.Quote(key.Record)}");
+        if (etag is not { } expected) return;
+
+        // A null array would convert to an empty state instead of a cleared one.
+        ReadOnlyMemory<byte>? state = null;
+        if (content is not null) state = content;
+        if (await TryAsync(states.WriteAsync(key, new object(), expected.Text, state, cancellationToken))) restored(key.Record);
     }
 }
