@@ -56,7 +56,7 @@ internal sealed class RestoreCommand : ClusterCommand
         BackupReader reader = new(file, name);
         StoreFiller store = new(clerk, "Repeat the command with --overwrite to continue") { Replaces = overwrite };
         bool hasStates = false;
-        RestoredQueues queues = new(clerk, store);
+        RestoredQueues queues = new(clerk, store, problem => Output.Error.WriteLine($"warning: {problem}"));
         string? conflict = null;
         await store.FillAsync(
             async () =>

@@ -9,6 +9,7 @@ using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Quorleans.Client.Loss;
 
@@ -64,6 +65,7 @@ internal sealed class LossRepair
         foreach (LostKeys range in _loss.Ranges) _say($"accepted the loss in {LostKeysText.Of(range)}");
         bool hasStreams = await PauseListedQueuesAsync(cancellationToken);
         await PauseStoredQueuesAsync(cancellationToken);
+        await RestoreSubscribersAsync(cancellationToken);
         await _states.FindAsync(cancellationToken);
 
         // The indexes may have lost entries, or name lost states.
@@ -79,6 +81,18 @@ internal sealed class LossRepair
             _say("the inboxes of these ranges may handle an undelivered event again");
         if (backup is not null) await _loss.ForgetAsync(cancellationToken);
         return true;
+    }
+
+    // Running silos write their records again, but a silo that is down cannot.
+    private async Task RestoreSubscribersAsync(CancellationToken cancellationToken)
+    {
+        await foreach (StreamStore provider in StreamStore.ListAsync(Clerk, TimeProvider.System, cancellationToken))
+        {
+            if (!_loss.Touches(SiloRecords.KeyOf(provider.Name, host: ""))) continue;
+            SubscriberCopy copy = new(Clerk, provider.Name);
+            if (await copy.ReadAsync(cancellationToken) is { } saved) await copy.RestoreAsync(saved, cancellationToken);
+            _say($"subscribers of {provider.Name} whose silos are down may miss events; start these silos");
+        }
     }
 
     // The list also has the queues that have lost all their keys. Returns false if it is empty.

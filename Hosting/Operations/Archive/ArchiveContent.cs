@@ -4,6 +4,8 @@ using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.States;
+using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Quorleans.Hosting;
 
@@ -28,6 +30,25 @@ internal static class ArchiveContent
         if (!Ascii.Equals(item.Key.Span, IndexKeys.Catalog)) return item.Value;
         Catalog catalog = Catalog.Parse(new GetResult(true, item.Value, item.Revision));
         return new Catalog(0, [.. catalog.Indexes.Where(static index => !index.Definition.IsExpiry)], catalog.IsRestoring).Encode();
+    }
+
+    /// <summary>Makes the records that let events wait for their subscribers, for each stream provider that has saved none.</summary>
+    public static async Task<List<ScanItem>> MakeSubscribersAsync(RestorePoint point, CancellationToken cancellationToken)
+    {
+        RangeReader read = (range, _, token) =>
+            point.ReadAsync(range, token).Select(static item => new ScanItem(item.Key, item.Value, item.Revision));
+        List<ScanItem> records = [];
+        await foreach (Change item in point.ReadAsync(StreamStore.AllProviders, cancellationToken))
+        {
+            string provider = StreamStore.NameIn(item.Key.Span)!;
+            KeyRange copy = KeyRange.OfKey(SubscriberCopy.KeyOf(provider));
+            if (await point.ReadAsync(copy, cancellationToken).AnyAsync(cancellationToken)) continue;
+            SiloRecord possible = await SubscriberCopy.FromCatalogAsync(read, provider, cancellationToken);
+            records.Add(new ScanItem(SiloRecords.KeyOf(provider, SubscriberCopy.RestoredHost), possible.Encode(), 1));
+            point.Warn?.Invoke(SubscriberCopy.DescribeMissing(provider));
+        }
+
+        return records;
     }
 
     /// <summary>Finds the scopes of a restore point's grains, and perhaps others.</summary>

@@ -1,7 +1,9 @@
 using Quorleans.Archive;
+using Quorleans.Clerk;
 using Quorleans.Grains.Raft;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Engine;
+using Quorleans.Providers.States;
 using Quorleans.Raft;
 using Quorleans.Raft.Storage;
 
@@ -89,20 +91,23 @@ internal sealed class RestoredNode(string folder, string node)
         NodeDirectory directory, RestorePoint point, long[] highest, CancellationToken cancellationToken)
     {
         using StoreImage image = new(directory.Disk, point.Shards, point.Base.Limits, (ulong)Random.Shared.NextInt64());
+        List<ScanItem> ownRecords = await ArchiveContent.MakeSubscribersAsync(point, cancellationToken);
+        if (Adopts) ownRecords.Add(new ScanItem(WriterRegistry.Key, WriterRegistry.Adopting, 1));
+        ILookup<int, ScanItem> ownByShard = ownRecords.Order(RangeReaders.KeyOrder).ToLookup(one => point.Shards.Of(one.Key.Span).Value);
         (long keys, long bytes) = (0, 0);
         for (int shard = 0; shard < highest.Length; shard++)
         {
             image.Begin(shard, highest[shard] + Leap);
-            bool lacksRecord = Adopts && point.Shards.Of(WriterRegistry.Key.Span).Value == shard;
+            Queue<ScanItem> own = new(ownByShard[shard]);
             await foreach (Change item in point.ReadAsync(shard, KeyRange.All, cancellationToken))
             {
-                if (lacksRecord && item.Key.Span.SequenceCompareTo(WriterRegistry.Key.Span) > 0) lacksRecord = AddRecord();
+                while (own.Count > 0 && own.Peek().Key.Span.SequenceCompareTo(item.Key.Span) < 0) AddOwn(own.Dequeue());
                 image.Add(item.Key.Span, ArchiveContent.Restore(item).Span, item.Revision, point.LifetimeOf(item));
                 (keys, bytes) = (keys + 1, bytes + item.Key.Length + item.Value.Length);
                 Progress?.Invoke(keys, bytes);
             }
 
-            if (lacksRecord) AddRecord();
+            foreach (ScanItem record in own) AddOwn(record);
         }
 
         GroupId group = new(NodeService.StoreGroup, 1);
@@ -121,10 +126,6 @@ internal sealed class RestoredNode(string folder, string node)
         ReplicaLedger.Read(directory.Disk).Note(new LedgerEntry(group.Name, group.Incarnation, self.Value, Removed: false));
         return (keys, bytes);
 
-        bool AddRecord()
-        {
-            image.Add(WriterRegistry.Key.Span, WriterRegistry.Adopting, version: 1, lifetimeMs: null);
-            return false;
-        }
+        void AddOwn(ScanItem record) => image.Add(record.Key.Span, record.Value.Span, record.Version, lifetimeMs: null);
     }
 }

@@ -273,8 +273,10 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
             }
 
             await _store.CheckAsync(cancellationToken);
+            await Registrar.CatchUpAsync(cancellationToken);
             QueuePosition delivered = (await _queue.ReadPositionsAsync(cancellationToken)).Delivered;
             Cache.Start(delivered);
+            Registrar.Update();
             _keeper.Start(delivered, head.Epoch);
             lock (_lock) _loaded = resets;
         }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 using Quorleans.Providers.Keys;
 
 namespace Quorleans.Providers.Streams.Queues;
@@ -25,6 +26,9 @@ internal sealed class StreamStore
         Queues = [.. Enumerable.Range(0, queues).Select(queue => new QueueLog(clerk, name, queue, time))];
         Outboxes = [.. Enumerable.Range(0, queues).Select(queue => new QueueOutbox(clerk, this, queue))];
     }
+
+    /// <summary>The keys for which <see cref="NameIn"/> returns a provider.</summary>
+    public static KeyRange AllProviders => KeyRange.OfPrefix(ProvidersPrefix);
 
     /// <summary>The escaped <c>SERVICE/PROVIDER</c>.</summary>
     public string Name { get; }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration.Overrides;
 using Orleans.Metadata;
+using Quorleans.Clerk;
 using Quorleans.Providers.Streams.Queues;
 
 namespace Quorleans.Providers.Streams.Subscribers;
@@ -12,7 +13,7 @@ namespace Quorleans.Providers.Streams.Subscribers;
 internal sealed partial class ClassDirectory(IServiceProvider services, string provider)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    private static readonly TimeSpan AfterWatch = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AfterWatch = TimeSpan.FromSeconds(1), WatchPoll = TimeSpan.FromMilliseconds(50);
     private readonly CancellationTokenSource _stop = new();
     private readonly HashSet<GrainType> _everRecorded = [];
     private GrainBindingsResolver? _bindings;
@@ -20,6 +21,12 @@ internal sealed partial class ClassDirectory(IServiceProvider services, string p
     private volatile RecordedClasses? _recorded;
     private volatile SubscriberClasses? _current;
     private long? _written;
+    private SubscriberCopy? _copy;
+    private BackgroundLoop? _saver;
+    private long _restoredVersion;
+
+    // A provider without events writes no copy, so that a restore finds an empty store.
+    private volatile bool _hasQueues;
 
     /// <summary>The classes at this moment, as the same object until they change; null until the records are read.</summary>
     public SubscriberClasses? Current
@@ -29,6 +36,19 @@ internal sealed partial class ClassDirectory(IServiceProvider services, string p
             if (_recorded is not { } recorded) return null;
             IReadOnlyDictionary<GrainType, GrainBindings> running = _bindings!.GetAllBindings().Bindings;
             return _current is { } known && known.IsMadeOf(running, recorded) ? known : _current = new(services, running, recorded);
+        }
+    }
+
+    /// <summary>Waits until <see cref="Current"/> has the classes of a restore. A reader calls it whenever its queue opens.</summary>
+    public async Task CatchUpAsync(CancellationToken cancellationToken)
+    {
+        _hasQueues = true;
+        _saver!.Wake();
+        while (true)
+        {
+            long stored = await _copy!.ReadRestoredVersionAsync(cancellationToken).ConfigureAwait(false);
+            if (stored == Volatile.Read(ref _restoredVersion)) return;
+            await Task.Delay(WatchPoll, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -51,15 +71,21 @@ internal sealed partial class ClassDirectory(IServiceProvider services, string p
     {
         _bindings = services.GetRequiredService<GrainBindingsResolver>();
         object? clerkKey = services.GetRequiredService<IOptionsMonitor<QuorleansStreamOptions>>().Get(provider).ClerkKey;
-        SiloRecords records = new(
-            services.GetClerk(clerkKey), StreamStore.NameOf(services.GetProviderClusterOptions(provider).Value.ServiceId, provider));
+        IClerk clerk = services.GetClerk(clerkKey);
+        string name = StreamStore.NameOf(services.GetProviderClusterOptions(provider).Value.ServiceId, provider);
+        SiloRecords records = new(clerk, name);
+        _copy = new SubscriberCopy(clerk, name);
         ILogger logger = services.GetRequiredService<ILogger<StreamAdapter>>();
         BackgroundLoop loop = new($"the grain classes of '{provider}'", stop => FollowAsync(records, stop), TimeProvider.System, logger)
         {
             LogError = e => LogUnavailable(logger, provider, e.Message),
         };
+        _saver = new($"the copy of the grain classes of '{provider}'", SaveCopyAsync, TimeProvider.System, logger)
+        {
+            LogError = loop.LogError, FirstPause = Timeout.InfiniteTimeSpan,
+        };
         // A watch that works never ends, so the host would take an earlier failure for a lasting one.
-        _running = loop.RunAsync(host: null, _stop.Token);
+        _running = Task.WhenAll(loop.RunAsync(host: null, _stop.Token), _saver.RunAsync(host: null, _stop.Token));
         return Task.CompletedTask;
     }
 
@@ -67,6 +93,12 @@ internal sealed partial class ClassDirectory(IServiceProvider services, string p
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<TimeSpan> SaveCopyAsync(CancellationToken cancellationToken)
+    {
+        await _copy!.SaveAsync(cancellationToken).ConfigureAwait(false);
+        return Timeout.InfiniteTimeSpan;
     }
 
     private async Task<TimeSpan> FollowAsync(SiloRecords records, CancellationToken cancellationToken)
@@ -80,10 +112,19 @@ internal sealed partial class ClassDirectory(IServiceProvider services, string p
                 .ToDictionary(static grain => grain.Key.ToString()!, static grain => PatternsOf(grain.Value)));
         await foreach (var all in records.WatchAsync(cancellationToken).ConfigureAwait(false))
         {
+            // A store with a copy and without records was restored. No queue is read until the watch returns the copy's classes.
+            if (all.Count == 0 && await _copy!.ReadAsync(cancellationToken).ConfigureAwait(false) is { } saved)
+            {
+                await _copy.RestoreAsync(saved, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
+
             ILookup<GrainType, string[]> patterns = all.Values.SelectMany(static one => one.Record.Classes)
                 .ToLookup(static one => GrainType.Create(one.Key), static one => one.Value);
             _everRecorded.UnionWith(patterns.Select(static one => one.Key));
             _recorded = new RecordedClasses(patterns, [.. _everRecorded]);
+            Volatile.Write(ref _restoredVersion, all.GetValueOrDefault(SubscriberCopy.RestoredHost).Version);
+            if (_hasQueues) _saver!.Wake();
             if (_written is null)
             {
                 // This also ends the wait for classes that the host had before, and has no more.
@@ -100,6 +141,8 @@ internal sealed partial class ClassDirectory(IServiceProvider services, string p
                 var classes = own.Classes.UnionBy(stored.Record?.Classes ?? [], static one => one.Key).ToDictionary();
                 _written = await records.PutAsync(host, own with { Classes = classes }, cancellationToken).ConfigureAwait(false);
             }
+
+            await _copy!.ReleaseAsync(all, cancellationToken).ConfigureAwait(false);
         }
 
         return AfterWatch;

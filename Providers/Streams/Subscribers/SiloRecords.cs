@@ -10,14 +10,31 @@ namespace Quorleans.Providers.Streams.Subscribers;
 /// <summary>The grain classes of the silo that ran last on a host and port.</summary>
 /// <param name="Silo">The silo's address.</param>
 /// <param name="Classes">Each grain type, with the namespace patterns of its implicit subscriptions.</param>
-internal sealed record SiloRecord(string Silo, Dictionary<string, string[]> Classes);
+internal sealed record SiloRecord(string Silo, Dictionary<string, string[]> Classes)
+{
+    /// <summary>A record of no silo, with all classes and patterns of some others. Equal classes give equal bytes.</summary>
+    public static SiloRecord Of(IEnumerable<KeyValuePair<string, string[]>> classes) => new(
+        SiloAddress.Zero.ToParsableString(),
+        classes.GroupBy(static one => one.Key).OrderBy(static same => same.Key, StringComparer.Ordinal).ToDictionary(
+            static same => same.Key,
+            static same => same.SelectMany(static one => one.Value).Distinct().Order(StringComparer.Ordinal).ToArray()));
 
-/// <summary>The records of a provider's silos: <c>$members/streams/{SERVICE/PROVIDER}/HOST</c>. Backups omit this prefix.</summary>
+    public static SiloRecord Decode(ReadOnlySpan<byte> value) => JsonSerializer.Deserialize<SiloRecord>(value, OwnJson.Web)!;
+
+    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, OwnJson.Web);
+}
+
+/// <summary>The records of a provider's silos: <c>$members/streams/{SERVICE/PROVIDER}/HOST</c>.</summary>
+/// <remarks>Backups and the archive omit this prefix, and have a <see cref="SubscriberCopy"/> instead.</remarks>
 /// <param name="clerk">A Clerk for system keys.</param>
 /// <param name="provider">The escaped <c>SERVICE/PROVIDER</c>.</param>
 internal sealed class SiloRecords(IClerk clerk, string provider)
 {
-    private readonly byte[] _prefix = Encoding.ASCII.GetBytes($"$members/streams/{{{provider}}}/");
+    private readonly byte[] _prefix = KeyOf(provider, host: "");
+
+    /// <summary>The key of a host's record.</summary>
+    public static byte[] KeyOf(string provider, string host) =>
+        [.. KeyFamilies.Members.Prefix, .. Encoding.ASCII.GetBytes($"streams/{{{provider}}}/"), .. KeyText.Escape(host)];
 
     /// <summary>Returns all records by their hosts, and again after each change.</summary>
     public async IAsyncEnumerable<IReadOnlyDictionary<string, (SiloRecord Record, long Version)>> WatchAsync(
@@ -31,7 +48,7 @@ internal sealed class SiloRecords(IClerk clerk, string provider)
             if (change.Kind == WatchEventKind.Restart) (all, isReady) = ([], false);
             else if (change.Kind == WatchEventKind.Ready) isReady = true;
             else if (change.Kind == WatchEventKind.Delete) all.Remove(HostOf(change.Key.Span));
-            else all[HostOf(change.Key.Span)] = (Decode(change.Value.Span), change.Version);
+            else all[HostOf(change.Key.Span)] = (SiloRecord.Decode(change.Value.Span), change.Version);
             if (isReady) yield return all;
         }
     }
@@ -39,7 +56,7 @@ internal sealed class SiloRecords(IClerk clerk, string provider)
     /// <summary>Replaces the record of a host.</summary>
     /// <returns>Its version.</returns>
     public Task<long> PutAsync(string host, SiloRecord record, CancellationToken cancellationToken) =>
-        clerk.PutAsync(KeyOf(host), Encode(record), cancellationToken);
+        clerk.PutAsync(KeyOf(host), record.Encode(), cancellationToken);
 
     /// <summary>Deletes the record of a host, unless it has changed.</summary>
     public Task DeleteAsync(string host, long version, CancellationToken cancellationToken) => clerk.TransactAsync(
@@ -52,21 +69,17 @@ internal sealed class SiloRecords(IClerk clerk, string provider)
         bool isFound = false;
         await foreach (ScanItem item in clerk.ScanAllAsync(new ScanRequest { Prefix = _prefix }, cancellationToken).ConfigureAwait(false))
         {
-            SiloRecord record = Decode(item.Value.Span);
+            SiloRecord record = SiloRecord.Decode(item.Value.Span);
             if (!record.Classes.Remove(grainType)) continue;
             isFound = true;
             // If the version differs, a silo has just written its own classes.
-            await clerk.CompareAndSetAsync(item.Key, item.Version, Encode(record), cancellationToken).ConfigureAwait(false);
+            await clerk.CompareAndSetAsync(item.Key, item.Version, record.Encode(), cancellationToken).ConfigureAwait(false);
         }
 
         return isFound;
     }
 
-    private static byte[] Encode(SiloRecord record) => JsonSerializer.SerializeToUtf8Bytes(record, OwnJson.Web);
-
-    private static SiloRecord Decode(ReadOnlySpan<byte> value) => JsonSerializer.Deserialize<SiloRecord>(value, OwnJson.Web)!;
-
-    private byte[] KeyOf(string host) => [.. _prefix, .. KeyText.Escape(host)];
+    private byte[] KeyOf(string host) => KeyOf(provider, host);
 
     private string HostOf(ReadOnlySpan<byte> key) => Encoding.UTF8.GetString(KeyText.Unescape(key[_prefix.Length..]));
 }

@@ -60,6 +60,9 @@ internal sealed partial class StreamRegistrar
     /// <summary>Whether the classes are known. No record may be read before that.</summary>
     public bool IsReady => _classes is not null;
 
+    /// <inheritdoc cref="ClassDirectory.CatchUpAsync"/>
+    public Task CatchUpAsync(CancellationToken cancellationToken) => _directory.CatchUpAsync(cancellationToken);
+
     /// <summary>Follows changes of the classes, and repeats the steps that are due. Call it before each read.</summary>
     public void Update()
     {
