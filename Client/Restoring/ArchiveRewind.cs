@@ -1,6 +1,10 @@
 using System.Runtime.CompilerServices;
 using Quorleans.Archive;
+using Quorleans.Clerk;
 using Quorleans.Client.States;
+using Quorleans.KeyValue;
+using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client;
@@ -18,13 +22,39 @@ internal sealed class ArchiveRewind(GrainStore store, RestorePoint point, GrainS
     public long Imported { get; private set; }
 
     /// <inheritdoc/>
+    protected override bool DeactivatesAll => grains.Grain is not null;
+
+    /// <summary>Sets <see cref="GrainRewind.Events"/>. Damage elsewhere in the archive must not prevent the restore of states.</summary>
+    public async Task LoadEventsAsync(ArchiveReader archive, CancellationToken cancellationToken)
+    {
+        try
+        {
+            Events = await grains.LoadEventsAsync(Store, new SavedStore(GrainSnapshot.ReaderOf(point), ReadLater), cancellationToken);
+        }
+        catch (ArchiveException e) when (e.InnerException is null)
+        {
+            point.Warn?.Invoke($"the events that were under way cannot be read, so the restore may lose them. {e.Message}");
+        }
+
+        IAsyncEnumerable<ScanItem> ReadLater(KeyRange range, int expected, CancellationToken token)
+        {
+            bool hasOneShard = range.TryGetShard(point.Shards, out ShardId only);
+            IEnumerable<int> shards = hasOneShard ? [only.Value] : Enumerable.Range(0, point.Shards.ShardCount);
+            return shards.ToAsyncEnumerable()
+                .SelectMany(shard => archive.ReadLaterAsync(point, shard, range, static _ => true, token))
+                .Where(static later => later.Change.Kind == ChangeKind.Put)
+                .Select(static later => new ScanItem(later.Change.Key, later.Change.Value, later.Change.Revision));
+        }
+    }
+
+    /// <inheritdoc/>
     protected override async IAsyncEnumerable<Step> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         Imported = 0;
         await foreach ((GrainItem item, string? etag) in grains.ReadAsync(point, cancellationToken))
         {
             Note(ItemWriter.KeyOf(item));
-            yield return Restore(item, grains.Grain is null ? etag : null, cancellationToken);
+            yield return Restore(item, etag, cancellationToken);
         }
 
         IAsyncEnumerable<LaterState> later = grains.ListAsync(Store, cancellationToken).Where(state => !Has(state.Key.Record))
@@ -32,9 +62,12 @@ internal sealed class ArchiveRewind(GrainStore store, RestorePoint point, GrainS
         await foreach (LaterState state in copies?.ResolveAsync(later, cancellationToken) ?? later)
         {
             if (state.IsUnknown || state.Item.Content is not null) Imported++;
+            Note(ItemWriter.KeyOf(state.Item));
             Step step = state.IsUnknown ? Leave(state.Item) : Restore(state.Item, state.ETag, cancellationToken);
             yield return step with { Bytes = step.Bytes + state.Bytes };
         }
+
+        foreach (StateItem deleted in FindDeletedHandlers()) yield return Restore(deleted, savedETag: null, cancellationToken);
 
         ReminderCatalog reminders = new(RangeReaders.Of(Store.Clerk));
         await foreach ((StateScope scope, ReminderEntry entry) in grains.Scopes.ToAsyncEnumerable()
@@ -45,6 +78,17 @@ internal sealed class ArchiveRewind(GrainStore store, RestorePoint point, GrainS
             bool isImported = copies is not null && await copies.IsImportedAsync(item, cancellationToken);
             if (isImported) Imported++;
             yield return isImported ? Leave(item) : Delete(item, cancellationToken);
+        }
+    }
+
+    // An event may have created a state that was deleted again. Neither the point nor the store lists it, but its inbox names it.
+    private IEnumerable<StateItem> FindDeletedHandlers()
+    {
+        foreach (byte[] key in (Events?.States ?? []).Select(IndexKeys.Bytes))
+        {
+            if (Has(key) || StateScope.Parse(key, out int scopeBytes) is not { } scope) continue;
+            StateEntry state = StateEntry.ReadAny(scope, scopeBytes, new ScanItem(key, default, 0));
+            if (grains.Includes(state.Grain)) yield return new StateItem(scope, state.Grain, state.Name, null);
         }
     }
 }

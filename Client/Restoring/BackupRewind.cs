@@ -1,6 +1,8 @@
 using Quorleans.Clerk;
 using Quorleans.Client.Backup;
 using Quorleans.Client.States;
+using Quorleans.KeyValue;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 
@@ -17,7 +19,7 @@ internal sealed class BackupRewind(GrainStore store, List<GrainItem> items, bool
     /// <inheritdoc/>
     protected override int ConflictStatus => ExitCode.NotMet;
 
-    /// <summary>Reads a whole backup, and keeps the keys of the grains that the user may mean, and of the catalogs.</summary>
+    /// <summary>Reads a whole backup, and keeps the keys of the grains that the user may mean, the catalogs and the backlog.</summary>
     /// <exception cref="ClientException">The backup is damaged.</exception>
     public static async Task<RangeReader> FindAsync(
         ClientContext context, BackupReader backup, long backupBytes, GrainId[] grains, CancellationToken cancellationToken)
@@ -27,21 +29,25 @@ internal sealed class BackupRewind(GrainStore store, List<GrainItem> items, bool
         byte[][] states = [.. grains.Select(grain => any.StateOf(grain, "").Record[any.Below(StateScope.StatesRoot).Length..])];
         byte[][] reminders = [.. grains.Select(grain => any.Reminders().OfGrain(grain)[any.Below(StateScope.RemindersRoot).Length..])];
         List<ScanItem> kept = [];
+        BacklogFilter backlog = new();
         long keys = 0, keptBytes = 0;
         using (ProgressLine progress = new(context.Output, context.Time, "searched"))
         {
             await foreach ((ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) in backup.ReadAsync(cancellationToken))
             {
                 progress.Report(++keys, backup.Position, backupBytes);
-                if (!Belongs(key.Span, StateScope.StatesRoot, states) && !Belongs(key.Span, StateScope.RemindersRoot, reminders)
-                    && !key.Span.StartsWith(ShapeCatalog.Root))
-                    continue;
+                if (backlog.Wants(key.Span, value.Span)) kept.Add(new ScanItem(key.ToArray(), value.ToArray(), 1));
+                bool isOfGrain = Belongs(key.Span, StateScope.StatesRoot, states) || Belongs(key.Span, KeyFamilies.Inboxes.Prefix, states)
+                    || Belongs(key.Span, StateScope.RemindersRoot, reminders);
+                if (!isOfGrain && !key.Span.StartsWith(ShapeCatalog.Root)) continue;
                 if ((keptBytes += key.Length + value.Length) > MaxGrainBytes)
                     throw new ClientException("the grain has more than 1 GiB in the backup; restore all of it into a new cluster instead");
                 kept.Add(new ScanItem(key.ToArray(), value.ToArray(), 1));
             }
         }
 
+        if (backlog.HasOverflowed)
+            context.Output.Error.WriteLine("warning: too many events were under way to trace all, so the restore may lose some");
         return RangeReaders.Of(kept);
     }
 

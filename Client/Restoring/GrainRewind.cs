@@ -3,13 +3,15 @@ using System.Globalization;
 using Quorleans.Clerk;
 using Quorleans.Client.States;
 using Quorleans.Providers.Reminders;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
 
 namespace Quorleans.Client;
 
 /// <summary>
-/// Restores states and reminders from a backup or an archive, and deactivates their grains. Inboxes and outboxes stay as they are.
+/// Restores states and reminders from a backup or an archive, and deactivates their grains. Inboxes and outboxes stay as they are,
+/// and the events that were under way become dead letters.
 /// </summary>
 /// <param name="store">The store.</param>
 internal abstract class GrainRewind(GrainStore store) : Rewind
@@ -22,7 +24,36 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     private readonly ConcurrentDictionary<GrainId, bool> _stale = new();
     private bool _hasWrittenReminders;
 
+    /// <summary>The events that were under way; null if the source cannot show them.</summary>
+    public RewoundEvents? Events { get; set; }
+
     protected GrainStore Store => store;
+
+    /// <summary>Whether a grain is also deactivated if its state has not been written since it was saved.</summary>
+    protected virtual bool DeactivatesAll => true;
+
+    /// <summary>Reports the events, after all states were compared.</summary>
+    public void WarnOfEvents(TextWriter error)
+    {
+        if (Events is not { } events) return;
+        if (events.Count > 0)
+        {
+            error.WriteLine($"warning: the restored states lack {GrainText.Count(events.Count, "event")} under way at that time."
+                + "\n  The restore keeps them as dead letters: `streams failed` lists them, and\n  `streams resend` applies them once.");
+        }
+
+        if (events.Untraced > 0)
+        {
+            error.WriteLine($"warning: {GrainText.Count(events.Untraced, "event")} under way at that time cannot be traced."
+                + "\n  If these grains have handled them since, the restore loses their effects.");
+        }
+
+        if (events.OfOthers > 0)
+        {
+            error.WriteLine($"note: no inbox of these grains knows {GrainText.Count(events.OfOthers, "event")} under way at that time."
+                + "\n  The restore does not keep them. It loses any effect on these grains.");
+        }
+    }
 
     /// <summary>Deactivates the grains whose states were written since they were saved, also by an interrupted restore.</summary>
     /// <exception cref="ClientException">Some may still be active.</exception>
@@ -57,7 +88,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
 
     /// <summary>The step that gives the store an item.</summary>
     /// <param name="item">The item.</param>
-    /// <param name="savedETag">The ETag with which a state was saved; null to deactivate its grain in any case.</param>
+    /// <param name="savedETag">The ETag with which a state was saved; null if it is unknown.</param>
     /// <param name="cancellationToken">Gives up.</param>
     protected Step Restore(GrainItem item, string? savedETag, CancellationToken cancellationToken) => item is StateItem state
         ? new(() => CompareAsync(state, savedETag, cancellationToken), state.Content?.Length ?? 0)
@@ -73,6 +104,13 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     /// <summary>The step that only reports an item.</summary>
     protected Step Leave(GrainItem item) => Always(item, Keep, static () => Task.CompletedTask);
 
+    /// <summary>Deletes the dead letters of earlier restores whose events the states have again, as after an undo.</summary>
+    protected override IEnumerable<Step> ReadLast(CancellationToken cancellationToken) =>
+        from one in Events?.Outdated ?? []
+        let removal = new Difference(
+            $"dead letter {one.Queue.IdOf(one.Letter)}", Remove, () => one.Queue.DiscardAsync(one.Letter, cancellationToken))
+        select new Step(() => Task.FromResult<Difference?>(removal));
+
     private Step Always(GrainItem item, string effect, Func<Task> write) =>
         new(() => Task.FromResult<Difference?>(new(item.Describe(store.Names), effect, write)));
 
@@ -80,18 +118,24 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     {
         StateKey key = item.Scope.StateOf(item.Grain, item.Name);
         (StateETag etag, byte[]? content, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
-        if (!lacksParts && GrainStore.AreEqual(content, item.Content))
+        bool isUnwritten = savedETag is not null && etag.Text == savedETag;
+        List<OwedEvents> owed = isUnwritten || Events is null ? [] : await Events.FindAsync(item.Grain, key, cancellationToken);
+
+        // An equal state that is owed events is written, too. Only the write shows that it has handled no further event meanwhile.
+        if (!lacksParts && owed.Count == 0 && GrainStore.AreEqual(content, item.Content))
         {
             // An earlier command may have ended between this write and the deactivation.
-            if (etag.Text != savedETag) _stale[item.Grain] = true;
+            if (DeactivatesAll || etag.Text != savedETag) _stale[item.Grain] = true;
             return null;
         }
 
         string effect = item.Content is null ? Remove : lacksParts || content is not null ? Replace : Create;
-        return new Difference(item.Describe(store.Names), effect, () =>
+        return new Difference(item.Describe(store.Names), effect, async () =>
         {
+            // The dead letters come first, so that an interruption loses no event.
+            foreach (OwedEvents events in owed) await events.SetAsideAsync(DateTimeOffset.UtcNow, cancellationToken);
             _stale[item.Grain] = true;
-            return store.WriteAsync(key, etag, item.Content, cancellationToken);
+            await store.WriteAsync(key, etag, item.Content, cancellationToken);
         })
         {
             Values = () => content?.Length > MostComparedBytes || item.Content?.Length > MostComparedBytes

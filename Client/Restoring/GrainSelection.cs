@@ -1,6 +1,7 @@
 using Quorleans.Archive;
 using Quorleans.Client.States;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client;
@@ -23,6 +24,16 @@ internal sealed record GrainSelection(StateScope[] Scopes, GrainType Type, Grain
         Scopes.ToAsyncEnumerable().SelectMany(scope => Grain is { } one
             ? store.Catalog.ListAsync(scope, one, cancellationToken)
             : store.Catalog.ListAsync(scope, Type, [], RangeReaders.All, cancellationToken));
+
+    /// <summary>Reads the events that were under way to them in the source of the restore.</summary>
+    public async Task<RewoundEvents> LoadEventsAsync(GrainStore store, SavedStore saved, CancellationToken cancellationToken)
+    {
+        RewoundEvents events = new(store.Clerk, saved, Includes);
+        IEnumerable<ReadOnlyMemory<byte>> states = Scopes.SelectMany(RangesOf).Select(static range => range.From)
+            .Where(static prefix => prefix.Span.StartsWith(StateScope.StatesRoot));
+        await events.LoadAsync(Scopes.FirstOrDefault().ServiceId ?? "", states, cancellationToken);
+        return events;
+    }
 
     private KeyRange[] RangesOf(StateScope scope) => Grain is { } one
         ? [KeyRange.OfPrefix(scope.StateOf(one, "").Record), KeyRange.OfPrefix(scope.Reminders().OfGrain(one))]

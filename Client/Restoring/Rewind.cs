@@ -44,6 +44,7 @@ internal abstract class Rewind
             }
 
             while (open.Count > 0) await EndOneAsync();
+            foreach (Step step in ReadLast(cancellationToken)) compared(await SettleAsync(step, writes));
         }
         finally
         {
@@ -60,6 +61,9 @@ internal abstract class Rewind
 
     /// <summary>Returns a step for each item of the restore point, and then for each one of the store that the point lacks.</summary>
     protected abstract IAsyncEnumerable<Step> ReadAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns the steps that depend on the results of all others.</summary>
+    protected virtual IEnumerable<Step> ReadLast(CancellationToken cancellationToken) => [];
 
     /// <summary>Notes that the restore point has a key.</summary>
     protected void Note(ReadOnlySpan<byte> key) => _saved.Add(HashOf(key));

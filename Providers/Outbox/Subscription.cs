@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text;
 using Orleans.Streams;
 using Quorleans.Providers.Streams;
@@ -27,8 +26,7 @@ internal sealed class Subscription(StreamAdapter provider, StreamId stream, bool
     public Guid Id { get; set; }
 
     /// <summary>The end of the key of the stream's ranges.</summary>
-    public byte[] StreamHash => field ??=
-        Encoding.ASCII.GetBytes(Convert.ToHexString(SHA256.HashData([.. Queue.Prefix.Span, .. stream.FullKey.Span]), 0, 16));
+    public byte[] StreamHash => field ??= Encoding.ASCII.GetBytes(Queue.InboxNameOf(stream));
 
     /// <summary>Its id in <see cref="InboxMarks"/>.</summary>
     public MarkId Mark => field == default ? field = MarkId.Of(Queue.Prefix.Span, [.. Id.ToByteArray(), .. stream.FullKey.Span]) : field;

@@ -59,6 +59,7 @@ internal sealed class PartialRestore
         if (parsed.GetValue(_grain) is null) cluster.NameTarget(Output);
         RestorePoint point = await ArchiveRestoreCommand.FindAsync(Output, reader, timeMs, cancellationToken);
         Rewind rewind = await SelectAsync(parsed, reader, point, store, cluster.Clerk, cancellationToken);
+        if (rewind is ArchiveRewind ofGrains) await ofGrains.LoadEventsAsync(reader, cancellationToken);
         bool isJson = parsed.GetValue(_context.Options.Json), writes = parsed.GetValue(_yes);
 
         // The first pass also shows that the archive has everything, before the first write.
@@ -68,7 +69,7 @@ internal sealed class PartialRestore
 
         bool differs = counts.Keys.Any(static effect => effect != Rewind.Keep);
         if (rewind is ArchiveRewind selected) await WarnAsync(selected, store, point, differs, cancellationToken);
-        if (!writes) return Report(parsed, counts, null, differs, isDone: false);
+        if (!writes) return Report(parsed, rewind, counts, null, differs, isDone: false);
 
         (string? undo, string selection) = (null, Repeat(parsed, rewind, store.Names));
         try
@@ -88,7 +89,7 @@ internal sealed class PartialRestore
             if (rewind is GrainRewind grains) await grains.FinishAsync(cluster, Output);
         }
 
-        return Report(parsed, counts, undo, differs, isDone: differs);
+        return Report(parsed, rewind, counts, undo, differs, isDone: differs);
     }
 
     private static IEnumerable<string> LinesOf(Difference difference)
@@ -190,17 +191,20 @@ internal sealed class PartialRestore
         if (await EndedSubscriptions.FindAsync(store, point, rewind.Grains, cancellationToken) is { } ended)
             Output.Error.WriteLine($"warning: {ended}");
         if (!differs) return;
+        rewind.WarnOfEvents(Output.Error);
         await foreach (string one in DoubledValues.FindAsync(store, rewind.Imported == 0 ? point : null, rewind.Grains, cancellationToken))
             Output.Error.WriteLine($"warning: {one}");
     }
 
-    private int Report(ParseResult parsed, Dictionary<string, long> counts, string? undo, bool differs, bool isDone)
+    private int Report(ParseResult parsed, Rewind rewind, Dictionary<string, long> counts, string? undo, bool differs, bool isDone)
     {
         string[] effects = [Rewind.Replace, Rewind.Create, Rewind.Remove];
         string Summary(string before, string after) => string.Join(
             ", ", effects.Select(effect => FormattableString.Invariant($"{counts.GetValueOrDefault(effect)} {before}{effect}{after}")));
         long kept = counts.GetValueOrDefault(Rewind.Keep);
+        long events = (rewind as GrainRewind)?.Events?.Count ?? 0;
         string rest = kept == 0 ? "" : FormattableString.Invariant($", {kept} kept");
+        if (events > 0) rest += $", {GrainText.Count(events, "event")} to resend";
         if (parsed.GetValue(_context.Options.Json))
         {
             Output.WriteJson(line =>
@@ -210,6 +214,7 @@ internal sealed class PartialRestore
                 line.WriteString("undo", undo);
                 line.WriteString("undoCommand", undo is null ? null : ForShell(parsed, undo));
                 line.WriteNumber(Rewind.Keep, kept);
+                line.WriteNumber("events", events);
             });
         }
         else

@@ -1,7 +1,9 @@
 using System.CommandLine;
+using Quorleans.Clerk;
 using Quorleans.Client.Backup;
 using Quorleans.Client.States;
 using Quorleans.Hosting;
+using Quorleans.Providers.Repair;
 using Quorleans.Providers.States;
 
 namespace Quorleans.Client.Commands;
@@ -64,7 +66,7 @@ internal sealed class RestoreGrainOptions
                     + string.Join(" or ", scopes.Select(static scope => $"--service {GrainText.Quote(scope.ServiceId)}")));
             }
 
-            int changed = await WriteAsync(context.Output, cluster, store, items, overwrites, cancellationToken);
+            int changed = await WriteAsync(context.Output, cluster, store, saved, items, overwrites, cancellationToken);
             int states = items.Count(static item => item is StateItem);
             Report(context.Output, parsed.GetValue(context.Options.Json), shown, states, items.Count - states, changed);
             return ExitCode.Ok;
@@ -77,18 +79,21 @@ internal sealed class RestoreGrainOptions
 
     // Returns the number of items that differed.
     private static async Task<int> WriteAsync(
-        ClientOutput output, ICluster cluster, GrainStore store, List<GrainItem> items, bool overwrites,
+        ClientOutput output, ICluster cluster, GrainStore store, RangeReader saved, List<GrainItem> items, bool overwrites,
         CancellationToken cancellationToken)
     {
         (GrainId grain, int changed) = (items[0].Grain, 0);
         BackupRewind rewind = new(store, items, overwrites);
-        await rewind.CheckAsync(cancellationToken);
         GrainSelection selection = new([.. items.Select(static item => item.Scope).Distinct()], grain.Type, grain);
+        RangeReader noLaterChanges = RangeReaders.Of(Array.Empty<ScanItem>());
+        rewind.Events = await selection.LoadEventsAsync(store, new SavedStore(saved, noLaterChanges), cancellationToken);
+        await rewind.CheckAsync(cancellationToken);
         await foreach (string warning in DoubledValues.FindAsync(store, null, selection, cancellationToken))
             output.Error.WriteLine($"warning: {warning}");
         try
         {
             await rewind.RunAsync(writes: true, difference => changed += difference is null ? 0 : 1, cancellationToken);
+            if (changed > 0) rewind.WarnOfEvents(output.Error);
             return changed;
         }
         finally

@@ -44,12 +44,16 @@ internal sealed class OutboxHold
         return new(clerk, entries[0].Key, id, [Open, .. Encoding.ASCII.GetBytes(string.Join('\n', outboxes))]);
     }
 
+    /// <summary>The key of the hold of an entry that was stored ahead.</summary>
+    public static byte[] KeyOf(IClerk clerk, ReadOnlyMemory<byte> entry) =>
+        new OutboxHold(clerk, entry, entry[^QueueOutbox.RandomDigits..].ToArray(), [])._key;
+
     /// <summary>Reads the hold of an entry that was stored ahead.</summary>
     /// <returns>Null if the entry is committed, or was deleted by an abort.</returns>
     public static async Task<OutboxHold?> ReadAsync(IClerk clerk, ReadOnlyMemory<byte> entry, CancellationToken cancellationToken)
     {
         byte[] id = entry[^QueueOutbox.RandomDigits..].ToArray();
-        GetResult found = await clerk.GetAsync(new OutboxHold(clerk, entry, id, [])._key, cancellationToken).ConfigureAwait(false);
+        GetResult found = await clerk.GetAsync(KeyOf(clerk, entry), cancellationToken).ConfigureAwait(false);
         return found.Found ? new OutboxHold(clerk, entry, id, found.Value.ToArray()) : null;
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using System.Text;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
@@ -32,6 +33,12 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
 
     /// <summary>The queue.</summary>
     public QueueLog Log => store.Queues[number];
+
+    /// <summary>The queue's keys.</summary>
+    public QueueKeys Keys => _keys;
+
+    /// <summary>The name of one of the queue's streams in the keys of inboxes.</summary>
+    public string InboxNameOf(StreamId stream) => Convert.ToHexString(SHA256.HashData([.. Prefix.Span, .. stream.FullKey.Span]), 0, 16);
 
     /// <summary>Packs records into the values of entries.</summary>
     public static IEnumerable<byte[]> Encode(IEnumerable<StreamRecord> records, KeyValueLimits limits)
