@@ -138,15 +138,10 @@ public sealed partial class ClerkCore
         _ => "answered with an unknown status",
     };
 
-    private static bool FreesSpace(ClerkOperation operation) => operation is TransactionPart { Phase: > CommitPhase.Decide }
-        || (operation.Transaction is { } transaction ? OnlyDeletes(transaction.ThenSteps) && OnlyDeletes(transaction.ElseSteps) : OperationTable.Of(operation.Kind).FreesSpace);
-
-    private static bool OnlyDeletes(ReadOnlySpan<TransactionStep> steps)
+    private static bool FreesSpace(ClerkOperation operation) => FreedSpace.By(new OperationView
     {
-        foreach (ref readonly TransactionStep step in steps)
-            if (!OperationTable.Of(step.Kind).FreesSpace) return false;
-        return true;
-    }
+        Kind = operation.Kind, Key = operation.Key.Span, Value = operation.Value.Span, Number = operation.Number,
+    });
 
     private static bool IsCarriedBy(ClerkOperation operation, ClerkAttempt attempt) =>
         operation.State == OperationState.InFlight && operation.Current == attempt;

@@ -44,34 +44,8 @@ public sealed partial class KeyValueStateMachine
         if (KeyValueCodec.IsInternal(payload.Span)) return false;
         var batch = new WriteBatchReader(payload.Span);
         while (batch.TryRead(out WriteOperationView operation))
-            if (!FreesSpace(operation)) return false;
+            if (!FreedSpace.By(operation.Operation)) return false;
         return !batch.Error.IsError;
-    }
-
-    private static bool FreesSpace(in WriteOperationView operation) => operation.Kind switch
-    {
-        OperationKind.Transaction => OnlyDeletes(operation.Value),
-        OperationKind.CommitStep => operation.Number > (long)CommitPhase.Decide,
-        _ => OperationTable.Of(operation.Kind).FreesSpace,
-    };
-
-    // Whichever branch runs.
-    private static bool OnlyDeletes(ReadOnlySpan<byte> transaction)
-    {
-        var reader = new TransactionReader(transaction);
-        bool deletes = false;
-        for (int i = reader.Count(); i > 0; i--)
-            if (reader.ReadCompare(out _) is not null) return false;
-        for (int part = 1; part < TransactionReader.Parts; part++)
-        {
-            for (int i = reader.Count(); i > 0; i--)
-            {
-                if (reader.ReadStep(out OperationView step) is not null || !OperationTable.Of(step.Kind).FreesSpace) return false;
-                deletes = true;
-            }
-        }
-
-        return deletes && reader.AtEnd;
     }
 
     /// <summary>Whether a command only deletes, or passes time, or belongs to a move of shards. Moves free space, too.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using Quorleans.Clerk;
 
 namespace Quorleans.Providers.Indexes;
@@ -22,13 +23,24 @@ internal sealed class ExpirySweep(StateIndexes indexes)
     private async Task SweepAsync(CatalogIndex index, CancellationToken cancellationToken)
     {
         long removed = 0;
+        Exception? firstFailure = null;
         ParallelOptions options = new() { MaxDegreeOfParallelism = 64, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(FindDueAsync(index.Id, 1000, cancellationToken), options, async (entry, token) =>
         {
-            if (await indexes.Rewriter.ExpireAsync(index, entry, indexes.Expiry.KeepsRecords, token).ConfigureAwait(false))
-                Interlocked.Increment(ref removed);
+            try
+            {
+                if (await indexes.Rewriter.ExpireAsync(index, entry, indexes.Expiry.KeepsRecords, token).ConfigureAwait(false))
+                    Interlocked.Increment(ref removed);
+            }
+            catch (Exception e) when (e is QuorleansStorageException or ClerkException { Error: not ClerkError.DeadlineExceeded })
+            {
+                // Each sweep meets the states in the same order, so one that cannot be removed would keep all later ones for ever.
+                // Only an outage ends the sweep, because each further state would wait for its own timeout.
+                Interlocked.CompareExchange(ref firstFailure, e, null);
+            }
         }).ConfigureAwait(false);
         indexes.Logger.LogExpired(index.Definition, removed);
+        if (firstFailure is not null) ExceptionDispatchInfo.Throw(firstFailure);
     }
 
     // Entries are sorted by type and then by time, so each type needs one short read while nothing is due.

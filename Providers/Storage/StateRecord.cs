@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Providers.Storage;
 
@@ -150,7 +151,7 @@ internal enum StateFlags : byte
     None = 0,
 
     /// <summary>The state exists.</summary>
-    Exists = 1,
+    Exists = FreedSpace.StateExists,
 
     /// <summary>The serialized state is in parts.</summary>
     InParts = 2,
