@@ -176,7 +176,7 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
         {
             await check();
         }
-        catch (ArchiveException e) when (e.InnerException is null)
+        catch (ArchiveException e) when (!e.IsOutage)
         {
             // A missing key locks thousands of objects.
             if (!e.IsLocked || !_hasMetLock) _problems.Add(e.Message);

@@ -59,7 +59,7 @@ internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvide
                     .AnyAsync(item => item.Value.Span.SequenceEqual(mark), cancellationToken))
                     return point.Cut.TimeMs;
             }
-            catch (ArchiveException e) when (e.InnerException is null)
+            catch (ArchiveException e) when (!e.IsOutage)
             {
                 // The newest point is damaged, and the writer may heal it in time. Earlier points do not depend on it.
             }
@@ -72,12 +72,13 @@ internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvide
     /// <returns>Null if no time restores, or the cause is a failed request or a missing key.</returns>
     public async Task<ArchiveException?> AdviseAsync(ArchiveException error, CancellationToken cancellationToken)
     {
-        if (error.InnerException is not null || error.IsLocked || error.IsDifferent) return null;
+        if (error.IsOutage || error.Kind is ArchiveError.Locked or ArchiveError.Different) return null;
         ArchiveListing listing = await ArchiveListing.ReadAsync(_objects.Storage, cancellationToken);
         // A summary reads only headers, so it would not notice a damaged block.
         ArchiveReader reader = new(_objects, error.ObjectName is { } name ? listing.WithDamaged(name) : listing);
         return (await reader.SummarizeAsync(cancellationToken)).Times is [.., var last]
-            ? new($"{error.Message} To restore the last time that does not need it, add --at {TimeRange.FormatExactly(last.ToMs)}")
+            ? new(error.Kind,
+                $"{error.Message} To restore the last time that does not need it, add --at {TimeRange.FormatExactly(last.ToMs)}")
             : null;
     }
 

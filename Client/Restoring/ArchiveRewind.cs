@@ -31,7 +31,7 @@ internal sealed class ArchiveRewind(GrainStore store, RestorePoint point, GrainS
         {
             Events = await grains.LoadEventsAsync(Store, new SavedStore(GrainSnapshot.ReaderOf(point), ReadLater), cancellationToken);
         }
-        catch (ArchiveException e) when (e.InnerException is null)
+        catch (ArchiveException e) when (!e.IsOutage)
         {
             point.Warn?.Invoke($"the events that were under way cannot be read, so the restore may lose them. {e.Message}");
         }

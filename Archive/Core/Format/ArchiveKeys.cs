@@ -15,7 +15,7 @@ internal sealed class ArchiveKeys
     /// <exception cref="ArchiveException">See <see cref="FindProblem"/>.</exception>
     public ArchiveKeys(string? text)
     {
-        if (FindProblem(text) is { } problem) throw new ArchiveException(problem);
+        if (FindProblem(text) is { } problem) throw new ArchiveException(ArchiveError.Misconfigured, problem);
         _keys = [.. Split(text).Select(Encoding.UTF8.GetBytes).Select(static secret => (Derive(secret, [], "id"u8)[..IdBytes], secret))];
     }
 

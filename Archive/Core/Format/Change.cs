@@ -42,7 +42,8 @@ internal readonly record struct Change(
         int key = reader.Bytes().Length, keyEnd = at + reader.Position, value = reader.Bytes().Length;
         if (kind >= HasOwnTime) (kind, endMs) = ((byte)(kind - HasOwnTime), -endMs);
         if (reader.Failed || (ChangeKind)kind is not (ChangeKind.Put or ChangeKind.Append or ChangeKind.Delete or TailRecord.Patch))
-            throw new ArchiveException("A block of the archive has a change that this program cannot read. Upgrade it.");
+            throw new ArchiveException(ArchiveError.Unsupported,
+                "A block of the archive has a change that this program cannot read. Upgrade it.");
         at += reader.Position;
         return new Change(shard, (ChangeKind)kind, revision, block.AsMemory(keyEnd - key, key), block.AsMemory(at - value, value), endMs);
     }

@@ -54,7 +54,7 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
             {
                 return await reader.FindListedAsync(timeMs, cancellationToken);
             }
-            catch (ArchiveException e) when (e.InnerException is null)
+            catch (ArchiveException e) when (!e.IsOutage)
             {
                 // During a long pause, the writer may have moved segments into packs.
                 ArchiveListing again = await ArchiveListing.ReadAsync(objects.Storage, cancellationToken);
@@ -80,7 +80,7 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
                 if (timeMs is null || listing.FindDamage(point.Base) is null) return point;
                 partial ??= point;
             }
-            catch (ArchiveException e) when (timeMs is not null && e.InnerException is null)
+            catch (ArchiveException e) when (timeMs is not null && !e.IsOutage)
             {
                 error ??= e;
             }
@@ -91,7 +91,7 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
         ArchiveSummary summary = await SummarizeAsync(cancellationToken);
         string covered = summary.Times.Length == 0 ? "It has no restore point."
             : $"It covers {string.Join(", and ", summary.Times.OrderBy(Distance).Take(2).OrderBy(static range => range.FromMs))}.";
-        throw new ArchiveException(string.Join(' ', summary.Problems.Take(1).Prepend(timeMs is { } wanted
+        throw new ArchiveException(ArchiveError.NotCovered, string.Join(' ', summary.Problems.Take(1).Prepend(timeMs is { } wanted
             ? $"The archive does not cover {TimeRange.Format(wanted)}. {covered}"
             : "The archive has no restore point. Check its location; a new archive has one when its first base is complete.")));
 
@@ -197,7 +197,8 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
             log.RemoveRange(0, Math.Max(0, log.FindLastIndex(one => one.Begins(basis))));
             if (log.Where((one, i) => !(i == 0 ? one.Begins(basis) : one.Continues(log[i - 1]))).FirstOrDefault() is not { } stranger)
                 return new RestorePoint(this, holder, cut, basis, log) { IsExcluded = isExcluded };
-            errors.Add(new ArchiveException($"The archive's object {stranger.Name} does not continue the changes before it."));
+            errors.Add(new ArchiveException(ArchiveError.Damaged,
+                $"The archive's object {stranger.Name} does not continue the changes before it."));
         }
 
         return errors is [var error, ..] ? throw error : null;
@@ -242,7 +243,7 @@ internal sealed class ArchiveReader(ArchiveObjects objects, ArchiveListing listi
         }
     }
 
-    internal static ArchiveException DescribeHole((long First, long Last) hole) => new(hole.First == hole.Last
+    internal static ArchiveException DescribeHole((long First, long Last) hole) => new(ArchiveError.Missing, hole.First == hole.Last
         ? ArchiveException.Missing(ObjectName.OfSegment(hole.First).Text).Message
         : $"The archive's object {ObjectName.OfPack(hole.First, hole.Last)} is missing, and so are its segments.");
 

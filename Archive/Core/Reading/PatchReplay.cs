@@ -59,8 +59,9 @@ internal sealed class PatchReplay : IStoredKeys
     public Change ItemOf(ReadOnlyMemory<byte> key) => FamilyOf(key.Span)![key] switch
     {
         { Kind: ChangeKind.Put } item => item,
-        var patch => throw new ArchiveException($"The archive's patch of version {patch.Revision} in shard {patch.Shard} does not fit the "
-            + "value before it. Restore an earlier time, or one after the next base.") { IsDifferent = true },
+        var patch => throw new ArchiveException(ArchiveError.Different,
+            $"The archive's patch of version {patch.Revision} in shard {patch.Shard} does not fit the "
+            + "value before it. Restore an earlier time, or one after the next base."),
     };
 
     long IStoredKeys.Read(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)

@@ -100,7 +100,7 @@ internal sealed class RestorePoint(ArchiveReader reader, StoredObject holder, Cu
         if (!isChecked || digest == Base.Origins![shard] + cut.Digests![shard]) yield break;
         string problem = $"Shard {shard} of the restore point {TimeRange.FormatExactly(cut.TimeMs)} differs from the store's digest.";
         if (IgnoresDigests) Warn?.Invoke(problem);
-        else throw new ArchiveException($"{problem} Restore another time, or accept it with --ignore-digest.") { IsDifferent = true };
+        else throw new ArchiveException(ArchiveError.Different, $"{problem} Restore another time, or accept it with --ignore-digest.");
     }
 
     private async IAsyncEnumerable<Resolved> ResolveAsync(

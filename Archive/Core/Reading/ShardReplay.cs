@@ -66,7 +66,8 @@ internal sealed class ShardReplay(Cut cut, int shard, KeyRange range, long mostB
         foreach (PendingOperations pending in cut.Pending.Where(pending => pending.Shard == shard))
         {
             if (TransactionCodec.Check(pending.Transaction, out _, out _) is { } problem)
-                throw new ArchiveException($"The restore point has a transaction that this program cannot read: {problem}. Upgrade it.");
+                throw new ArchiveException(ArchiveError.Unsupported,
+                    $"The restore point has a transaction that this program cannot read: {problem}. Upgrade it.");
             TransactionReader reader = new(pending.Transaction);
             for (int left = reader.SkipTo(1); left > 0; left--)
             {
@@ -108,7 +109,7 @@ internal sealed class ShardReplay(Cut cut, int shard, KeyRange range, long mostB
             OneKey stored = new(new Change(shard, ChangeKind.Put, step.Version, key, default, 0), cut.TimeMs) { Item = item };
             OperationView operation = new() { Kind = step.Kind, Number = step.Number, Key = key.Span, Value = step.Value };
             if (OperationTable.Execute(stored, operation, int.MaxValue).Status == OperationStatus.PatchRefused)
-                throw new ArchiveException("A pending patch does not fit. Restore an earlier time.") { IsDifferent = true };
+                throw new ArchiveException(ArchiveError.Different, "A pending patch does not fit. Restore an earlier time.");
             item = stored.Item;
         }
 

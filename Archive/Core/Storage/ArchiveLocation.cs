@@ -56,7 +56,7 @@ internal static partial class ArchiveLocation
     [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the storage.")]
     public static TimedStorage Open(string location, TimeProvider time)
     {
-        if (FindProblem(location) is { } problem) throw new ArchiveException(problem);
+        if (FindProblem(location) is { } problem) throw new ArchiveException(ArchiveError.Misconfigured, problem);
         return new TimedStorage(() => IsFolder(location) ? new FolderStorage(location) : Create(new(location)), Describe(location), time);
     }
 

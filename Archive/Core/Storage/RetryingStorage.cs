@@ -59,7 +59,7 @@ internal sealed class RetryingStorage(IArchiveStorage storage, TimeSpan timeout,
                 {
                     return await call();
                 }
-                catch (ArchiveException e) when (e.InnerException is not (UnauthorizedAccessException or ArgumentException))
+                catch (ArchiveException e) when (e.Kind != ArchiveError.Denied)
                 {
                     TimeSpan lasted = time.GetElapsedTime(start);
                     bool isEarly = lasted < FirstTimeout;

@@ -72,7 +72,8 @@ internal sealed class TimedStorage(Func<IArchiveStorage> open, string location, 
             string reason = timeout.IsCancellationRequested
                 ? $"no answer within {(long)patience.TotalSeconds} s"
                 : (e is AggregateException { InnerException: { } first } ? first : e).Message.Split('\r', '\n')[0].TrimEnd('.');
-            throw new ArchiveException($"Cannot {action} in {location}: {reason[..Math.Min(reason.Length, MostErrorLength)]}.", e);
+            ArchiveError kind = e is UnauthorizedAccessException or ArgumentException ? ArchiveError.Denied : ArchiveError.Unavailable;
+            throw new ArchiveException(kind, $"Cannot {action} in {location}: {reason[..Math.Min(reason.Length, MostErrorLength)]}.", e);
         }
     }
 }

@@ -93,7 +93,8 @@ internal sealed class LogWriter
     {
         objects.Overwritten = await objects.Storage.CreateAsync(name, bytes, cancellationToken) ? (name, bytes) : null;
         if (objects.Overwritten is null) return;
-        throw new ArchiveException("The archive's storage overwrites objects that must only be created if they are absent, so nothing is "
+        throw new ArchiveException(ArchiveError.Misconfigured,
+            "The archive's storage overwrites objects that must only be created if they are absent, so nothing is "
             + "archived. Use a server that supports If-None-Match on writes; Google Cloud Storage does not.");
     }
 

@@ -54,7 +54,7 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
             if (listing.Cover(basis.Numbers.First).Find(IsDamaged) is { } damaged) throw ArchiveException.Damaged(damaged.Text);
             return new(isOwn, basis, null);
         }
-        catch (ArchiveException e) when (e.InnerException is null)
+        catch (ArchiveException e) when (!e.IsOutage)
         {
             return new(isOwn, null, e.Message);
         }

@@ -132,7 +132,8 @@ internal sealed partial class ArchiveKeeper
         {
             string damage = found.Damage ?? "The archive has lost its newest base, or the changes after it.";
             LogDamage(damage);
-            _site.Report(Reading, new ArchiveException($"The newest point cannot be restored until a new base is complete. {damage}"));
+            _site.Report(Reading, new ArchiveException(ArchiveError.Damaged,
+                $"The newest point cannot be restored until a new base is complete. {damage}"));
             // The place may have another archive, with the same names.
             _site.Objects.Forget(static _ => true);
         }

@@ -96,7 +96,8 @@ internal sealed class StateHistory(ArchiveReader archive, StateScope scope, Grai
         if (bases is [] || archive.Listing.FindHoles(bases[0].Numbers.First).LastOrDefault() is not ( > 0, _) hole) return;
         if (bases.Find(basis => basis.Numbers.First > hole.Last) is not { } next) return;
         if (bases.FindLast(basis => basis.Numbers.First < hole.First)?.Header.Run != next.Header.Run) return;
-        throw new ArchiveException($"{ArchiveReader.DescribeHole(hole).Message} `grains history` shows the later writes with "
+        throw new ArchiveException(ArchiveError.Missing,
+            $"{ArchiveReader.DescribeHole(hole).Message} `grains history` shows the later writes with "
             + $"--since {TimeRange.FormatExactly(next.Header.LastCutMs)}");
     }
 

@@ -55,7 +55,7 @@ internal sealed class WriterRegistry(IClerk store, Guid cluster) : IWriterRegist
         (_predecessor, IsForeign) = (newest?.Writer ?? default, !isOwn && !record.Adopts);
         Accepted = IsForeign ? null : newest;
         // A lost end may come back. A run that went on before it would then have two cuts of one number.
-        return !IsForeign ? isOwn && !(number < Reached) : throw new ArchiveException(
+        return !IsForeign ? isOwn && !(number < Reached) : throw new ArchiveException(ArchiveError.Foreign,
             newest is null ? $"The archive's newest segment, {ObjectName.OfSegment(number)}, is missing or damaged."
             : newest.Cluster == cluster ? "Another copy of this cluster's disks has written the archive."
             : "Another cluster has written the archive.");

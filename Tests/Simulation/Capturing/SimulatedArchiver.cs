@@ -64,7 +64,7 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
         client.CallAsync(_leaders[group.Gid], AnswerTimeoutUs, node => node.HoldAsync(GroupNames.Of(group.Gid), holdMs));
 
     Task<bool> IWriterRegistry.CheckAsync(long number, ObjectHeader? newest, CancellationToken cancellationToken) =>
-        newest is null ? throw new ArchiveException("The newest segment is missing.") : Task.FromResult(true);
+        newest is null ? throw new ArchiveException(ArchiveError.Missing, "The newest segment is missing.") : Task.FromResult(true);
 
     Task IWriterRegistry.ReserveAsync(Guid writer, long number, CancellationToken cancellationToken) => Task.CompletedTask;
 

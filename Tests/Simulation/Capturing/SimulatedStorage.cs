@@ -35,6 +35,6 @@ internal sealed class SimulatedStorage(SortedDictionary<string, byte[]> objects,
         await pause(mayFail && random.OneIn(12) ? random.Between(300_000, 2_000_000) : random.Between(100, 2_000)).ConfigureAwait(false);
         T result = call();
         await pause(random.Between(100, 2_000)).ConfigureAwait(false);
-        return mayFail && random.OneIn(20) ? throw new ArchiveException("The response is lost.") : result;
+        return mayFail && random.OneIn(20) ? throw new ArchiveException(ArchiveError.Unavailable, "The response is lost.") : result;
     }
 }
