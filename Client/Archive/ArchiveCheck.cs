@@ -51,6 +51,9 @@ internal sealed class ArchiveCheck(ArchiveReader archive, Action<long, long> pro
             + $"The newest point, {TimeRange.FormatExactly(newest.TimeMs)}, has {GrainText.Count(newest.Keys, "key")}. "
             + (_newestHasDigests ? "It equals the store's digest." : "It has no digest, which needs cluster version 8.");
 
+    /// <summary>Adds a problem that another check has found.</summary>
+    public void Add(string problem) => _problems.Add(problem);
+
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         ArchiveSummary summary = await archive.SummarizeAsync(cancellationToken);

@@ -39,24 +39,31 @@ internal sealed class OpenArchive(string location, ArchiveKeys keys, TimeProvide
 
     /// <summary>Lets a running cluster store a restore point that has all writes up to now.</summary>
     /// <returns>The point's time; null if none that can be restored arrives soon.</returns>
-    public async Task<long?> AwaitPointAsync(IClerk store, CancellationToken cancellationToken)
+    public Task<long?> AwaitPointAsync(IClerk store, CancellationToken cancellationToken) =>
+        AwaitPointAsync(store, PointTimeout, cancellationToken);
+
+    /// <summary>Does the same with another timeout.</summary>
+    public async Task<long?> AwaitPointAsync(IClerk store, TimeSpan timeout, CancellationToken cancellationToken)
     {
         byte[] key = ArchiveContent.Mark.ToArray(), mark = Guid.NewGuid().ToByteArray();
         await store.PutAsync(key, mark, cancellationToken);
         (long Newest, int Bases) seen = default;
-        for (long start = time.GetTimestamp(); time.GetElapsedTime(start) < PointTimeout;)
+        for (long start = time.GetTimestamp(); time.GetElapsedTime(start) < timeout;)
         {
             await Task.Delay(Pause, time, cancellationToken);
             ArchiveReader reader = await ReadAsync(cancellationToken);
             (long Newest, int Bases) listed = (reader.Listing.Newest, reader.Listing.Bases.Count);
             if (listed == seen || listed.Bases == 0) continue;
             seen = listed;
+
+            // Another command may replace the mark before a restore point has it. Its mark is later, and so proves the same.
+            ReadOnlyMemory<byte> latest = (await store.GetAsync(key, cancellationToken)).Value;
             try
             {
                 RestorePoint point = await reader.FindAsync(null, cancellationToken);
                 // The value shows that the archive is this cluster's. A copy reads the archive of its original.
                 if (reader.Listing.FindDamage(point) is null && await point.ReadAsync(KeyRange.OfKey(key), cancellationToken)
-                    .AnyAsync(item => item.Value.Span.SequenceEqual(mark), cancellationToken))
+                    .AnyAsync(item => item.Value.Span.SequenceEqual(mark) || item.Value.Span.SequenceEqual(latest.Span), cancellationToken))
                     return point.Cut.TimeMs;
             }
             catch (ArchiveException e) when (!e.IsOutage)

@@ -13,6 +13,7 @@ internal sealed class RecoverCommand : ClientCommand
         "- A transaction over several groups may remain in part. Check data that must agree, such as the two sides of a transfer.",
         "- Versions and fencing tokens may be given out again. Stop all holders of locks, and reset the highest token in what they guard.",
         "- Keys with a time to live, leases and locks last longer by the time for which the cluster is down.",
+        "- If the cluster has an archive, it does not write it until you have started the survivors and run: archive adopt",
     ];
 
     private readonly Option<string> _survivors = new("--keep-survivors") { Description = "All surviving nodes, separated by commas. The others must never run again with their old data.", HelpName = "NODE[,...]", Required = true };

@@ -142,6 +142,7 @@ public sealed class ApplicationTests : IDisposable
         const string history = "view=history&service=default&type=note&key=ann";
         Assert.Contains("the history of another store", await copy.BrowseAsync(history));
         Assert.Equal(before, Directory.GetFiles(shop.Archive, "*", SearchOption.AllDirectories));
+        (await copy.RunAsync("archive verify")).Expect(1, "run: archive adopt");
         await copy.PrintsAsync("archive adopt", "ok, this cluster writes");
         await copy.AwaitPointAsync();
         await copy.PrintsAsync("doctor --may-stop n1", "Status = 0");

@@ -91,14 +91,15 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
         : base(context, "verify", "Read the whole archive, and prove that it can be restored.",
             "It checks every block, replays the changes from each base to the next and compares the keys, and reads the newest restore "
             + "point. It compares these points with the store's own digests. It names each difference and each missing or damaged object; "
-            + "the exit status is then 1. It also lists the gaps. Without --archive it asks the cluster whether the newest objects are "
-            + "missing.",
+            + "the exit status is then 1. It also lists the gaps. Without --archive it also writes a mark into the cluster, and "
+            + "fails unless the archive gets it within a minute.",
             "archive verify", "archive verify --archive /mnt/archive") => _source = new ArchiveSource(this);
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
+        string? unarchived = archive.Status is null ? null : await ProbeAsync(parsed, archive, cancellationToken);
         ArchiveCheck check;
         using (ProgressLine progress = new(Output, Context.Time, "checked"))
         {
@@ -109,6 +110,7 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
             await check.RunAsync(cancellationToken);
         }
 
+        if (unarchived is not null) check.Add(unarchived);
         foreach (string problem in check.Problems) Output.WriteError(problem);
         if (!Json(parsed)) Output.Out.WriteLine(check.Verdict);
         else if (check.Newest is { } newest)
@@ -136,6 +138,12 @@ internal sealed class ArchiveVerifyCommand : ClientCommand
         }
 
         return check.Problems.Any() || check.Newest is null ? ExitCode.Error : ExitCode.Ok;
+    }
+
+    private async Task<string?> ProbeAsync(ParseResult parsed, OpenArchive archive, CancellationToken cancellationToken)
+    {
+        await using ICluster cluster = await Context.Connector.ConnectAsync(Context.Options.ConnectOptions(parsed), cancellationToken);
+        return await ArchiveProbe.RunAsync(archive, cluster.Clerk.ForSystemKeys(), Output.Error, cancellationToken);
     }
 }
 
