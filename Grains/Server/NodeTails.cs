@@ -13,8 +13,8 @@ internal sealed class NodeTails(LocalReplicas replicas, StateMachines machines)
 {
     private readonly ConcurrentDictionary<string, Stamper> _stampers = new(StringComparer.Ordinal);
 
-    /// <summary>The clock for stamps; null on a node without an archive.</summary>
-    public TimeProvider? Calendar { get; set; }
+    /// <summary>The clock for stamps.</summary>
+    public TailClock Clock => machines.TailClock;
 
     /// <summary>The free bytes of the node's disk; -1 if unknown.</summary>
     public long FreeBytes => NodeReports.Space(replicas.Path).Free;
@@ -58,10 +58,10 @@ internal sealed class NodeTails(LocalReplicas replicas, StateMachines machines)
     }
 
     private Stamper? StamperOf(string group) =>
-        Calendar is not null && machines.FindStore(group) is { ClusterVersion: >= ClusterFormats.Tails }
+        Clock.Calendar is not null && machines.FindStore(group) is { ClusterVersion: >= ClusterFormats.Tails }
             ? _stampers.GetOrAdd(group, static (name, self) => self.CreateStamper(name), this)
             : null;
 
-    private Stamper CreateStamper(string group) => new(Calendar!, async entry => replicas.Raft is { } raft
+    private Stamper CreateStamper(string group) => new(Clock.Calendar!, async entry => replicas.Raft is { } raft
         && (await raft.ProposeAsync(group, incarnation: 0, entry, isUrgent: true).ConfigureAwait(false)).Status == OutcomeStatus.Ok);
 }

@@ -21,6 +21,9 @@ internal sealed class StateMachines(ClusterDescription cluster, ShardFunction sh
     /// <summary>Called when the shard controller's map has changed, on the node's event loop.</summary>
     public Action? MapChanged { get; set; }
 
+    /// <summary>The clock that all stores share.</summary>
+    public TailClock TailClock { get; } = new();
+
     /// <summary>The highest cluster version of the replicas; 0 if there are none.</summary>
     public int HighestVersion => _machines.Select(machine => VersionOf(machine.Key)).DefaultIfEmpty().Max();
 
@@ -55,7 +58,7 @@ internal sealed class StateMachines(ClusterDescription cluster, ShardFunction sh
             _ when GroupNames.TryParse(group.Name, out int gid) =>
                 new KeyValueStateMachine(shards, cluster.Limits, new GroupRef(gid, group.Incarnation), ownsAll, handoff)
                 {
-                    ClusterVersion = version, Changed = changed,
+                    ClusterVersion = version, Changed = changed, TailClock = TailClock,
                 },
             _ => throw new ArgumentException($"{group.Name} is not a group that this program supports.", nameof(group)),
         };

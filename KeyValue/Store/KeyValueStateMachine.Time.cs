@@ -8,11 +8,17 @@ public sealed partial class KeyValueStateMachine
     /// <summary>The maximum number of keys that one entry removes over all shards. It limits the time to apply the entry.</summary>
     private const int RemovedByEntry = 4096;
 
+    private bool _hasProposedStamp;
+
+    /// <summary>The clock of its node; null without a node.</summary>
+    internal ITailClock? TailClock { get; init; }
+
     /// <inheritdoc/>
     public LogTime? Alarm
     {
         get
         {
+            if (TailClock is { IsStopping: true }) return null;
             long next = long.MaxValue;
             for (int i = 0; i < _state.Shards.Length; i++)
             {
@@ -24,7 +30,14 @@ public sealed partial class KeyValueStateMachine
     }
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> PassTime(LogTime since, long elapsedMs) => new TimePassed(since.Milliseconds, elapsedMs).Encode();
+    public ReadOnlyMemory<byte> PassTime(LogTime since, long elapsedMs)
+    {
+        if (_hasProposedStamp || TailClock is null || !HasExpiringTail) return new TimePassed(since.Milliseconds, elapsedMs).Encode();
+
+        // The alarm stays due, so the leader asks again. The keys live longer by this one interval, as they do after an election.
+        _hasProposedStamp = true;
+        return TailCommand.Stamp(TailClock.CalendarMs).Encode();
+    }
 
     /// <summary>The milliseconds that a key has left, to about a second. Must be called on the thread that applies entries.</summary>
     /// <returns>0 if it does not expire; null if this replica does not serve the key, or has not reached that version.</returns>

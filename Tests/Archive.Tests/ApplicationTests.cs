@@ -202,6 +202,10 @@ public sealed class ApplicationTests : IDisposable
         await shop.StartAsync();
         await shop.AwaitPointAsync();
         await shop.Note("ann").WriteAsync("good");
+
+        // Keys expire all the time, also around the stop and the start.
+        await Task.WhenAll(
+            Enumerable.Range(1, 2000).Select(i => shop.Clerk.PutAsync($"session/{i}", "", TimeSpan.FromMilliseconds(20 * i), Cancel)));
         await shop.StopAsync();
         string stopped = TimeRange.FormatExactly(DateTimeOffset.UtcNow.AddSeconds(2).ToUnixTimeMilliseconds());
 

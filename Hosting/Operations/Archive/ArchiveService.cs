@@ -16,6 +16,7 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
     private static readonly ConcurrentDictionary<ArchiveService, ArchiveWriter> Running = new();
     private readonly CancellationTokenSource _stopping = new();
     private ArchiveWriter? _writer;
+    private TailClock? _tailClock;
     private bool _hasWarned, _awaitsEarly;
     private Task _running = Task.CompletedTask;
 
@@ -62,7 +63,7 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
     private Task StampAsync()
     {
         if (services.GetRequiredService<NodeHost>() is { Plan.Archive: not null, Service: { } node })
-            node.Tails.Calendar = services.GetRequiredService<ClusterClock>();
+            node.Tails.Clock.Calendar = services.GetRequiredService<ClusterClock>();
         return Task.CompletedTask;
     }
 
@@ -79,6 +80,7 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
         if (host.Plan.Archive is not { } options) return Task.CompletedTask;
         TimedStorage storage = ArchiveLocation.Open(options.Location, time);
         _writer = Running[this] = new(new(store, options, storage, time, logger) { Loops = host.Loops });
+        _tailClock = node.Tails.Clock;
         node.DescribeArchive = _writer.Describe;
         BackgroundLoop stamps = new("the archive's stamps for keys that expire", StampExpiringAsync, time, logger);
         _running = Task.WhenAll(_running, _writer.RunAsync(_stopping.Token), stamps.RunAsync(host.Loops, _stopping.Token));
@@ -93,13 +95,17 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
     }
 
     // A server's node cannot reach the others once its silo has left, and does not know which of them stop with it.
-    private Task AwaitEarlyAsync(CancellationToken limit) => _awaitsEarly && _writer is { Site.Store.Nodes.Count: > 1 } writer
-        && !_stopping.IsCancellationRequested
-        ? Task.Run(() => new ArchiveDrain(writer.Site).WaitAsync(mayWait: true, limit), CancellationToken.None)
-        : Task.CompletedTask;
+    private Task AwaitEarlyAsync(CancellationToken limit)
+    {
+        if (!_awaitsEarly || _stopping.IsCancellationRequested) return Task.CompletedTask;
+        if (_writer is not { Site.Store.Nodes.Count: > 1 } writer) return Task.CompletedTask;
+        _tailClock?.Stop();
+        return Task.Run(() => new ArchiveDrain(writer.Site).WaitAsync(mayWait: true, limit), CancellationToken.None);
+    }
 
     private async Task FinishAsync(CancellationToken limit)
     {
+        _tailClock?.Stop();
         if (_writer is { } writer && !_stopping.IsCancellationRequested)
             _hasWarned = await Task.Run(() => writer.FinishAsync(limit), CancellationToken.None);
     }
