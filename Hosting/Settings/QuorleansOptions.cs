@@ -155,8 +155,8 @@ public sealed class QuorleansOptions
 
     /// <summary>
     /// The longest time for which a stopping host goes on serving, until the autopilot grants its stop because every group keeps its
-    /// majority. It is added to <c>HostOptions.ShutdownTimeout</c>, and the supervisor must allow the sum before it kills the process. Set
-    /// it on all nodes, to less than a day. Default: zero, the host stops without asking.
+    /// majority. <c>HostOptions.ShutdownTimeout</c> begins at the grant, so the supervisor must allow the sum before it kills the process.
+    /// Set it on all nodes, to less than a day. Default: zero, the host stops without asking.
     /// </summary>
     public TimeSpan StopWait { get; set; }
 

@@ -59,7 +59,7 @@ internal sealed partial class StopGate(IServiceProvider services, ILogger<StopGa
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         await PassAsync().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_host is not null && services.GetService<IServer>() is { } web) _ = StopWebAsync(web, cancellationToken);
+        if (_host is not null) _ = LimitStopAsync(cancellationToken);
     }
 
     Task IHostedService.StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -71,8 +71,15 @@ internal sealed partial class StopGate(IServiceProvider services, ILogger<StopGa
     private static bool Serves(NodeHost host) =>
         host is { HasEnded: false, Members.IsLeaving: false, Service.Problem: null, Peers.Configuration.Nodes.Count: > 1 };
 
-    // One open request, such as a long poll, would otherwise take the unused wait, too, and leave the grains no time to save. The host's
-    // own call of StopAsync then waits for this one, and gets its error.
+    // The application's services get its shutdown timeout, but not the unused part of the wait.
+    private async Task LimitStopAsync(CancellationToken stop)
+    {
+        if (services.GetService<IServer>() is { } web) await StopWebAsync(web, stop).ConfigureAwait(false);
+        await HostDeadline.CancelAfterAsync(_shutdownTimeout, stop).ConfigureAwait(false);
+    }
+
+    // One open request, such as a long poll, would leave the grains no time to save. So the web server has a timeout of its own. The
+    // host's call of StopAsync then waits for this one, and gets its error.
     private async Task StopWebAsync(IServer web, CancellationToken cancellationToken)
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -122,11 +122,26 @@ public sealed class GrantedStopTests
         await app.StopAsync().WaitAsync(Eventually.Timeout);
     }
 
+    [Fact]
+    public async Task Service_ThatIgnoresTheStop_GetsOnlyTheShutdownTimeout()
+    {
+        await using ApplicationSilos silos = new(1);
+        await silos.StartAsync(0, static options => options.StopWait = TimeSpan.FromMinutes(10), static silo => silo.Services
+            .AddHostedService<EndlessService>().Configure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.FromSeconds(1)));
+
+        await silos.StopAsync(0).WaitAsync(Eventually.Timeout);
+    }
+
     // As SIGTERM does.
     private static Task Terminate(ApplicationSilos silos, int silo)
     {
         silos.ServicesOf(silo).GetRequiredService<IHostApplicationLifetime>().StopApplication();
         return silos.StopAsync(silo);
+    }
+
+    private sealed class EndlessService : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.Delay(Timeout.Infinite, CancellationToken.None);
     }
 
     // Holds a stop after the silo has begun to reject calls, and before it is dead.
