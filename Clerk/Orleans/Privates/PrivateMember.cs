@@ -28,10 +28,15 @@ internal sealed class PrivateMember(string owner, string? name = null, string si
 
     /// <summary>Finds the member in a given type, such as a constructed form of its generic owner.</summary>
     /// <remarks>A call filter sees all overloads of a name, so there must be no other.</remarks>
-    public MemberInfo? In(Type? type) => name is null ? type
-        : type?.GetMember(name, Any) is [{ } only] && FileSystemName.MatchesSimpleExpression(signature, Describe(only), ignoreCase: false)
-            ? only
-            : null;
+    public MemberInfo? In(Type? type)
+    {
+        if (name is null || type is null) return type;
+        MemberInfo[] candidates = type.GetMember(name, Any);
+
+        // Orleans may rename a private field in any release. It is still the same field if no other one has its type.
+        if (candidates.Length == 0 && signature != "*") candidates = [.. type.GetFields(Any).Where(HasSignature)];
+        return candidates is [{ } only] && HasSignature(only) ? only : null;
+    }
 
     /// <inheritdoc/>
     public override string ToString() => owner.Split(',', '`')[0].Split('.')[^1] + (name is null ? "" : $".{name}");
@@ -46,4 +51,6 @@ internal sealed class PrivateMember(string owner, string? name = null, string si
     };
 
     private static string List(IEnumerable<Type> types) => string.Join(", ", types.Select(Describe));
+
+    private bool HasSignature(MemberInfo member) => FileSystemName.MatchesSimpleExpression(signature, Describe(member), ignoreCase: false);
 }

@@ -29,7 +29,10 @@ internal sealed partial class PrivateUse(string consequence, bool isGuarantee, p
     {
         string changed = string.Join(", ", Members.Where(static member => member.Found is null));
         if (changed.Length == 0) return;
-        string? version = typeof(IClusterClient).Assembly.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version;
+
+        // The file version is 10.0.0.0 in all of 10.x. The informational one reads "10.4.2. Commit Hash: 876ffe03+876ffe03".
+        string? version = typeof(IClusterClient).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+            ?.InformationalVersion.Split(' ', '+')[0].TrimEnd('.');
         if (IsGuarantee)
         {
             throw new OrleansConfigurationException(

@@ -54,6 +54,7 @@ public sealed class OrleansPrivatesTests
         string expected = $"has changed {shown}. It breaks. Upgrade Quorleans";
         string refusal = Assert.Throws<OrleansConfigurationException>(() => Start(isGuarantee: true)).Message;
         Assert.Contains(expected, refusal, StringComparison.Ordinal);
+        Assert.Matches(@"Orleans \d+\.\d+\.\d+(-\S+)?, which", refusal);
         Start(isGuarantee: false);
         Assert.Contains(expected, Assert.Single(log.Lines), StringComparison.Ordinal);
 
@@ -64,6 +65,14 @@ public sealed class OrleansPrivatesTests
             using ServiceProvider host = services.BuildServiceProvider();
             host.GetRequiredService<IConfigurationValidator>().ValidateConfiguration();
         }
+    }
+
+    [Fact]
+    public void RenamedField_IsFoundByItsType_IfNoOtherHasIt()
+    {
+        PrivateMember renamed = new("Orleans.Runtime.GrainMethodInvoker, Orleans.Core", "formerName", "Message");
+        Assert.Equal(OrleansPrivates.MessageOfCall.Field, renamed.Found);
+        Assert.Null(new PrivateMember("", "formerName", "String").In(typeof((string, string))));
     }
 
     private static IEnumerable<T> All<T>() => typeof(OrleansPrivates).GetFields().Select(static one => one.GetValue(null)).OfType<T>();
