@@ -307,6 +307,24 @@ public sealed class ExpiryTests(OneNode node)
     }
 
     [Fact]
+    public async Task Sweep_GoesOn_AfterStatesThatItCannotRemove()
+    {
+        // More states are refused than a sweep handles at once.
+        Silo silo = await StartAsync(AfterAnHour);
+        await Task.WhenAll(Enumerable.Range(0, 70).Select(i => silo.PutAsync($"refused{i}", new())));
+        await silo.PutAsync("zoe", new());
+        ObservedClerk clerk = new(node.Clerk)
+        {
+            Calling = static (method, key) => method == "txn" && key.Contains("/refused", StringComparison.Ordinal)
+                ? throw new ClerkException(ClerkError.DiskFull, OperationOutcome.DidNotHappen, "No space.")
+                : Task.FromResult(Loss.None),
+        };
+
+        await Assert.ThrowsAsync<ClerkException>(() => PassAsync(new Silo(_application, clerk, AfterAnHour), 60));
+        Assert.False((await silo.ReadAsync("zoe")).RecordExists);
+    }
+
+    [Fact]
     public void Lifetimes_InTheConfiguration_AreRead()
     {
         QuorleansGrainStorageOptions options = new();
