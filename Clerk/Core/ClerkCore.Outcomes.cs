@@ -176,22 +176,30 @@ public sealed partial class ClerkCore
 
         ClerkError error = operation.LastRefusal == ClerkError.Busy && !MayHaveHappened(operation) ? ClerkError.Busy : ClerkError.DeadlineExceeded;
         string outcome = operation.IsRead ? "" : !MayHaveHappened(operation) ? " It did not happen." : " Whether it happened is not known.";
-        string last = operation.LastProblem is null ? "" : $", last: {operation.LastProblem}";
-        Fail(operation, error, $"{operation.Kind} did not end within {_timeoutMs} ms, {operation.Attempts} attempts; {Describe(group)}{last}.{outcome}");
+        string cause = Describe(group);
+        if (operation.LastProblem is { } last && !cause.Contains(last, StringComparison.Ordinal)) cause += $", last: {last}";
+        string attempts = operation.Attempts > 1 ? $" and {operation.Attempts} attempts" : "";
+        Fail(operation, error, $"{operation.Kind} did not end within {_timeoutMs} ms{attempts}; {cause}.{outcome}");
     }
 
     private string Describe(GroupState group)
     {
         if (_described == group) return _description!;
         _described = group;
-        string controller = _controller is null ? "" : $"; controller: {_maps.Problem ?? _controller.Locator.Describe()}";
-        _description = group == _noGroup
-            ? $"no group serves its shard{controller}"
-            : group.Locator.Leader is { } leader
-                ? $"leader: {leader.Address}"
-                : $"no leader of {group.Name} was found ({group.Locator.Describe()})";
+        _description = group == _noGroup ? DescribeMissingGroup() : DescribeLeader(group);
         return _description;
     }
+
+    private string DescribeMissingGroup()
+    {
+        const string NoGroup = "no group serves its shard";
+        if (_maps.Problem is { } problem) return $"{NoGroup}; controller: {problem}";
+        return _controller is { Locator.Leader: null } ? DescribeLeader(_controller) : NoGroup;
+    }
+
+    private static string DescribeLeader(GroupState group) => group.Locator.Leader is { } leader
+        ? $"leader: {leader.Address}"
+        : $"no leader of {group.Name} was found, which needs a majority of its nodes ({group.Locator.Describe()})";
 
     /// <summary>Completes an operation with an error. It did not happen if no attempt is open.</summary>
     private void Fail(ClerkOperation operation, ClerkError error, string message) =>

@@ -427,8 +427,8 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            if (e is NodeUnavailableException) End(attempts, [], changes, isNested, AttemptFailure.NotDelivered, e.Message);
-            else End(attempts, [], changes, isNested, AttemptFailure.Unknown, Describe(e));
+            AttemptFailure failure = e is NodeUnavailableException ? AttemptFailure.NotDelivered : AttemptFailure.Unknown;
+            End(attempts, [], changes, isNested, failure, CallFailure.Describe(e));
             return;
         }
 
@@ -460,7 +460,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            problem = Describe(e);
+            problem = CallFailure.Describe(e);
         }
 
         // The event loop of the silo's own node may have completed the reply, and must not run callers' code.
@@ -468,8 +468,6 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         if (problem is null) End([attempt], [reply], changes, isNested: false);
         else End([attempt], [], changes, isNested: false, AttemptFailure.Unknown, problem);
     }
-
-    private static string Describe(Exception failure) => $"{failure.GetType().Name}: {failure.Message}";
 
     /// <summary>
     /// Reports outcomes to the core: the replies, or the failure if there are none. After an answer to several callers, a queued flush sends the next call.

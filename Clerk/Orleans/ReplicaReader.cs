@@ -43,7 +43,7 @@ public sealed class ReplicaReader(IGrainFactory grains, ClerkOptions? options = 
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
             {
-                problem = e is TimeoutException ? "it does not answer" : e.Message;
+                problem = e is TimeoutException ? "it does not answer" : CallFailure.Describe(e);
             }
 
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);

@@ -115,7 +115,7 @@ public sealed class GroupCaller(IGrainFactory grains, SiloLocator silos)
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellationToken.IsCancellationRequested)
         {
-            return new SubmitReply(OutcomeStatus.Unavailable, default) { Error = $"{group}/{node}: {e.Message}" };
+            return new SubmitReply(OutcomeStatus.Unavailable, default) { Error = $"{group}/{node}: {Clerk.CallFailure.Describe(e)}" };
         }
     }
 }

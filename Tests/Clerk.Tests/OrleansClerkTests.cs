@@ -234,6 +234,20 @@ public sealed class OrleansClerkTests : IAsyncDisposable
         Assert.Equal(OperationOutcome.Unknown, e.Outcome);
     }
 
+    [Theory]
+    [InlineData("Exception while sending message: Orleans.Runtime.Messaging.ConnectionFailedException: Unable", "n1: cannot be reached")]
+    [InlineData("System.IO.IOException: The disk is gone.", "n1: The disk is gone")]
+    public async Task TheError_HasTheCause_ButNoStackTrace(string rejection, string cause)
+    {
+        OrleansException failure = new($"{rejection}\n   at Orleans.Runtime.Messaging.ConnectionManager.GetConnectionAsync()");
+        _replicas.Meet = (_, _) => Task.FromException<SubmitReply>(failure);
+        ClerkException e = await FailsInTime(_clerk.PutAsync("a", "2", Stop));
+
+        Assert.Contains(cause, e.Message, StringComparison.Ordinal);
+        Assert.Contains("needs a majority", e.Message, StringComparison.Ordinal);
+        Assert.DoesNotMatch("Exception| at Orleans", e.Message);
+    }
+
     [Fact]
     public async Task ItDidNotHappen_WhenNoHomeIsUp()
     {

@@ -82,15 +82,20 @@ public sealed class JobsClient(IGrainFactory grains, TimeProvider time, INodeGat
                     node: null, route => call(route.GetGrain<IJobCoordinatorGrain>(IJobCoordinatorGrain.Key)), HedgedCalls.ChangeSilence, CallTimeout, cancellationToken).ConfigureAwait(false);
                 JobAnswer answer = JobCodec.Decode<JobAnswer>(frame.Bytes);
                 if (!answer.Again) return answer.Error is { } error ? throw new JobsException(error) : answer;
-                trouble = answer.Error ?? "it is not ready";
+                trouble = CallFailure.Describe(answer.Error ?? "it is not ready");
             }
             catch (Exception e) when (e is not (JobsException or OutOfMemoryException) && !cancellationToken.IsCancellationRequested)
             {
-                (trouble, cause) = (e.Message, e);
+                trouble = CallFailure.Describe(e);
+                cause = e;
             }
 
             if (time.GetElapsedTime(since) >= Timeout)
-                throw new JobsException($"The coordinator of jobs does not answer: {trouble} Bring a majority of the nodes up, and ask again; an accepted job continues.", cause);
+            {
+                throw new JobsException($"The coordinator of jobs does not answer ({trouble}). "
+                    + "Bring a majority of the nodes up, and ask again; an accepted job continues.", cause);
+            }
+
             await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
         }
     }

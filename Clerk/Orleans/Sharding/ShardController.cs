@@ -95,7 +95,8 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
         if (reply.IsForbidden) throw new ShardControllerException(reply.Error ?? "The user may not call the shard controller.");
         // An earlier attempt may have had another outcome than the last one.
         string fate = isQuery || !IsTransient(reply) ? "" : " The command may have been executed; check the configuration.";
-        throw new ShardControllerException($"The shard controller does not answer: {reply.Error ?? reply.Status.ToString()} Bring a majority of its nodes up.{fate}");
+        string cause = CallFailure.Describe(reply.Error ?? (reply.Status == OutcomeStatus.NotLeader ? "no leader" : $"{reply.Status}"));
+        throw new ShardControllerException($"The shard controller does not answer ({cause}). Bring a majority of its nodes up.{fate}");
     }
 
     private static bool IsTransient(SubmitReply reply) =>
@@ -122,7 +123,13 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
             }
 
             if (_time.GetElapsedTime(start) + Pause >= Timeout)
-                throw new ShardControllerException("The shard controller does not answer in time. A command may have been executed; check the configuration.", cause);
+            {
+                string advice = request.IsQuery
+                    ? "It needs a majority of its nodes."
+                    : "A command may have been executed; check the configuration.";
+                throw new ShardControllerException($"The shard controller does not answer in time. {advice}", cause);
+            }
+
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
         }
     }

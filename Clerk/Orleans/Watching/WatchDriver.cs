@@ -149,7 +149,7 @@ internal sealed class WatchDriver : ISleeper, IDisposable
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            problem = $"{e.GetType().Name}: {e.Message}";
+            problem = CallFailure.Describe(e);
         }
 
         if (reply?.Error is { } error) (reply, problem) = (null, error);
