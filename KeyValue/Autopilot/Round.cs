@@ -85,7 +85,7 @@ internal sealed partial class Round
     {
         if (_history.SinceManualMs >= _settings.CalmMs) return false;
         if (!Record.Marks.Any(mark => mark.Kind is MarkKind.Keep or MarkKind.Avoid && mark.Group == group.Name)) return false;
-        return Wait($"{group.Name} is only repaired for {Seconds(_settings.CalmMs - _history.SinceManualMs)}, after a manual change.");
+        return Wait($"{group.Name} was changed by hand. Balancing resumes in {Seconds(_settings.CalmMs - _history.SinceManualMs)}.");
     }
 
     private int SpareVotes(GroupView group) => group.Voters.Count(Works) - MajorityOf(group);

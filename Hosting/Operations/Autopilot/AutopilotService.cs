@@ -25,6 +25,7 @@ internal sealed partial class AutopilotService(
     private readonly PlannerSettings _settings = new(host.Plan.Autopilot.Voters, (long)host.Plan.Autopilot.TimeUntilDead.TotalMilliseconds);
     private readonly Dictionary<string, RepeatedProblem> _failedSteps = [];
     private volatile Plan? _plan;
+    private volatile ClusterView? _plannedView;
     private volatile string[] _recent = [];
     private volatile bool _isPoked;
     private volatile string? _stopRequest;
@@ -79,7 +80,7 @@ internal sealed partial class AutopilotService(
         // The steps after the adoption of earlier placements are the ones that an operator wants to see before `resume`.
         if (new Planner(_settings).Next(view, 0).Steps is [ChangeRecord note] && note.Added.Contains(new Mark(MarkKind.Adopted)))
             view = view with { Record = view.Record.With(note.Added) };
-        return Describe(new Planner(_settings).Next(view, 0)) with { Manual = ManualOf(view.Record) };
+        return Describe(new Planner(_settings).Next(view, 0)) with { Manual = AutopilotTexts.ManualOf(view.Record, view) };
     }
 
     /// <inheritdoc cref="IAutopilotGrain.Switch"/>
@@ -135,13 +136,10 @@ internal sealed partial class AutopilotService(
         return plan is null ? status : status with
         {
             Planner = Node.Node, Steps = [.. plan.Steps.Select(static step => step.Text)], Waits = [.. plan.Waits],
-            Warnings = [.. plan.Warnings], Exposed = [.. plan.Exposed], Recent = _recent, Manual = ManualOf(record),
-            HeldStops = [.. plan.HeldStops],
+            Warnings = [.. plan.Warnings], Exposed = [.. plan.Exposed], Recent = _recent,
+            Manual = AutopilotTexts.ManualOf(record, _plannedView), HeldStops = [.. plan.HeldStops],
         };
     }
-
-    private static string[] ManualOf(AutopilotRecord record) =>
-        [.. record.Marks.Where(static mark => mark.IsManual).Select(AutopilotTexts.Describe)];
 
     private async Task<TimeSpan> RoundAsync(Planner planner, CancellationToken stopping)
     {
@@ -163,6 +161,7 @@ internal sealed partial class AutopilotService(
         stopping.ThrowIfCancellationRequested();
         Plan plan = planner.Next(view, (long)time.GetElapsedTime(0).TotalMilliseconds);
         foreach (string warning in plan.Warnings.Except(_plan?.Warnings ?? [])) LogWarning(logger, warning);
+        _plannedView = view;
         _plan = plan;
         TimeSpan idle = TimeSpan.FromMilliseconds(_settings.IdleMs);
         // An operator may have paused the autopilot during the survey.

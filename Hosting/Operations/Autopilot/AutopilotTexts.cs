@@ -28,6 +28,18 @@ internal static class AutopilotTexts
             : new AutopilotStatus { State = AutopilotStatus.Off, Detail = resume };
     }
 
+    /// <summary>Describes the manual placements, except for those of groups that have left.</summary>
+    /// <remarks>The record keeps such marks for a while, and for as long as the autopilot is off.</remarks>
+    public static string[] ManualOf(AutopilotRecord record, ClusterView? view)
+    {
+        IEnumerable<Mark> marks = record.Marks.Where(static mark => mark.IsManual);
+
+        // Without the shard controller's answer, the view may lack groups that exist.
+        if (view?.Shards is not null)
+            marks = marks.Where(mark => mark.Group == Mark.All || view.Groups.Any(group => group.Name == mark.Group));
+        return [.. marks.Select(Describe)];
+    }
+
     /// <summary>Describes a manual placement in a sentence.</summary>
     public static string Describe(Mark mark) => mark switch
     {
