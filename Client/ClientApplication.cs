@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Quorleans.Client.Commands;
 using Quorleans.Client.Demo;
 using Quorleans.Client.Interactive;
+using Quorleans.Client.Usage;
 
 namespace Quorleans.Client;
 
@@ -43,7 +44,7 @@ internal sealed class ClientApplication
     /// <summary>The commands by task.</summary>
     public IReadOnlyList<CommandGroup> Groups { get; }
 
-    /// <summary>The commands, for the console's completion.</summary>
+    /// <summary>The commands.</summary>
     public IEnumerable<Command> Commands => _root.Subcommands;
 
     /// <summary>Runs the program with the arguments of this process.</summary>
@@ -59,6 +60,7 @@ internal sealed class ClientApplication
             NodeAdmin = endpoint => new HttpNodeAdmin(endpoint),
             DemoCluster = () => new EmbeddedDemoCluster(),
         };
+        context.Options.DefaultConfig = Environment.GetEnvironmentVariable(GlobalOptions.ConfigVariable);
         using Interrupts interrupts = Interrupts.OfProcess();
         ClientApplication application = new(context);
         return await FailureReport.GuardAsync(output, outcomeHint: null, () =>
@@ -72,7 +74,7 @@ internal sealed class ClientApplication
     public async Task<int> RunAsync(IReadOnlyList<string> args, Interrupts interrupts)
     {
         ParseResult parsed = _root.Parse(args, Parsing);
-        if (!MeansConsole(parsed)) return await InvokeAsync(parsed, interrupts);
+        if (!MeansConsole(parsed)) return await InvokeAsync(parsed, args, quoted: [], interrupts);
 
         _context.Options.TakeDefaults(parsed);
         CommandConsole console = new(_context, this, interrupts);
@@ -85,23 +87,25 @@ internal sealed class ClientApplication
     public ParseResult Parse(IReadOnlyList<string> words) => _root.Parse(words, Parsing);
 
     /// <summary>Runs one command, but not the console.</summary>
-    public Task<int> RunCommandAsync(IReadOnlyList<string> words, Interrupts interrupts)
+    /// <param name="words">The command line.</param>
+    /// <param name="interrupts">Cancels the command.</param>
+    /// <param name="quoted">The words that the user has quoted in the console.</param>
+    public Task<int> RunCommandAsync(IReadOnlyList<string> words, Interrupts interrupts, string[]? quoted = null)
     {
         ParseResult parsed = _root.Parse(words, Parsing);
-        return InvokeAsync(MeansConsole(parsed) ? _root.Parse(["--help"], Parsing) : parsed, interrupts);
+        return InvokeAsync(MeansConsole(parsed) ? _root.Parse(["--help"], Parsing) : parsed, words, quoted ?? [], interrupts);
     }
 
     // Options alone; --help and --version have actions of their own.
     private bool MeansConsole(ParseResult parsed) => parsed.Errors.Count == 0 && parsed.Action == _root.Action;
 
-    private async Task<int> InvokeAsync(ParseResult parsed, Interrupts interrupts)
+    private async Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> words, string[] quoted, Interrupts interrupts)
     {
         ClientOutput output = _context.Output;
-        if (parsed.Errors.Count > 0 && parsed.Action is not HelpWithExamples)
+        string? problem = StrayOptions.Find(parsed, words, quoted) ?? UsageErrors.Find(parsed);
+        if (problem is not null && parsed.Action is not HelpWithExamples)
         {
-            output.WriteError(parsed.CommandResult.Command == _root && parsed.UnmatchedTokens.Count > 0
-                ? $"there is no command '{parsed.UnmatchedTokens[0]}' (see: --help)"
-                : $"{parsed.Errors[0].Message.TrimEnd('.')} (see: {CommandPath(parsed)}--help)");
+            output.WriteError(problem);
             return ExitCode.Usage;
         }
 
@@ -117,16 +121,5 @@ internal sealed class ClientApplication
             },
             scope.Token);
         return status;
-    }
-
-    private static string CommandPath(ParseResult parsed)
-    {
-        List<string> names = [];
-        for (System.CommandLine.Parsing.SymbolResult? result = parsed.CommandResult; result is not null; result = result.Parent)
-        {
-            if (result is System.CommandLine.Parsing.CommandResult { Command: not RootCommand } command) names.Insert(0, command.Command.Name);
-        }
-
-        return string.Concat(names.Select(name => name + " "));
     }
 }

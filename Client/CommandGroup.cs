@@ -26,7 +26,7 @@ internal sealed record CommandGroup(string Title, Command[] Commands)
         [
             new GetCommand(context), new PutCommand(context), new DelCommand(context), new ScanCommand(context), new WatchCommand(context),
             new CasCommand(context), new TxnCommand(context), new LeaseCommand(context), new AppendCommand(context),
-            .. OperationCommand.All(context), new ExportCommand(context), new ImportCommand(context),
+            .. OperationCommand.All(context), new ExportCommand(context), new ImportCommand(context), new LocateCommand(context),
         ]),
         new("MapReduce", [new MapReduceCommand(context)]),
         new("Replicas and shards, which the autopilot usually manages",

@@ -16,6 +16,9 @@ internal sealed class GlobalOptions
     /// <summary>The address at which the embedded cluster's process accepts node commands.</summary>
     public const string DefaultHttp = "127.0.0.1:8080";
 
+    /// <summary>The environment variable with the default of <see cref="Config"/>.</summary>
+    public const string ConfigVariable = "QUORLEANS_CONFIG";
+
     // Each secret is read once: the file may be a pipe, and the console keeps its connection while the options are equal.
     private (string Path, ClusterSecret Secret)? _secretFile;
     private ClusterSecret? _secretVariable;
@@ -42,7 +45,8 @@ internal sealed class GlobalOptions
 
     public Option<string?> Config { get; } = new("--config")
     {
-        Description = "The configuration file of a cluster of processes, with the addresses of its nodes.",
+        Description = "The configuration file of a cluster of processes, with the addresses of its nodes. "
+            + $"Default without --gateway and --http: the variable {ConfigVariable}.",
         HelpName = "FILE",
         Recursive = true,
     };
@@ -79,6 +83,9 @@ internal sealed class GlobalOptions
         Recursive = true,
     };
 
+    /// <summary>The value of <see cref="ConfigVariable"/>.</summary>
+    public string? DefaultConfig { get; set; }
+
     public GlobalOptions()
     {
         Gateway.Validators.Add(result => Check(result, text => Endpoint.TryParseList(text, out _, out string? problem) ? null : problem));
@@ -113,7 +120,15 @@ internal sealed class GlobalOptions
 
     /// <summary>The configuration file of the cluster that a command line names. A line of the console with addresses does not inherit the file with which the console was started.</summary>
     /// <returns>Null if the line names addresses, or nothing.</returns>
-    public string? ConfigOf(ParseResult parsed) => IsGiven(parsed, Gateway) || IsGiven(parsed, Http) ? null : parsed.GetValue(Config);
+    public string? ConfigOf(ParseResult parsed)
+    {
+        if (IsGiven(parsed, Gateway) || IsGiven(parsed, Http)) return null;
+        if (parsed.GetValue(Config) is { } config) return config;
+        if (_started != default || string.IsNullOrEmpty(DefaultConfig)) return null;
+        return File.Exists(DefaultConfig)
+            ? DefaultConfig
+            : throw ClientException.Usage($"the variable {ConfigVariable} names '{DefaultConfig}', but there is no such file");
+    }
 
     /// <summary>The HTTP address of the cluster that a command line names without <see cref="Config"/>.</summary>
     /// <returns>Null if it names only gateways. The default address would belong to another cluster.</returns>

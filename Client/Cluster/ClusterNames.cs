@@ -1,5 +1,6 @@
 using System.Net;
 using Quorleans.Clerk;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Client;
 
@@ -25,6 +26,22 @@ internal static class ClusterNames
 
         bool IsNamed(string? host) => name.Equals(host, StringComparison.OrdinalIgnoreCase)
             || (host?.StartsWith($"{name}.", StringComparison.OrdinalIgnoreCase) == true && !IPAddress.TryParse(host, out _));
+    }
+
+    /// <summary>Returns the group's name for a number, such as g2 for 2. Any other text is returned as it is.</summary>
+    public static string GroupOf(string text) => GroupNames.TryParse($"g{text}", out int gid) ? GroupNames.Of(gid) : text;
+
+    /// <summary>Refuses a group that the shard controller does not know. It would otherwise look like a group without a leader.</summary>
+    /// <exception cref="ClientException">There is no such group.</exception>
+    public static async Task RequireGroupAsync(this ICluster cluster, string name, CancellationToken cancellationToken)
+    {
+        if (name is GroupNames.Controller or GroupNames.Members) return;
+
+        // An operator must be able to repair a group while the controller is down.
+        if (await cluster.FindMapAsync(cancellationToken) is not { Groups.Length: > 0 } map) return;
+        string[] groups = [.. map.Groups.Select(static group => GroupNames.Of(group.Gid))];
+        if (groups.Contains(name)) return;
+        throw new ClientException($"There is no group {Usage.Spelling.Show(name)}. The shards are in {string.Join(", ", groups)}.");
     }
 
     /// <summary>Names the cluster before a change of many states. Behind a port-forward, localhost may be production.</summary>

@@ -115,8 +115,10 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
     private static async Task<ClusterReports> SurveyAsync(ICluster cluster, CancellationToken cancellationToken)
     {
         ClusterReports reports = await cluster.SurveyAsync(cancellationToken);
-        // Such as a user that the cluster refuses.
         bool isSilent = !reports.Nodes.Any(static node => node.State == Running);
+        if (isSilent && await cluster.FindOutageAsync(cancellationToken) is { } outage) throw new ClientException(outage);
+
+        // Such as a user that the cluster refuses.
         return isSilent && reports.Failures.FirstOrDefault(static failure => failure.Error != FailedCall.NotInCluster) is { } first
             ? throw new ClientException($"no node answers ({first.Node}: {first.Error})")
             : reports;

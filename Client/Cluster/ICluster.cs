@@ -16,6 +16,15 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The nodes' addresses, from a silo; null with a configuration file, and for silos of earlier releases.</summary>
     ClusterLayout? Layout => null;
 
+    /// <summary>Maps keys to shards.</summary>
+    KeyValue.ShardFunction ShardFunction { get; }
+
+    /// <summary>The map of shards; null if the controller does not answer within <see cref="ConnectOptions.AnswerTimeout"/>.</summary>
+    Task<KeyValue.ShardMap?> FindMapAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns an error message if no gateway accepts a connection any more; otherwise null.</summary>
+    Task<string?> FindOutageAsync(CancellationToken cancellationToken);
+
     /// <summary>Lets a node change the nodes or users.</summary>
     /// <exception cref="ClientException">The node does not answer, or its program is too old.</exception>
     Task<OperatorReply> OperateAsync(

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -27,6 +28,12 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
 
     /// <inheritdoc/>
     public ClusterLayout? Layout => (host.Services.GetService<ClusterDirectory>() as LearnedDirectory)?.Layout;
+
+    /// <inheritdoc/>
+    public ShardFunction ShardFunction => _options.Shards;
+
+    /// <summary>The gateways with which the client was started.</summary>
+    public IEnumerable<DnsEndPoint> FirstGateways { get; init; } = [];
 
     // The Clerk's list also has the nodes that were added later.
     private IReadOnlyList<string> InitialNodes => Layout is { } layout
@@ -241,7 +248,7 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
         }
         catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException or OperationCanceledException))
         {
-            throw new ClientException($"node {node} does not answer ({FailedCall.Of(node, null, e).Error}), so the outcome is unknown. "
+            throw new ClientException($"node {node} does not answer ({CallFailure.Describe(e)}), so the outcome is unknown. "
                 + "For nodes of an earlier release, this command needs --config or --http", e);
         }
     }
@@ -258,7 +265,7 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
         catch (Exception e) when (e is not (OutOfMemoryException or UnauthorizedAccessException)
             && !cancellationToken.IsCancellationRequested)
         {
-            throw new ClientException($"the autopilot on {node} does not answer ({FailedCall.Of(node, null, e).Error}); repeat the command",
+            throw new ClientException($"the autopilot on {node} does not answer ({CallFailure.Describe(e)}); repeat the command",
                 e);
         }
     }
@@ -298,8 +305,18 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
 
     private static IRaftReplicaGrain Replica(IGrainFactory route, string group, string node) => route.GetGrain<IRaftReplicaGrain>($"{group}/{node}");
 
-    // The status must also work if the controller does not answer, and then shows that.
-    private async Task<ShardMap?> FindMapAsync(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public Task<string?> FindOutageAsync(CancellationToken cancellationToken)
+    {
+        IEnumerable<DnsEndPoint> learned =
+            from node in Layout?.Nodes ?? []
+            where node is { Gateway: > 0, GatewayHost.Length: > 0 }
+            select new DnsEndPoint(node.GatewayHost, node.Gateway);
+        return Outage.FindAsync([.. FirstGateways.Union(learned)], connection.AnswerTimeout, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public async Task<ShardMap?> FindMapAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -343,7 +360,7 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            return new ReplicaReport(group, node, null, e.Message);
+            return new ReplicaReport(group, node, null, CallFailure.Describe(e));
         }
     }
 }

@@ -45,7 +45,10 @@ internal sealed class OrleansConnector : IClusterConnector
             };
             try
             {
-                return new OrleansCluster(await connector.ConnectAsync(options.Timeout, cancellationToken), options);
+                return new OrleansCluster(await connector.ConnectAsync(options.Timeout, cancellationToken), options)
+                {
+                    FirstGateways = gateways.Addresses,
+                };
             }
             catch (ClusterException e) when (e.Error == ClusterError.OtherCluster)
             {
@@ -63,8 +66,9 @@ internal sealed class OrleansConnector : IClusterConnector
                 // A short timeout may end before the connector's own probe.
                 string? problem = await connector.FindTlsProblemAsync(cancellationToken);
                 throw new ClientException(
-                    problem ?? $"a program listens at {found} but does not answer as a Quorleans cluster ({e.GetType().Name}); "
-                    + "is it still starting? A port-forward or a tunnel needs the same port number at both ends", e);
+                    problem ?? $"a program listens at {found} but does not answer as a Quorleans cluster ({CallFailure.Describe(e)}); "
+                    + "is it still starting, or are most nodes down? "
+                    + "A port-forward or a tunnel needs the same port number at both ends", e);
             }
         }
     }
@@ -101,11 +105,7 @@ internal sealed class OrleansConnector : IClusterConnector
         {
             (IPEndPoint[] found, string unknown) = await gateways.ResolveAsync(cancellationToken);
             if (found.Length == 0) throw new ClientException($"no host of a gateway is known ({unknown})");
-            using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            limit.CancelAfter(options.AnswerTimeout);
-            await foreach (Task<bool> probe in Task.WhenEach(found.Select(gateway => LocalGateway.AcceptsAsync(gateway, limit.Token))))
-                if (await probe) return (gateways, found);
-            cancellationToken.ThrowIfCancellationRequested();
+            if (await AnyAcceptsAsync(found, options.AnswerTimeout, cancellationToken)) return (gateways, found);
         }
 
         string how = options.Config is null
@@ -113,6 +113,17 @@ internal sealed class OrleansConnector : IClusterConnector
             : $"start its nodes with: Quorleans.Silo --config {options.Config} --node NAME";
         string tried = string.Join(", ", clusters.SelectMany(static one => one.Addresses).Select(GatewayAddresses.Format));
         throw new ClientException($"no Quorleans cluster at {tried}; {how}");
+    }
+
+    /// <summary>Whether one of the gateways accepts a connection within a time.</summary>
+    internal static async Task<bool> AnyAcceptsAsync(IPEndPoint[] gateways, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
+        await foreach (Task<bool> probe in Task.WhenEach(gateways.Select(gateway => LocalGateway.AcceptsAsync(gateway, limit.Token))))
+            if (await probe) return true;
+        cancellationToken.ThrowIfCancellationRequested();
+        return false;
     }
 
     private static GatewayAddresses Parse(string text) =>

@@ -39,6 +39,12 @@ internal sealed class SharedConnector(IClusterConnector connector) : IClusterCon
 
         public Clerk.ClusterLayout? Layout => cluster.Layout;
 
+        public KeyValue.ShardFunction ShardFunction => cluster.ShardFunction;
+
+        public Task<KeyValue.ShardMap?> FindMapAsync(CancellationToken cancellationToken) => cluster.FindMapAsync(cancellationToken);
+
+        public Task<string?> FindOutageAsync(CancellationToken cancellationToken) => cluster.FindOutageAsync(cancellationToken);
+
         public Task<Clerk.OperatorReply> OperateAsync(
             string node, Func<Clerk.IOperatorGrain, Task<Clerk.OperatorReply>> call, TimeSpan timeout,
             CancellationToken cancellationToken) => cluster.OperateAsync(node, call, timeout, cancellationToken);

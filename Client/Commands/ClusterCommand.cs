@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorleans.Clerk;
 
 namespace Quorleans.Client.Commands;
 
@@ -11,7 +12,17 @@ internal abstract class ClusterCommand(ClientContext context, string name, strin
     {
         await using ICluster cluster = await Context.Connector
             .ConnectAsync(Configure(Context.Options.ConnectOptions(parsed), parsed), cancellationToken);
-        return await ExecuteAsync(parsed, cluster, cancellationToken);
+        try
+        {
+            return await ExecuteAsync(parsed, cluster, cancellationToken);
+        }
+        catch (Exception e) when (Outage.MayExplain(e))
+        {
+            // The check follows the failure, so that a script still survives a restart that is shorter than its timeout.
+            if (await cluster.FindOutageAsync(cancellationToken) is not { } outage) throw;
+            OperationOutcome outcome = (e as ClerkException)?.Outcome ?? OperationOutcome.Unknown;
+            throw new ClerkException(ClerkError.DeadlineExceeded, outcome, outage);
+        }
     }
 
     /// <summary>Changes the options of the connection.</summary>

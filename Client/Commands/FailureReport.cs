@@ -49,6 +49,17 @@ internal static class FailureReport
             // The reader of the output has closed it, as in `scan | head`.
             return ExitCode.Error;
         }
+        catch (OrleansException e)
+        {
+            string message = $"a call to the cluster failed: {CallFailure.Describe(e)}";
+            output.WriteError(outcomeHint is null ? message : $"{message} ({Unknown(outcomeHint)})");
+            return ExitCode.Error;
+        }
+        catch (Exception e) when (e is ShardControllerException or MembershipException or JobsException or TimeoutException)
+        {
+            output.WriteError(e.Message);
+            return ExitCode.Error;
+        }
 #pragma warning disable CA1031 // The last line of defence: a user gets one line, never a stack trace.
         catch (Exception e)
 #pragma warning restore CA1031
@@ -69,7 +80,9 @@ internal static class FailureReport
     {
         string outcome = e.Outcome == OperationOutcome.DidNotHappen ? DidNotHappen : OutcomeUnknown;
         if (e.Message.Contains(outcome, StringComparison.OrdinalIgnoreCase)) return e.Message;
-        string message = e.Message.TrimEnd('.', ' ');
+
+        // The Clerk's own sentence about an unknown outcome lacks the hint.
+        string message = e.Message.Replace(" Whether it happened is not known.", "", StringComparison.Ordinal).TrimEnd('.', ' ');
         return e.Outcome == OperationOutcome.DidNotHappen
             ? $"{message} (it {DidNotHappen})"
             : $"{message} ({Unknown(hint)})";

@@ -16,7 +16,10 @@ internal sealed class ImportCommand : ClusterCommand
 
     public ImportCommand(ClientContext context)
         : base(context, "import", "Put the keys and values of JSON lines.",
-            "Each line is {\"key\": …, \"value\": …}, as export and scan --json write it. keyBase64 and valueBase64 hold bytes that are not text. ttlMs is the time in milliseconds after which the key expires. Other members are ignored. "
+            "Each line is {\"key\": …, \"value\": …}, as export writes it. "
+            + "The output of scan --json works too, but has no expiry times, and only 1,000 keys without --limit 0. "
+            + "keyBase64 and valueBase64 hold bytes that are not text. "
+            + "ttlMs is the time in milliseconds after which the key expires. Other members are ignored. "
             + "Existing keys get the new value. The command stops at the first invalid line. Earlier lines are imported, and repeating the command does no harm.",
             "import users.jsonl", "import - < users.jsonl") => Add(_file);
 
@@ -27,6 +30,7 @@ internal sealed class ImportCommand : ClusterCommand
         await using Stream file = CommandFiles.OpenRead(Context, path);
         StoreFiller store = new(cluster.Clerk, "Repeat the command to import all of them");
         long number = 0, keys = 0, bytes = 0;
+        long? continuationLine = null;
         using (ProgressLine progress = new(Output, Context.Time, "imported"))
         {
             await store.FillAsync(
@@ -36,11 +40,22 @@ internal sealed class ImportCommand : ClusterCommand
                     {
                         number++;
                         if (line.AsSpan().Trim(" \t"u8).IsEmpty) continue;
-                        if (Read(line, $"{name}, line {number}") is not { } item) continue;
+                        if (Read(line, $"{name}, line {number}") is not { } item)
+                        {
+                            continuationLine = number;
+                            continue;
+                        }
+
                         await store.AddAsync(item.Key, item.Value, item.TimeToLiveMs, cancellationToken);
                         progress.Report(++keys, bytes += item.Key.Length + item.Value.Length, 0);
                     }
                 });
+        }
+
+        if (continuationLine is not null)
+        {
+            Output.WriteWarning($"{name}, line {continuationLine}: a scan stopped here at its limit, so keys may be missing. "
+                + "export and scan --limit 0 write all keys.");
         }
 
         if (Json(parsed)) Output.WriteJson(line => line.WriteNumber("keys", keys));

@@ -78,7 +78,7 @@ internal sealed class ScanCommand : ClusterCommand
         }
         while (token is not null && left > 0);
 
-        if (token is not null) WriteMore(token, Json(parsed));
+        if (token is not null) WriteMore(token, parsed);
         return ExitCode.Ok;
     }
 
@@ -114,11 +114,19 @@ internal sealed class ScanCommand : ClusterCommand
     private static byte[] Bytes(ParseResult parsed, Option<string?> option) =>
         parsed.GetValue(option) is { } text ? ShellArguments.ToBytes(text) : [];
 
-    private void WriteMore(string token, bool json)
+    private void WriteMore(string token, ParseResult parsed)
     {
-        if (json) Output.WriteJson(line => line.WriteString("continuation", token));
+        if (!Json(parsed))
+        {
+            // Not on standard output: a pipe there gets keys only.
+            Output.Error.WriteLine($"there are more keys: --continue {token}");
+            return;
+        }
 
-        // Not on standard output: a pipe there gets keys only.
-        else Output.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"there are more keys: --continue {token}"));
+        Output.WriteJson(line => line.WriteString("continuation", token));
+
+        // A user who redirects the output does not see that line, and may not know of the default limit.
+        bool expectsPages = parsed.GetResult(_limit) is { Implicit: false } || parsed.GetValue(_continue) is not null;
+        if (!expectsPages) Output.WriteWarning($"the scan stopped after {DefaultLimit} keys; --limit 0 reads all.");
     }
 }

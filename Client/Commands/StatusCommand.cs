@@ -16,7 +16,9 @@ internal sealed class StatusCommand(ClientContext context) : ClusterCommand(cont
         ClusterReports reports = await cluster.SurveyAsync(cancellationToken);
         ClusterOverview overview = ClusterAssessment.Of(reports);
         if (Json(parsed)) Output.WriteReplicaLines(reports, overview);
-        else Output.WriteReplicaTable(reports, overview);
+        if (reports.Replicas.Count == 0 && await cluster.FindOutageAsync(cancellationToken) is { } outage)
+            throw new ClientException(outage);
+        if (!Json(parsed)) Output.WriteReplicaTable(reports, overview);
         if (reports.Replicas.Count > 0) return ExitCode.Ok;
         // Such as a user that the cluster refuses.
         if (reports.Failures.FirstOrDefault(static failure => failure.Error != FailedCall.NotInCluster) is { } first)

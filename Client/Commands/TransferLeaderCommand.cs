@@ -5,7 +5,7 @@ namespace Quorleans.Client.Commands;
 /// <summary><c>transfer-leader GROUP NODE</c>: transfers a group's leadership.</summary>
 internal sealed class TransferLeaderCommand : ClusterCommand
 {
-    private readonly Argument<string> _group = new("GROUP") { Description = "The group's name, such as g1." };
+    private readonly Argument<string> _group = MembershipCommand.Group();
     private readonly Argument<string> _node = KeyValueArguments.Node();
 
     public TransferLeaderCommand(ClientContext context)

@@ -45,7 +45,7 @@ internal sealed class TxnCommand : ClusterCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
-        TxnStatements statements = new();
+        TxnStatements statements = new(Output.WriteWarning);
         foreach (string statement in parsed.GetValue(_if) ?? []) statements.AddIf(statement);
         foreach (string statement in parsed.GetValue(_then) ?? []) statements.AddThen(statement);
         foreach (string statement in parsed.GetValue(_else) ?? []) statements.AddElse(statement);

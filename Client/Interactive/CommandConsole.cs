@@ -10,12 +10,10 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
     private const string Prompt = "quorleans> ";
     private const int ScriptLineBytesMax = 4 * 1024 * 1024;
 
-    private const string Introduction =
-        "Quorleans. Type a command, such as: put greeting hello. `help` lists them, `exit` or Ctrl-D leaves.";
-
-    private const string Quoting =
-        "Words are separated by blanks. 'Single quotes' keep all characters; \"double quotes\" allow \\\" \\\\ \\n \\r \\t \\xNN;\n"
-        + "a backslash outside of quotes escapes the next character; # begins a comment. Ctrl-C cancels the running command.";
+    private const string Introduction = """
+        Quorleans. Type a command, such as: put greeting hello
+        Tab completes, `help` lists the commands, `exit` or Ctrl-D leaves.
+        """;
 
     private ClientOutput Output => context.Output;
 
@@ -24,8 +22,11 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
     public async Task<int> RunTerminalAsync()
     {
         CommandHistory history = new(CommandHistory.DefaultFile());
-        List<string> names = [.. application.Commands.Select(command => command.Name), "help", "exit"];
-        LineEditor editor = new(ReadKey, Output.Out, () => Console.WindowWidth, history, names);
+        LineCompleter completer = new(context, application);
+
+        // The editor blocks its thread while it waits for keys, so it may also block for a completion.
+        LineEditor editor = new(
+            ReadKey, Output.Out, () => Console.WindowWidth, history, text => completer.CompleteAsync(text).GetAwaiter().GetResult());
         string style = Output.Ansi.Profile.Capabilities.ColorSystem == ColorSystem.NoColors ? "" : "\x1b[1;36m";
         Output.Out.WriteLine(Introduction);
         while (true)
@@ -71,26 +72,40 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
     /// <returns>Its status, or null when it ends the console.</returns>
     public async Task<int?> RunLineAsync(string line)
     {
-        if (!CommandLineSplitter.TrySplit(line, out IReadOnlyList<string> words, out string? problem))
+        if (!CommandLineSplitter.TryRead(line, out List<Word> typed, out string? problem))
         {
             Output.WriteError(problem);
             return ExitCode.Usage;
         }
 
+        foreach (Word word in typed.Where(static word => word.IsAmbiguous)) Output.WriteWarning(word.Warning);
+        string[] words = [.. typed.Select(static word => word.Text)];
+        string[] quoted = [.. typed.Where(static word => word.IsQuoted).Select(static word => word.Text)];
+
         // A pasted command begins with the program's name.
-        if (words is ["quorleans", _, ..]) words = [.. words.Skip(1)];
-        if (words.Count == 0) return ExitCode.Ok;
+        if (words is ["quorleans", _, ..]) words = words[1..];
+        if (words.Length == 0) return ExitCode.Ok;
         if (words is ["exit"] or ["quit"]) return null;
         if (words is ["help"]) return ListCommands();
-        return await application.RunCommandAsync(words[0] == "help" ? [.. words.Skip(1), "--help"] : words, interrupts);
+        if (words is ["help", "quoting"]) return ExplainQuoting();
+        return await application.RunCommandAsync(words[0] == "help" ? HelpFor(words[1..]) : words, interrupts, quoted);
+    }
+
+    // With --help, a mistyped command would get the list of all commands, and no suggestion.
+    private string[] HelpFor(string[] words) =>
+        application.Commands.Any(command => command.Name == words[0]) ? [.. words, "--help"] : [words[0]];
+
+    private int ExplainQuoting()
+    {
+        Output.Out.WriteLine(CommandLineSplitter.Rules);
+        return ExitCode.Ok;
     }
 
     private int ListCommands()
     {
         CommandGroup.Write(Output.Out, application.Groups, Output.Ansi.Profile.Width);
-        Output.Out.WriteLine("help COMMAND explains a command. exit or Ctrl-D leaves.");
-        Output.Out.WriteLine(Quoting);
-        return ExitCode.Ok;
+        Output.Out.WriteLine("help COMMAND explains a command. Ctrl-C cancels one. exit or Ctrl-D leaves.");
+        return ExplainQuoting();
     }
 
     /// <summary>Reads a key without echo; null at the end of input.</summary>

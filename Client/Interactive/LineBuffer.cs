@@ -25,6 +25,13 @@ internal sealed class LineBuffer
         Cursor += text.Length;
     }
 
+    /// <summary>Replaces the text between a position and the cursor.</summary>
+    public void ReplaceFrom(int start, string text)
+    {
+        RemoveTo(start);
+        Insert(text);
+    }
+
     /// <summary>Moves one character back.</summary>
     public void Left() => Cursor = Before();
 

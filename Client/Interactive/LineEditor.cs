@@ -4,16 +4,16 @@ using System.Text;
 namespace Quorleans.Client.Interactive;
 
 /// <summary>
-/// Reads a line from a terminal: cursor keys, history, Home/End, Ctrl-A/E/B/F/K/U/W/L, and Tab for a command's name. A line that is longer than the
-/// terminal is wide scrolls sideways.
+/// Reads a line from a terminal: cursor keys, history, Home/End, Ctrl-A/E/B/F/K/U/W/L, and Tab to complete a word. A line that is longer
+/// than the terminal is wide scrolls sideways.
 /// </summary>
 /// <param name="keys">Reads a key without echo; null at the end of input.</param>
 /// <param name="output">The terminal.</param>
 /// <param name="width">The terminal's width in cells.</param>
 /// <param name="history">Earlier lines.</param>
-/// <param name="completions">Command names.</param>
+/// <param name="complete">Completes the text before the cursor.</param>
 internal sealed class LineEditor(
-    Func<ConsoleKeyInfo?> keys, TextWriter output, Func<int> width, CommandHistory history, IReadOnlyList<string> completions)
+    Func<ConsoleKeyInfo?> keys, TextWriter output, Func<int> width, CommandHistory history, Func<string, Completion> complete)
 {
     private readonly LineBuffer _line = new();
     private int _historyAt;
@@ -83,11 +83,18 @@ internal sealed class LineEditor(
 
     private void Complete()
     {
-        string start = _line.Text[.._line.Cursor];
-        List<string> fitting = [.. completions.Where(name => name.StartsWith(start, StringComparison.Ordinal))];
-        if (start.Length == 0 || fitting.Count == 0) return;
-        string common = fitting.Aggregate((a, b) => a[..a.AsSpan().CommonPrefixLength(b)]);
-        _line.Insert(common[start.Length..] + (fitting.Count == 1 ? " " : ""));
+        Completion completion = complete(_line.Text[.._line.Cursor]);
+        string typed = _line.Text[completion.Start.._line.Cursor];
+        if (completion.FindCommonText() is { } common && common != typed) _line.ReplaceFrom(completion.Start, common);
+        else if (completion.Words.Count > 0) List(completion);
+    }
+
+    private void List(Completion completion)
+    {
+        string words = string.Join("  ", completion.Words.Select(CommandLineSplitter.Escape));
+        output.Write('\n');
+        foreach (string line in WordWrap.Lines(words, width() - 1)) output.Write($"{line}\n");
+        if (completion.IsPartial) output.Write("… and more\n");
     }
 
     private string? Leave(string? result, string mark = "")

@@ -85,6 +85,9 @@ internal sealed class ClientOutput : IDisposable
     /// <summary>Writes the line with the error.</summary>
     public void WriteError(string message) => Error.WriteLine($"error: {ErrorPrefix}{message.ReplaceLineEndings(" ")}");
 
+    /// <summary>Writes a line with a warning.</summary>
+    public void WriteWarning(string message) => Error.WriteLine($"warning: {ErrorPrefix}{message}");
+
     /// <inheritdoc/>
     public void Dispose() => Out.Dispose();
 

@@ -62,18 +62,15 @@ internal static class ReplicaOutput
     {
         (ReplicaReport Report, ReplicaFault Fault)[] replicas = Replicas(reports, overview);
         string[][] rows = [.. replicas.Select(static replica => Row(replica.Report, replica.Fault))];
-        int[] shown = Fit(rows, output.Ansi.Profile.Width);
-        Table table = new Table { Border = output.IsTerminal ? TableBorder.Rounded : TableBorder.Ascii2 }.BorderColor(Color.Grey);
-        foreach (int column in shown)
-            table.AddColumn(new TableColumn(Columns[column]) { Alignment = column < FirstNumber ? Justify.Left : Justify.Right });
+        FittedTable table = new(Columns) { Numbers = Columns[FirstNumber..], Optional = Optional };
         for (int i = 0; i < rows.Length; i++)
         {
             if (i > 0 && replicas[i].Report.Group == replicas[i - 1].Report.Group) rows[i][0] = "";
             else if (i > 0) table.AddEmptyRow();
-            table.AddRow([.. shown.Select(column => rows[i][column])]);
+            table.AddRow(rows[i]);
         }
 
-        output.Ansi.Write(table);
+        table.Write(output);
         WriteVersions(output, reports.Replicas);
         // The alarm about a lost vote has the remedy for all groups of the node.
         WriteDetails(output, replicas.Where(static one => one.Fault != ReplicaFault.LostVote).Select(static one => one.Report),
@@ -90,16 +87,6 @@ internal static class ReplicaOutput
            let failure = reports.Failures.FirstOrDefault(failure => failure.Node == replica.Node && (failure.Group ?? one.Name) == one.Name)
            select (new ReplicaReport(one.Name, replica.Node, status, failure?.Error), replica.Fault),
     ];
-
-    // Each column has two spaces and a line, and one more line ends the row.
-    private static int[] Fit(string[][] rows, int width)
-    {
-        int[] widths = [.. Columns.Select((name, i) => rows.Select(row => Markup.Remove(row[i]).Length).Append(name.Length).Max() + 3)];
-        List<int> shown = [.. Enumerable.Range(0, Columns.Length)];
-        foreach (string name in Optional)
-            if (shown.Sum(column => widths[column]) + 1 > width) shown.Remove(Array.IndexOf(Columns, name));
-        return [.. shown];
-    }
 
     private static void WriteDetails(ClientOutput output, IEnumerable<ReplicaReport> replicas, IReadOnlyList<ClusterAlarm> alarms)
     {

@@ -47,8 +47,8 @@ internal sealed class SqlPrompt(ClientContext context, Func<string, Cancellation
     private async IAsyncEnumerable<string> ReadTerminalAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         CommandHistory history = new(CommandHistory.DefaultFile() + "-sql");
-        LineEditor editor = new(ReadKey, context.Output.Out, static () => Console.WindowWidth, history, ["select", "describe", "exit"]);
-        context.Output.Out.WriteLine("End each query with a semicolon. `show tables;` lists the tables, `exit` or Ctrl-D leaves.");
+        LineEditor editor = new(ReadKey, context.Output.Out, static () => Console.WindowWidth, history, Complete);
+        context.Output.Out.WriteLine("End each query with a semicolon.\n`show tables;` lists the tables, `exit` or Ctrl-D leaves.");
         while (true)
         {
             Console.TreatControlCAsInput = true;
@@ -60,6 +60,10 @@ internal sealed class SqlPrompt(ClientContext context, Func<string, Cancellation
             yield return line;
         }
     }
+
+    // A tab at the beginning of a line is the indentation of a pasted query.
+    private static Completion Complete(string text) =>
+        text.Length == 0 ? Completion.None : Completion.Of(["select", "describe", "exit"], text);
 
     private ConsoleKeyInfo? ReadKey()
     {

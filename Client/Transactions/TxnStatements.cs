@@ -14,7 +14,8 @@ namespace Quorleans.Client.Transactions;
 /// then, else: an operation of <see cref="OperationTable"/>, such as put KEY VALUE
 /// </code>
 /// </summary>
-internal sealed class TxnStatements
+/// <param name="warn">Receives the warnings about ambiguous quoting.</param>
+internal sealed class TxnStatements(Action<string> warn)
 {
     private const int LineBytesMax = 4 * 1024 * 1024;
     private const string Comparisons = "KEY exists, KEY missing, KEY version =|!=|<|> N, KEY value =|!=|<|> VALUE";
@@ -63,7 +64,7 @@ internal sealed class TxnStatements
 
     private void AddLine(string line)
     {
-        IReadOnlyList<string> words = Words(line);
+        List<string> words = Words(line);
         if (words.Count == 0) return;
         string[] statement = [.. words.Skip(1)];
         switch (words[0])
@@ -108,10 +109,13 @@ internal sealed class TxnStatements
         _ => null,
     };
 
-    private static IReadOnlyList<string> Words(string statement) =>
-        CommandLineSplitter.TrySplit(statement, out IReadOnlyList<string> words, out string? problem)
-            ? words
-            : throw ClientException.Usage($"'{statement}': {problem}");
+    private List<string> Words(string statement)
+    {
+        if (!CommandLineSplitter.TryRead(statement, out List<Word> words, out string? problem))
+            throw ClientException.Usage($"'{statement}': {problem}");
+        foreach (Word word in words.Where(static word => word.IsAmbiguous)) warn($"{Usage.Spelling.Show(statement)}: {word.Warning}");
+        return words.ConvertAll(static word => word.Text);
+    }
 
     private static ReadOnlyMemory<byte> Bytes(string word) => ShellArguments.ToBytes(word);
 }

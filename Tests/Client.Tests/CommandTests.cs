@@ -21,6 +21,10 @@ public sealed class CommandTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData("-5")]
+    [InlineData("-Infinity")]
+    [InlineData("--5")]
+    [InlineData("--a comment")]
+    [InlineData("-----BEGIN KEY-----")]
     [InlineData("@file")]
     [InlineData("/h")]
     [InlineData("/?")]
@@ -284,6 +288,33 @@ public sealed class CommandTests : IDisposable
         _client.Cluster.ConnectFailure = new ClientException("no Quorleans cluster at 127.0.0.1:30001");
         Assert.Equal(ExitCode.Error, await _client.RunAsync("get", "k"));
         Assert.Equal("error: no Quorleans cluster at 127.0.0.1:30001\n", _client.Error);
+    }
+
+    [Theory]
+    [InlineData("get k", OperationOutcome.DidNotHappen, ".\n")]
+    [InlineData("status", OperationOutcome.DidNotHappen, ".\n")]
+    [InlineData("put k v", OperationOutcome.DidNotHappen, " (it did not happen)\n")]
+    [InlineData("put k v", OperationOutcome.Unknown, " (outcome unknown:")]
+    public async Task Outage_ReplacesTheError_AndKeepsTheOutcome(string line, OperationOutcome outcome, string end)
+    {
+        _client.Cluster.Outage = "No node answers.";
+        _client.Store.Before = (_, _) => ClientHarness.Failure(outcome);
+        Assert.Equal(ExitCode.Error, await _client.RunAsync(line.Split(' ')));
+        Assert.StartsWith($"error: No node answers{end}", _client.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("scan --json", 1000)]
+    [InlineData("scan --json --limit 0", 1200)]
+    public async Task ScanIntoImport_KeepsAllKeys_OrBothWarn(string scan, int imported)
+    {
+        for (int i = 0; i < 1200; i++) _client.Store[$"user/{i}"] = "x";
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync(scan.Split(' ')));
+        using ClientHarness target = new();
+        target.Context.Input = () => new MemoryStream(_client.OutBytes);
+        Assert.Equal(ExitCode.Ok, await target.RunAsync("import"));
+        Assert.Equal($"ok, {imported} keys imported\n", target.Out);
+        Assert.All([_client.Error, target.Error], text => Assert.Matches(imported < 1200 ? "^warning: .*--limit 0" : "^$", text));
     }
 
     [Fact]

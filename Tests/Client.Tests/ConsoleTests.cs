@@ -135,6 +135,63 @@ public sealed class ConsoleTests
     }
 
     [Theory]
+    [InlineData("", "get k", "variable")]
+    [InlineData("", "get k --config line.json", "line.json")]
+    [InlineData("", "get k --gateway 127.0.0.1:1", null)]
+    [InlineData("--config start.json", "get k", "start.json")]
+    [InlineData("--gateway 127.0.0.1:1", "get k", null)]
+    public async Task ConfigVariable_YieldsToEveryOption(string start, string line, string? expected)
+    {
+        using ClientHarness client = new();
+        string file = typeof(ConsoleTests).Assembly.Location;
+        client.Context.Options.DefaultConfig = file;
+        client.Context.Options.TakeDefaults(client.Application.Parse(start.Split(' ', StringSplitOptions.RemoveEmptyEntries)));
+        await client.RunAsync(line.Split(' '));
+        Assert.Equal(expected == "variable" ? file : expected, Assert.Single(client.Cluster.Connects).Config);
+    }
+
+    [Theory]
+    [InlineData("loc", "locate ", "")]
+    [InlineData("node dr", "node drain ", "")]
+    [InlineData("node st", "node st", "start  stop\n")]
+    [InlineData("help mr ca", "help mr cancel ", "")]
+    [InlineData("put k --fi", "put k --file ", "")]
+    [InlineData("mr list --js", "mr list --json ", "")]
+    [InlineData("bench --op pu", "bench --op put ", "")]
+    [InlineData("get u", "get user/", "")]
+    [InlineData("get --timeout 5 user/A", @"get --timeout 5 user/Ann\ Lee ", "")]
+    [InlineData("scan --prefix user/", "scan --prefix user/", "user/Ann\\ Lee  user/bob\n")]
+    [InlineData("get m", "get m", "… and more\n")]
+    [InlineData("get e", "get e", "")]
+    [InlineData("put k u", "put k u", "")]
+    [InlineData("get 'u", "get 'u", "")]
+    [InlineData("get # u", "get # u", "")]
+    [InlineData("import no/such/folder/", "import no/such/folder/", "")]
+    public void Tab_CompletesAnyWord_OrListsTheChoices(string typed, string expected, string listed)
+    {
+        using ClientHarness client = new();
+        string[] many = [.. Enumerable.Range(0, 150).Select(static i => $"many/{i}")];
+        foreach (string key in (string[])["user/Ann Lee", "user/bob", "evil\x1b[2J", "more", .. many]) client.Store[key] = "v";
+        LineCompleter completer = new(client.Context, client.Application);
+        using StringWriter screen = new();
+        Queue<ConsoleKeyInfo> keys = new(Keys($"{typed}|<Tab><Enter>"));
+        LineEditor editor = new(() => keys.Dequeue(), screen, () => 80, new CommandHistory(null), text => Complete(completer, text));
+        Assert.Equal(expected, editor.Read("> "));
+        Assert.Contains(listed, screen.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Tab_CompletesFiles_AndSurvivesAMissingCluster()
+    {
+        using ClientHarness client = new();
+        client.Cluster.ConnectFailure = new ClientException("no cluster");
+        LineCompleter completer = new(client.Context, client.Application);
+        string file = typeof(ConsoleTests).Assembly.Location;
+        Assert.Equal([file], (await completer.CompleteAsync($"put k --file {CommandLineSplitter.Escape(file[..^1])}")).Words);
+        Assert.Empty((await completer.CompleteAsync("get ")).Words);
+    }
+
+    [Theory]
     [InlineData("put|<Enter>", "put")]
     [InlineData("pux|<Backspace>t|<Enter>", "put")]
     [InlineData("bc|<Home>a|<End>d|<Enter>", "abcd")]
@@ -158,7 +215,7 @@ public sealed class ConsoleTests
         using StringWriter screen = new();
         Queue<ConsoleKeyInfo> keys = new(Keys(typed));
         LineEditor editor = new(() => keys.TryDequeue(out ConsoleKeyInfo key) ? key : null, screen, () => 40, history,
-            ["put", "push", "transfer-leader"]);
+            text => Completion.Of(["put", "push", "transfer-leader"], text));
         Assert.Equal(expected, editor.Read("> "));
     }
 
@@ -167,7 +224,7 @@ public sealed class ConsoleTests
     {
         using StringWriter screen = new();
         Queue<ConsoleKeyInfo> keys = new(Keys(new string('x', 100) + "|<Enter>"));
-        LineEditor editor = new(() => keys.Dequeue(), screen, () => 30, new CommandHistory(null), []);
+        LineEditor editor = new(() => keys.Dequeue(), screen, () => 30, new CommandHistory(null), _ => Completion.None);
         Assert.Equal(100, editor.Read("> ")!.Length);
         Assert.All(screen.ToString().Split('\r'), part => Assert.True(part.Replace("\x1b[K", "", StringComparison.Ordinal).Length <= 30, part));
     }
@@ -206,6 +263,8 @@ public sealed class ConsoleTests
     [Fact]
     public void Escape_HoldsNoControlCharacter_WhateverTheBytes() =>
         Gen.Byte.Array[0, 50].Sample(bytes => !TextEscaper.Escape(bytes).Any(char.IsControl));
+
+    private static Completion Complete(LineCompleter completer, string text) => completer.CompleteAsync(text).GetAwaiter().GetResult();
 
     private static IEnumerable<ConsoleKeyInfo> Keys(string typed)
     {

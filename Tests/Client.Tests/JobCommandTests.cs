@@ -177,6 +177,24 @@ public sealed class JobCommandTests : IDisposable
         Assert.Equal(("Done", Id), (line.GetProperty("phase").GetString(), line.GetProperty("spec").GetProperty("id").GetString()));
     }
 
+    [Theory]
+    [InlineData(true, 40)]
+    [InlineData(true, 80)]
+    [InlineData(false, 160)]
+    public async Task List_NeverBreaksAnId(bool isTerminal, int width)
+    {
+        using ClientHarness client = new(isTerminal);
+        client.Context.Output.Ansi.Profile.Width = width;
+        JobView job = View(JobPhase.Cancelled);
+        string output = "/" + new string('o', 200);
+        client.Cluster.JobsOfIt.Add(job with { Spec = job.Spec with { Application = new string('a', 90), Output = output } });
+        Assert.Equal(ExitCode.Ok, await client.RunAsync("mr", "list"));
+        string text = System.Text.RegularExpressions.Regex.Replace(client.Out, @"\e\[[0-9;]*m", "");
+        Assert.Matches($"{Id}.* Cancelled ", text);
+        if (isTerminal) Assert.All(text.Split('\n'), line => Assert.InRange(line.Length, 0, width));
+        else Assert.Contains(output, text, StringComparison.Ordinal);
+    }
+
     // The console merges the job's hidden folder, which is gone by then.
     [Theory]
     [InlineData(".words.txt.quorleans-0123456789abcdef0123456789abcdef", "/data/words.txt")]

@@ -122,6 +122,48 @@ public sealed class ShardingCommandTests : IDisposable
         Assert.Contains(problem, _client.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Ranges_JoinNeighbours() => Assert.Equal(["0-2", "7", "9-10"], NumberRanges.Of([9, 0, 1, 2, 7, 10, 1], "-"));
+
+    [Fact]
+    public async Task Locate_ShowsTheOwner_ItsLeader_AndAMove()
+    {
+        Controller.Maps.Enqueue(Map(moving: true));
+        Controller.Maps.Enqueue(Map(moving: false));
+        _client.Cluster.ShardFunction = ShardFunction.FirstByteModulo(2);
+        _client.Cluster.Replicas.Add(FakeCluster.Replica("n1", "Leader"));
+        await _client.RunAsync("locate", "a");
+        await _client.RunAsync("locate", "a", "--json");
+        Assert.Equal("""
+            shard 1  group g1 on n1  leader n1  moving to g2
+            {"key":"a","shard":1,"group":"g2","nodes":["n1"],"leader":null,"movingTo":null}
+
+            """, _client.Out);
+    }
+
+    [Fact]
+    public async Task Group_IsNamedByItsNumber_AndMustExist()
+    {
+        Controller.Maps.Enqueue(Map(moving: false));
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("add-replica", "2", "n4"));
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("add-replica", "ctl", "n4"));
+        Assert.Equal(ExitCode.Error, await _client.RunAsync("add-replica", "3", "n4"));
+        Assert.Equal(["add g2 n4", "add ctl n4"], _client.Cluster.Administrator.Calls);
+        Assert.Equal("error: There is no group 'g3'. The shards are in g1, g2.\n", _client.Error);
+    }
+
+    [Theory]
+    [InlineData("members ", "g1 g2")]
+    [InlineData("move 7 g", "g1 g2")]
+    [InlineData("transfer-leader g1 ", "n1")]
+    [InlineData("node stop --abrupt ", "n1")]
+    public async Task Tab_CompletesGroupsAndNodes(string text, string expected)
+    {
+        Controller.Maps.Enqueue(Map(moving: false));
+        Interactive.LineCompleter completer = new(_client.Context, _client.Application);
+        Assert.Equal(expected.Split(' '), (await completer.CompleteAsync(text)).Words);
+    }
+
     private void Hold(string group, string node, params ShardReport[] shards) => _client.Cluster.ShardReports[(group, node)] = shards;
 
     private static ShardReport Report(int shard, string phase, int keys = 0) => new() { Shard = shard, Phase = phase, Keys = keys, Epoch = 1, Digest = "00" };

@@ -1,4 +1,6 @@
+using System.CommandLine;
 using Quorleans.Client.Tests.Fakes;
+using Quorleans.Client.Usage;
 
 namespace Quorleans.Client.Tests;
 
@@ -43,6 +45,58 @@ public sealed class UsageTests : IDisposable
         Assert.StartsWith("error: ", _client.Error, StringComparison.Ordinal);
         Assert.Empty(_client.Cluster.Connects);
         Assert.Equal("", _client.Out);
+    }
+
+    [Theory]
+    [InlineData("gte k", "there is no command 'gte'. Did you mean get?")]
+    [InlineData("GET k", "Did you mean get?")]
+    [InlineData("stauts", "Did you mean status?")]
+    [InlineData("set k v", "Did you mean put?")]
+    [InlineData("set k v --ttl 5s", "Did you mean put?")]
+    [InlineData("delete k", "Did you mean del?")]
+    [InlineData("incr k", "Did you mean increment?")]
+    [InlineData("drain n1", "Did you mean node drain?")]
+    [InlineData("node stpo n1 --abrupt", "Did you mean node stop?")]
+    [InlineData("grains del cart ann", "Did you mean grains delete?")]
+    [InlineData("frobnicate", "there is no command 'frobnicate' (see: --help)")]
+    [InlineData("put greeting hello world", "Put a value with blanks in quotes.")]
+    [InlineData("put k --flie=x", "put has no option '--flie'. Did you mean --file?")]
+    [InlineData("put k --flie x", "Did you mean --file?")]
+    [InlineData("put k -file=x", "Did you mean --file?")]
+    [InlineData("put k —json", "Did you mean --json?")]
+    [InlineData("put k --json=yes", "--json takes no value.")]
+    [InlineData("put k --json --abrupt", "write -- before it")]
+    [InlineData("append k --file=x", "append has no option '--file'")]
+    [InlineData("--gatway 127.0.0.1:1 get k", "Did you mean --gateway?")]
+    [InlineData("mr run --app wordcount --input a --ouptut b", "Did you mean --output?")]
+    public async Task Mistake_GetsAdvice_AndDoesNothing(string line, string advice)
+    {
+        Assert.Equal(ExitCode.Usage, await _client.RunAsync(line.Split(' ')));
+        Assert.Contains(advice, _client.Error, StringComparison.Ordinal);
+        Assert.Empty(_client.Cluster.Connects);
+    }
+
+    [Fact]
+    public async Task EveryCommand_RefusesAnUnknownOption_InEachPlace()
+    {
+        foreach (Command command in _client.Application.Commands.SelectMany(static top => top.Subcommands.Prepend(top)))
+        {
+            for (int place = 0; place <= command.Arguments.Count; place++)
+            {
+                string[] line = [.. command.FullName().Split(' '), .. Enumerable.Repeat("1", place), "--unknown=x"];
+                Assert.Equal(ExitCode.Usage, await _client.RunAsync(line));
+                Assert.Contains("has no option '--unknown'", _client.Error.Split('\n')[^2], StringComparison.Ordinal);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task ValueOfAnOption_MayBeginWithDashes()
+    {
+        _client.Store["--ab"] = "v";
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("scan", "--prefix", "--a"));
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync("scan", "--prefix=--a", "--json=false"));
+        Assert.Equal("--ab\tv\n--ab\tv\n", _client.Out);
     }
 
     [Theory]

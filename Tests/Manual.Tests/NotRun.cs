@@ -19,7 +19,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new("quorleans (archive|grains history)", "needs an S3 server and a past", "Tests/Packages/archive.sh"),
         new("quorleans sql", "needs the engine's tool and the Shop", "Tests/Packages/sql.sh"),
         new("quorleans mr run .*--app bin/", "needs the template's build", Guides),
-        new("Samples/cluster/cluster.sh|quorleans --config Samples/", "publishes the server, and uses fixed ports", Guides),
+        new("Samples/cluster/cluster.sh", "publishes the server, and uses fixed ports", Guides),
         new(@"docker |kubectl |helm |(store|roll)\b|mv new.secret|quorleans --gateway localhost:30000 ", "needs a Kubernetes cluster",
             "Tests/Kubernetes/guide.sh"),
         new(@"ask\b|for n in .*RaftCluster|kill .*%[1-4]", "needs the Raft sample's processes", "Tests/Process.Tests/RaftSampleTests.cs"),

@@ -13,19 +13,24 @@ internal static class JobTable
     /// <summary>A table of jobs.</summary>
     public static void Write(ClientOutput output, IReadOnlyList<JobView> jobs)
     {
-        Table table = new Table { Border = output.IsTerminal ? TableBorder.Rounded : TableBorder.Ascii2 }.BorderColor(Color.Grey);
-        foreach (string name in (string[])["Job", "Application", "State"]) table.AddColumn(name);
-        foreach (string name in (string[])["Maps", "Reduces", "Input", "Time"]) table.AddColumn(new TableColumn(name).RightAligned());
-        table.AddColumn("Output");
+        FittedTable table = new("Job", "Application", "State", "Maps", "Reduces", "Input", "Time", "Output")
+        {
+            Numbers = ["Maps", "Reduces", "Input", "Time"],
+            Optional = ["Output", "Input", "Reduces", "Maps", "Time", "Application"],
+        };
         foreach (JobView job in jobs)
         {
+            // A mapper's long command line would displace all other columns.
+            string application = JobReports.Escape(ApplicationOf(job.Spec));
+            int longest = output.Ansi.Profile.Width / 4;
+            if (output.IsTerminal && application.Length > longest) application = $"{application[..(longest - 1)]}…";
             table.AddRow(
-                Markup.Escape(job.Spec.Id), Markup.Escape(JobReports.Escape(ApplicationOf(job.Spec))), job.Phase.ToString(),
+                Markup.Escape(job.Spec.Id), Markup.Escape(application), job.Phase.ToString(),
                 Text($"{job.MapsDone}/{job.Maps}"), Text($"{job.ReducesDone}/{job.Reduces}"), JobReports.Size(job.InputBytes), Text($"{job.Milliseconds / 1e3:F1} s"),
                 Markup.Escape(JobReports.Escape(OutputOf(job))));
         }
 
-        output.Ansi.Write(table);
+        table.Write(output);
     }
 
     /// <summary>The details of one job.</summary>

@@ -9,7 +9,9 @@ internal sealed class MapReduceListCommand : ClusterCommand
     private readonly Option<int> _limit = new("--limit") { Description = "How many at most.", HelpName = "N", DefaultValueFactory = _ => 20 };
 
     public MapReduceListCommand(ClientContext context)
-        : base(context, "list", "Show the newest MapReduce jobs, running and ended.", "With --json one object a job.", "mr list", "mr list --limit 100 --json")
+        : base(context, "list", "Show the newest MapReduce jobs, running and ended.",
+            "A narrow terminal gets fewer columns; mr status shows all. With --json one object a job.",
+            "mr list", "mr list --limit 100 --json")
     {
         Add(_limit);
         _limit.InRange(1, 1000);

@@ -17,6 +17,7 @@ internal sealed class MembersCommand : ClusterCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
+        await cluster.RequireGroupAsync(parsed.GetRequiredValue(_group), cancellationToken);
         ReplicaStatus leader = await MembershipCommand.ExplainAsync(() => cluster.Members.GetMembersAsync(parsed.GetRequiredValue(_group), cancellationToken));
         if (Json(parsed)) Output.WriteMemberLines(leader);
         else Output.WriteMemberTable(leader);

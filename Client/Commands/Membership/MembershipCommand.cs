@@ -33,7 +33,11 @@ internal abstract class MembershipCommand : ClusterCommand
     /// <inheritdoc/>
     protected override string? OutcomeHint => "members GROUP shows the members, and repeating the command does no harm";
 
-    internal static Argument<string> Group() => new("GROUP") { Description = "The group's name, such as g1." };
+    internal static Argument<string> Group() => new("GROUP")
+    {
+        Description = "The group's name or number, such as g1 or 1.",
+        CustomParser = static result => ClusterNames.GroupOf(result.Tokens[0].Value),
+    };
 
     /// <summary>Turns a refusal into one line.</summary>
     internal static async Task<T> ExplainAsync<T>(Func<Task<T>> action)
@@ -51,6 +55,7 @@ internal abstract class MembershipCommand : ClusterCommand
     /// <inheritdoc/>
     protected sealed override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
+        await cluster.RequireGroupAsync(parsed.GetRequiredValue(_group), cancellationToken);
         Reporter reporter = new(Output, Json(parsed), Context.Time);
         MembershipOptions options = new()
         {

@@ -30,7 +30,9 @@ internal sealed class QueryCommand : ClusterCommand
         foreach (ConfigurationGroup group in configuration.Groups)
         {
             IEnumerable<int> shards = configuration.Shards.Index().Where(shard => shard.Item == group.Gid).Select(static shard => shard.Index);
-            Output.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{GroupNames.Of(group.Gid)} on {string.Join(", ", group.Nodes)}: shards {string.Join(" ", shards)}"));
+            string label = $"{GroupNames.Of(group.Gid)}  {string.Join(',', group.Nodes)}  shards ";
+            string ranges = string.Join(", ", NumberRanges.Of(shards, "-").DefaultIfEmpty("none"));
+            Output.Out.WriteLine(WordWrap.After(label, ranges, Output.IsTerminal ? Output.Ansi.Profile.Width : int.MaxValue));
         }
     }
 

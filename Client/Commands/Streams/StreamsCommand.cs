@@ -28,10 +28,8 @@ internal sealed class StreamsCommand : ClusterCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
-        Table table = new Table { Border = Output.IsTerminal ? TableBorder.Rounded : TableBorder.Ascii2 }.BorderColor(Color.Grey);
-        table.AddColumn("Provider");
-        foreach (string name in (string[])["Queue", "Backlog", "Backlog size", "Age", "Set aside", "Kept", "Kept size", "Outbox"])
-            table.AddColumn(new TableColumn(name).RightAligned());
+        string[] figures = ["Queue", "Backlog", "Backlog size", "Age", "Set aside", "Kept", "Kept size", "Outbox"];
+        FittedTable table = new(["Provider", .. figures]) { Numbers = figures, Optional = ["Kept size", "Backlog size", "Kept"] };
         foreach (StreamStore provider in await StreamProviders.FindAsync(Context, cluster, parsed.GetValue(_provider), cancellationToken))
         {
             foreach (QueueFigures queue in await QueueFigures.ReadAsync(provider, cancellationToken))
@@ -42,12 +40,12 @@ internal sealed class StreamsCommand : ClusterCommand
         }
 
         if (Json(parsed)) return ExitCode.Ok;
-        if (table.Rows.Count == 0) Output.Out.WriteLine("no stream provider has stored an event");
-        else Output.Ansi.Write(table);
+        if (table.RowCount == 0) Output.Out.WriteLine("no stream provider has stored an event");
+        else table.Write(Output);
         return ExitCode.Ok;
     }
 
-    private static void AddRow(Table table, string provider, QueueFigures queue) => table.AddRow(
+    private static void AddRow(FittedTable table, string provider, QueueFigures queue) => table.AddRow(
         Markup.Escape(provider), Text(queue.Number), Text(queue.Backlog.Events), JobReports.Size(queue.Backlog.Bytes),
         queue.Age is { } age ? AgeText(age) : "", Text(queue.SetAside), Text(queue.Kept.Events), JobReports.Size(queue.Kept.Bytes),
         Text(queue.Outbox));

@@ -30,6 +30,14 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
 
     public IShardController Shards => Controller;
 
+    public KeyValue.ShardFunction ShardFunction { get; set; } = KeyValue.ShardFunction.Default;
+
+    public Task<KeyValue.ShardMap?> FindMapAsync(CancellationToken cancellationToken) => Task.FromResult(Controller.Maps.FirstOrDefault());
+
+    public string? Outage { get; set; }
+
+    public Task<string?> FindOutageAsync(CancellationToken cancellationToken) => Task.FromResult(Outage);
+
     public Dictionary<(string Group, string Node), IReadOnlyList<ShardReport>> ShardReports { get; } = [];
 
     public Task<IReadOnlyList<ShardReport>?> GetShardsAsync(string group, string node, CancellationToken cancellationToken) =>
