@@ -34,9 +34,13 @@ internal static class CommandLineSplitter
         problem = null;
         try
         {
-            for (int at = SkipBlanks(line, 0); at < line.Length && line[at] != '#'; at = SkipBlanks(line, words[^1].End))
+            int at = SkipBlanks(line, 0);
+            for (; at < line.Length && line[at] != '#'; at = SkipBlanks(line, words[^1].End))
                 words.Add(new WordReader(line, at).Read());
-            return true;
+
+            // A file whose lines end in CR alone arrives as one line, and its first comment would hide all further commands.
+            if (line.AsSpan(at).TrimEnd().Contains('\r')) problem = "a comment has a carriage return in it; end lines with LF or CRLF";
+            return problem is null;
         }
         catch (FormatException e)
         {

@@ -29,6 +29,7 @@ public sealed class ConsoleTests
 
     [Theory]
     [InlineData("put a 'b")]
+    [InlineData("# lines that end in CR\rput a b\r")]
     [InlineData("put a \"b")]
     [InlineData("put a \"b\\\"")]
     [InlineData("put a b\\")]

@@ -14,6 +14,9 @@ namespace Quorleans.Clerk;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardController(IGrainFactory grains, INodeGateways? gateways = null, TimeProvider? time = null) : IShardController, IDisposable
 {
+    private const string CommandAdvice = "A command may have been executed; check the configuration.";
+    private const string QueryAdvice = "It needs a majority of its nodes.";
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     // The grain looks for a leader for this long before it reports that there is none.
     private static readonly TimeSpan GrainTimeout = TimeSpan.FromSeconds(5);
@@ -66,10 +69,11 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
         try
         {
             // The deadline is in the controller's log time. Without one the controller would have to remember this client for a long time after its end.
-            long now = (await SendAsync(isQuery: true, ControllerCodec.Encode(new ConfigurationQuery(0)), cancellationToken).ConfigureAwait(false)).LogTimeMs;
+            byte[] query = ControllerCodec.Encode(new ConfigurationQuery(0));
+            long now = (await SendAsync(isQuery: true, query, CommandAdvice, cancellationToken).ConfigureAwait(false)).LogTimeMs;
             long sequence = ++_sequence;
             byte[] payload = ControllerCodec.Encode(new CommandSession(_client, sequence, sequence - 1, now + DeadlineMs), command);
-            SubmitReply reply = await SendAsync(isQuery: false, payload, cancellationToken).ConfigureAwait(false);
+            SubmitReply reply = await SendAsync(isQuery: false, payload, CommandAdvice, cancellationToken).ConfigureAwait(false);
             if (ControllerCodec.TryRead(reply.Result.Span, out ControllerResult result).IsError) throw new ShardControllerException("The shard controller's answer cannot be read.");
             return result.Status == ControllerStatus.Ok ? result : throw new ShardControllerException(result);
         }
@@ -82,15 +86,16 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
     private async Task<T> AskAsync<T>(ControllerQuery query, CancellationToken cancellationToken)
         where T : ControllerAnswer
     {
-        SubmitReply reply = await SendAsync(isQuery: true, ControllerCodec.Encode(query), cancellationToken).ConfigureAwait(false);
+        byte[] payload = ControllerCodec.Encode(query);
+        SubmitReply reply = await SendAsync(isQuery: true, payload, QueryAdvice, cancellationToken).ConfigureAwait(false);
         return !ControllerCodec.TryRead(reply.Result.Span, out ControllerAnswer? answer).IsError && answer is T expected
             ? expected
             : throw new ShardControllerException("The shard controller's answer cannot be read.");
     }
 
-    private async Task<SubmitReply> SendAsync(bool isQuery, byte[] payload, CancellationToken cancellationToken)
+    private async Task<SubmitReply> SendAsync(bool isQuery, byte[] payload, string timeoutAdvice, CancellationToken cancellationToken)
     {
-        SubmitReply reply = await CallAsync(new SubmitRequest(0, isQuery, payload), cancellationToken).ConfigureAwait(false);
+        SubmitReply reply = await CallAsync(new SubmitRequest(0, isQuery, payload), timeoutAdvice, cancellationToken).ConfigureAwait(false);
         if (reply.Status == OutcomeStatus.Ok) return reply;
         if (reply.IsForbidden) throw new ShardControllerException(reply.Error ?? "The user may not call the shard controller.");
         // An earlier attempt may have had another outcome than the last one.
@@ -103,7 +108,7 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
         reply.Status is OutcomeStatus.NotLeader or OutcomeStatus.Unavailable or OutcomeStatus.Unknown or OutcomeStatus.Busy;
 
     // When a silo fails, its grain is unavailable briefly and then activated on another one. So failed calls are repeated. The command's number prevents a second execution.
-    private async Task<SubmitReply> CallAsync(SubmitRequest request, CancellationToken cancellationToken)
+    private async Task<SubmitReply> CallAsync(SubmitRequest request, string timeoutAdvice, CancellationToken cancellationToken)
     {
         long start = _time.GetTimestamp();
         while (true)
@@ -123,13 +128,7 @@ public sealed class ShardController(IGrainFactory grains, INodeGateways? gateway
             }
 
             if (_time.GetElapsedTime(start) + Pause >= Timeout)
-            {
-                string advice = request.IsQuery
-                    ? "It needs a majority of its nodes."
-                    : "A command may have been executed; check the configuration.";
-                throw new ShardControllerException($"The shard controller does not answer in time. {advice}", cause);
-            }
-
+                throw new ShardControllerException($"The shard controller does not answer in time. {timeoutAdvice}", cause);
             await Task.Delay(Pause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
