@@ -19,5 +19,6 @@ public static class QuorleansCallExtensions
 
     /// <summary>Whether a type is the store's. An application's namespaces may begin with Quorleans, too.</summary>
     internal static bool IsOwn(Type type) => Types.GetOrAdd(type, static one => one.Assembly.GetName().Name
-        is "Quorleans.GrainInterfaces" or "Quorleans.Clerk" or "Quorleans.Grains" or "Quorleans.Hosting" or "Quorleans.Providers");
+        is "Quorleans.GrainInterfaces" or "Quorleans.Clerk" or "Quorleans.Grains" or "Quorleans.Hosting" or "Quorleans.Providers"
+        or "Quorleans.Testing");
 }

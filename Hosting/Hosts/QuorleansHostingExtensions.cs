@@ -65,6 +65,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton(static provider => ApplicationPlan.MakeFolders(
             provider.GetRequiredService<IOptions<QuorleansOptions>>().Value, provider.GetService<IHostEnvironment>()));
         TestClusterFolder.AddTo(services);
+        TestSilo.AddTo(services);
         BuildTimeStore.AddTo(services);
         services.AddSingleton<IPostConfigureOptions<EndpointOptions>, SiloPorts>();
         services.AddSingleton<NodeHost>();

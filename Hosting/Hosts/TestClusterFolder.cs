@@ -50,19 +50,10 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
     /// <inheritdoc/>
     public void PostConfigure(string? name, QuorleansOptions options)
     {
-        if (options is not { Sets.Directory: false, NamesCluster: false }) return;
-        string? classic = TestClusters.FindClassic(services);
-        if (classic is not null || TestClusters.IsInProcess(registered))
-        {
-            // The service id is random for each test cluster.
-            string id = classic ?? services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
-            options.DataDirectory = Path.Combine(Root.Value, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, 8));
-        }
-        else if (IsWebTest)
-        {
-            options.DataDirectory = Folder;
-            if (!options.Sets.Port) options.Port = FreePorts[2];
-        }
+        if (options.NamesCluster) return;
+        bool isTemporary = !options.Sets.Directory;
+        if (isTemporary) UseTemporaryFolder(options);
+        if (name == Options.DefaultName && options.HasSection) services.GetService<TestSilo>()?.Configure(options, isTemporary);
     }
 
     /// <inheritdoc/>
@@ -80,6 +71,22 @@ internal sealed class TestClusterFolder(IServiceCollection registered, bool isIn
     {
         _ports.Dispose();
         if (Atomic.Take(ref _webFolder) is { } folder) Delete(folder);
+    }
+
+    private void UseTemporaryFolder(QuorleansOptions options)
+    {
+        string? classic = TestClusters.FindClassic(services);
+        if (classic is not null || TestClusters.IsInProcess(registered))
+        {
+            // The service id is random for each test cluster.
+            string id = classic ?? services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+            options.DataDirectory = Path.Combine(Root.Value, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, 8));
+        }
+        else if (IsWebTest)
+        {
+            options.DataDirectory = Folder;
+            if (!options.Sets.Port) options.Port = FreePorts[2];
+        }
     }
 
     private static bool IsFactory(Assembly? assembly) => assembly?.GetName().Name == FactoryAssembly;

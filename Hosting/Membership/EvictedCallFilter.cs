@@ -1,4 +1,5 @@
 using Quorleans.Clerk;
+using Quorleans.Grains;
 using Quorleans.Providers;
 using Quorleans.Providers.Streams.Appending;
 
@@ -14,6 +15,10 @@ internal sealed class EvictedCallFilter(SiloFence fence) : IIncomingGrainCallFil
             ? throw new QuorleansStorageException(ClerkError.Evicted, OperationOutcome.DidNotHappen,
                 $"Orleans has declared the silo {sender} dead, so it may not write. Restart its process.")
             : context.Invoke();
+
+    /// <summary>The silo that has made a call; null for a client's call, whose message names the gateway.</summary>
+    public static SiloAddress? FindCallingSilo(IIncomingGrainCallContext call) =>
+        IGuardedGrain.IsFromSilo(call.SourceId) ? SenderOf(call) : null;
 
     // Orleans tells a filter the calling grain, but not its silo. Only the message has that.
     private static SiloAddress? SenderOf(IIncomingGrainCallContext call) =>

@@ -70,6 +70,9 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
     /// <summary>The node in this process, if there is one. Requests to it need no network.</summary>
     internal (string Node, PeerService Service)? Local { get; set; }
 
+    /// <summary>Returns whether a test has cut the network to a node; null in production.</summary>
+    internal Func<string, bool>? CutOff { get; set; }
+
     /// <summary>The cluster as this process knows it: with the added nodes, and without the removed ones.</summary>
     public ClusterConfiguration Configuration => _now;
 
@@ -147,6 +150,7 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
     internal async Task<T> AskAsync<T>(
         ConfiguredNode node, string path, object? request, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        RequireNetwork(node.Name);
         byte[]? body = request is null ? null : JsonSerializer.SerializeToUtf8Bytes(request, PeerProtocol.Json);
         HttpMethod method = body is null ? HttpMethod.Get : HttpMethod.Post;
         Uri place = Places.Find(node);
@@ -166,6 +170,8 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
     internal ConfiguredNode? TryFind(string node) => _now.Nodes.FirstOrDefault(known => known.Name == node);
 
     Uri? IPeerDirectory.FindPeerPort(string node) => TryFind(node) is { Peer: > 0 } found ? Places.Find(found) : null;
+
+    bool IPeerDirectory.IsCutOff(string node) => CutOff?.Invoke(node) == true;
 
     void IPeerDirectory.ReportUnreachable(string node, Uri address)
     {
@@ -206,6 +212,7 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
 
     private async Task<PeerAnswer> SendAsync(Uri place, string node, HttpMethod method, string path, byte[]? body, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        RequireNetwork(node);
         using CancellationTokenSource limit = new(timeout, _time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         using HttpRequestMessage request = new(method, new Uri(place, path)) { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
@@ -241,6 +248,11 @@ public sealed class PeerClient : IPeerDirectory, IDisposable
         {
             throw new PeerException("Unreachable", Explain(cause), null, cause);
         }
+    }
+
+    private void RequireNetwork(string node)
+    {
+        if (CutOff?.Invoke(node) == true) throw new PeerException("Unreachable", "the test has cut the network", null, null);
     }
 
     private string Explain(Exception failure)

@@ -109,6 +109,7 @@ internal static class ApplicationPlan
             Folders = folders ?? new NodeFolders(configuration.DataFolder), Seeds = seeds,
             IsOutsideList = options is { Address.Length: > 0, Node: null, Nodes.Count: > 0 },
             Name = options.Node, Host = address?.ToString() ?? host, Port = options.Port, SetsPort = options.Sets.Port,
+            SharesPort = options.SharesPort,
             Listening = address is null || endpoints.SiloListeningEndpoint is not null ? ListeningOf(endpoints) : null,
         };
     }

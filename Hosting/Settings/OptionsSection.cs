@@ -14,6 +14,7 @@ internal sealed class OptionsSection(IConfiguration builder, IServiceProvider se
     /// <inheritdoc/>
     public void Configure(QuorleansOptions options)
     {
+        options.HasSection = true;
         IConfigurationSection own = builder.GetSection(QuorleansOptions.Section);
         if (own.Exists() || services.GetService<IConfiguration>()?.GetSection(QuorleansOptions.Section) is not { } host || !host.Exists())
         {

@@ -175,6 +175,9 @@ public sealed class QuorleansOptions
     /// <summary>Whether <see cref="DataDirectory"/> and <see cref="Port"/> are set.</summary>
     internal (bool Directory, bool Port) Sets => (_dataDirectory is not null, _port is not null);
 
+    /// <inheritdoc cref="JoinPlan.SharesPort"/>
+    internal bool SharesPort { get; set; }
+
     /// <summary>Whether <see cref="Secret"/> or <see cref="SecretFile"/> is set.</summary>
     internal bool HasSecret => Secret is not null || !string.IsNullOrEmpty(SecretFile);
 
@@ -183,6 +186,9 @@ public sealed class QuorleansOptions
 
     /// <summary>The options as the code alone sets them, if only the host's configuration has the section; otherwise null.</summary>
     internal QuorleansOptions? WithoutSection { get; set; }
+
+    /// <summary>Whether the configuration was read. False for <see cref="WithoutSection"/>, which must claim no node.</summary>
+    internal bool HasSection { get; set; }
 
     /// <summary>Uses a cluster of its own as a database: the silos of this application host no nodes.</summary>
     /// <param name="gateways">Gateways of that cluster, such as <c>kv1:30001</c>. One that is up is enough.</param>

@@ -147,6 +147,7 @@ public static class QuorleansGrainStorageExtensions
         {
             Patches = patches ? new StatePatches(clerk, StateBases.Shared, TimeProvider.System) : null,
             Writer = new StateWriter(name, services, options),
+            Interceptor = services.GetService<IWriteInterceptor>(),
         };
         StateScope scope = new(services.GetProviderClusterOptions(name).Value.ServiceId, options.KeyPrefix);
         IEnumerable<IndexRegistration> declared = services.GetServices<IndexRegistration>().Where(index => owners.Contains(index.Provider));

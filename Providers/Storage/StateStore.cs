@@ -63,6 +63,9 @@ internal sealed class StateStore
     /// <summary>Sends the differences of large states; null to send them whole.</summary>
     public StatePatches? Patches { get; init; }
 
+    /// <summary>Fails writes in a test; null in production.</summary>
+    public IWriteInterceptor? Interceptor { get; init; }
+
     /// <summary>The changes of indexes.</summary>
     public IndexPlanner Planner { get; }
 
@@ -320,6 +323,10 @@ internal sealed class StateStore
         {
             throw Failed(key, holder, change, isOpen, e.Error, e.Message);
         }
+        catch (InterceptedWriteException e)
+        {
+            throw Failed(key, holder, change, isOpen || e.WasSent, ClerkError.DeadlineExceeded, e.Message);
+        }
         catch (QuorleansStorageException e) when (isOpen && e.Outcome == OperationOutcome.DidNotHappen)
         {
             // The record cannot be decoded, so it does not tell whether the write took effect before.
@@ -342,7 +349,18 @@ internal sealed class StateStore
     }
 
     /// <summary>Sends a change with a plan. Returns the new version, or null when a condition is false.</summary>
-    private Task<long?> SendAsync(StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken cancellationToken)
+    private Task<long?> SendAsync(
+        StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken cancellationToken) =>
+        Interceptor is null
+            ? SendToStoreAsync(key, change, flags, plan, cancellationToken)
+            : InterceptAsync(key, change, flags, plan, cancellationToken);
+
+    // A lambda in SendAsync would cost every write an allocation.
+    private Task<long?> InterceptAsync(StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken token) =>
+        Interceptor!.SendAsync(key, () => SendToStoreAsync(key, change, flags, plan, token));
+
+    private Task<long?> SendToStoreAsync(
+        StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken cancellationToken)
     {
         WriteId write = change.Write ?? Deletion;
         if (IsInParts(key, change)) return _parts.WriteAsync(key, plan, write, change.Content, Patches, cancellationToken);

@@ -15,7 +15,8 @@ internal sealed class TestClientClerk : IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lazy<Task<IClerk>> _opened;
 
-    private TestClientClerk(IServiceProvider services)
+    /// <summary>Creates the Clerk of a client. Its first operation opens it.</summary>
+    public TestClientClerk(IServiceProvider services)
     {
         ClerkOptions options = services.GetRequiredService<IOptionsFactory<ClerkOptions>>().Create(Options.DefaultName);
         _opened = new(() => Task.Run(() => OpenAsync(services, options)));

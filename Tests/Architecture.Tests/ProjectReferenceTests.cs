@@ -41,6 +41,7 @@ public sealed class ProjectReferenceTests
         ["Archive.Azure"] = ["Archive"],
         ["Archive.S3"] = ["Archive"],
         ["Sql"] = ["Providers", "Clerk", "Clerk.Core", "KeyValue.Contracts"],
+        ["Testing"] = ["Hosting", "Providers", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts"],
         ["Silo"] = ["Hosting", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "Raft.Core", "Raft.Storage", "Raft.Node"],
         ["Linearizability"] = [],
         ["MapReduce"] = [],

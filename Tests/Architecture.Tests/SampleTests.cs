@@ -56,6 +56,8 @@ public sealed class SampleTests
         string series = Release.ToString(2);
         Assert.Contains($"Version=\"{series}.*\"", Read("Packages/Templates/quorleans-job/CompanyJob.csproj"), StringComparison.Ordinal);
         Assert.Contains($"Version=\"{series}.*\"", Read("Packages/Templates/quorleans-app/Company.App.csproj"), StringComparison.Ordinal);
+        string tests = Read("Packages/Templates/quorleans-app/Tests/Company.App.Tests.csproj");
+        Assert.Contains($"Version=\"{series}.*\"", tests, StringComparison.Ordinal);
         Assert.Contains($"--version \"{series}.*\"", Read("Packages/Templates/quorleans-app/Dockerfile"), StringComparison.Ordinal);
         Assert.StartsWith(series, Read("CHANGELOG.md").Split("\n## ")[1], StringComparison.Ordinal);
         Assert.Equal(new Version(0, 1, 0, 0), typeof(SampleTests).Assembly.GetName().Version);

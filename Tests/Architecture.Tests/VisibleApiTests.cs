@@ -44,6 +44,7 @@ public sealed class VisibleApiTests
         HashSet<string> projects = [];
         Add(Path.Combine(DocumentTests.Root, "Hosting", "Quorleans.Hosting.csproj"));
         Add(Path.Combine(DocumentTests.Root, "Sql", "Core", "Quorleans.Sql.csproj"));
+        Add(Path.Combine(DocumentTests.Root, "Testing", "Quorleans.Testing.csproj"));
         return projects;
 
         void Add(string project)

@@ -67,6 +67,16 @@ public sealed class CodeTests
         Assert.Equal("7", await clerk.GetStringAsync("{reports}latest", Cancel));
     }
 
+    [Fact]
+    public async Task FailoverExample_Runs()
+    {
+        const string page = "Packages/Testing/README.md";
+        using MemoryStream image = new();
+        Assert.True(Compile(page, Page.Examples(page, "csharp").Single()).Emit(image, cancellationToken: Cancel).Success);
+        MethodInfo main = Assembly.Load(image.ToArray()).EntryPoint!;
+        await Task.Run(() => main.Invoke(null, [Array.Empty<string>()]), Cancel).WaitAsync(Eventually.Timeout, Cancel);
+    }
+
     internal static IEnumerable<string> Problems(CSharpCompilation compilation) =>
         from problem in compilation.GetDiagnostics(Cancel)
         // The two warnings are about versions of referenced assemblies. The SDK suppresses them, too.

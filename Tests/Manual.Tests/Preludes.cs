@@ -33,10 +33,12 @@ internal static class Preludes
         global using System.Net.Http;
         global using System.Text;
         global using Microsoft.AspNetCore.Mvc.Testing;
+        global using Orleans.TestingHost;
         global using Quorleans;
         global using Quorleans.Clerk;
         global using Quorleans.Hosting;
         global using Quorleans.Providers;
+        global using Quorleans.Testing;
         global using Xunit;
         global using static Given;
         {{(page.Contains("aspire", StringComparison.OrdinalIgnoreCase) ? "global using Aspire.Hosting;" : "")}}
@@ -88,7 +90,12 @@ internal static class Preludes
             public static Orleans.Streams.IAsyncStream<decimal> payments = null!;
             public static Orleans.Streams.Core.IStreamSubscriptionHandleFactory handles = null!;
             """,
-        "docs/hosting.md" => "public interface ICounter : IGrainWithStringKey { Task<int> AddAsync(); }",
+        "docs/testing.md" => """
+            public record Cart(Dictionary<string, int> Items);
+            public interface ICartGrain : IGrainWithStringKey { Task<Cart> Add(string product); }
+            public static InProcessTestCluster cluster = null!;
+            public static TestStore store = null!;
+            """,
         "docs/classes.md" => "public class Program;",
         "docs/grain-state.md" => "public class CartGrain : Grain; public record CartState(Dictionary<string, int> Items);",
         "docs/migrating.md" => "public class Cart; public static StackExchange.Redis.ConfigurationOptions redis = null!;",

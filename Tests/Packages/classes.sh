@@ -48,7 +48,7 @@ release first --no-build
 git merge-file -q ../branch.txt ../common.txt Tests/classes.txt || true
 grep -q '^<<<<<<<' ../branch.txt || fail "Two branches that take one id should get a merge conflict."
 
-sed -i 's/\bItems\b/Products/g' Cart.cs Tests/CartTests.cs
+sed -i 's/\bItems\b/Products/g' Cart.cs Tests/*.cs
 member '[Id(2)] public List<string> Notes { get; set; } = [];'
 on_add 'cart.State.Notes.Add("note-" + product);'
 fails 'give Products [FormerName("Items")]' accept --no-restore

@@ -66,6 +66,7 @@ sed -i "s/:5080/:$((port + 31))/" Properties/launchSettings.json
 # The build stays outside of the job: it has no deadline, and its compiler server may serve other builds.
 dotnet build -v q -clp:NoSummary -warnaserror
 grep -q 'id="Quorleans.Client" version="\[' "$NUGET_PACKAGES"/quorleans/*/quorleans.nuspec || fail "The packages allow unequal versions."
+dotnet restore Tests -v q
 for package in "$NUGET_PACKAGES"/quorleans*/*/lib; do
   name=$(basename "${package%/*/lib}")
   grep -qi "/$name.Package.csproj" "$root/Packages/Application.slnf" || fail "The README's first command does not pack $name."

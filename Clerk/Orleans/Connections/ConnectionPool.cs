@@ -25,6 +25,7 @@ internal sealed class ConnectionPool<T>(
     /// <param name="node">The node's name.</param>
     public T? Find(string node)
     {
+        if (peers.IsCutOff(node)) return null;
         Slot slot = _slots.GetOrAdd(node, static _ => new Slot());
         if (slot.Connection is { IsOpen: true } connection) return connection;
         if (!_stopping.IsCancellationRequested && slot.TryBegin()) _ = ConnectAsync(node, slot);

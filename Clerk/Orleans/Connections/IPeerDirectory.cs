@@ -20,6 +20,9 @@ internal interface IPeerDirectory
     /// <summary>Returns the host and port of a node's peer port; null if it is unknown, or the node has none. Must not block.</summary>
     Uri? FindPeerPort(string node);
 
+    /// <summary>Whether a test has cut the network between this process and a node.</summary>
+    bool IsCutOff(string node) => false;
+
     /// <summary>Records that a node does not answer at an address that <see cref="FindPeerPort"/> has returned.</summary>
     void ReportUnreachable(string node, Uri address);
 }

@@ -29,6 +29,9 @@ internal sealed record JoinPlan
     /// <summary>Whether <see cref="Port"/> was set. A port that is in use is then an error.</summary>
     public bool SetsPort { get; init; }
 
+    /// <summary>Whether other nodes may have the same port setting although this one has a name, as in a test cluster.</summary>
+    public bool SharesPort { get; init; }
+
     /// <summary>The folders with data, in the order in which a start tries to claim them.</summary>
     public IEnumerable<string> ListCandidates()
     {

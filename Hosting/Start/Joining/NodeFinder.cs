@@ -203,7 +203,8 @@ internal sealed class NodeFinder(JoinPlan plan, PeerClient peers, TimeProvider t
     private int ClaimPort(IEnumerable<int> earlier, bool isFirst, int[] ofOthers)
     {
         IPAddress address = Describe("", []).Address;
-        if (plan.SetsPort && (isFirst || plan.Name is not null))
+        bool ownsPort = isFirst || plan is { Name: not null, SharesPort: false };
+        if (plan.SetsPort && ownsPort)
         {
             _folders.Ports.TryClaim(address, plan.Port);
             return plan.Port;

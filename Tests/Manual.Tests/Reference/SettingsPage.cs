@@ -28,7 +28,7 @@ internal static partial class SettingsPage
         ("Clerk", typeof(ClerkOptions), "for [the store's client](clerk.md)"),
         ("MapReduce", typeof(MapReduceOptions), "in `Orleans:Quorleans:MapReduce`, or `Quorleans:MapReduce` for the server"),
         ("MapReduce workers", typeof(MapReduce.Tasks.Workers.WorkerOptions), "in `Workers` of the options above"),
-        ("Embedded cluster", typeof(EmbeddedClusterOptions), "for [tests](hosting.md#test-your-grains)"),
+        ("Embedded cluster", typeof(EmbeddedClusterOptions), "for [tests](testing.md)"),
     ];
 
     public static IEnumerable<string> Write()

@@ -8,6 +8,7 @@ using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.Providers.Tests.Indexes;
+using Quorleans.Testing;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Guest;
@@ -19,11 +20,13 @@ public sealed class CallFilterTests
     [Fact]
     public async Task LoginFilter_ThatRefusesTheStore_FailsTheHealthCheck_ButTheStoreGetsThreeCopies()
     {
-        await using InProcessTestCluster cluster = await TestSilos.StartAsync(3, static silo =>
+        await using InProcessTestCluster cluster = await TestSilos.StartAsync(1, static silo =>
             silo.AddOutgoingGrainCallFilter(Login).UseQuorleans().AddIncomingGrainCallFilter(Login)
                 .Services.AddHealthChecks().AddQuorleans());
-        InProcessSiloHandle first = cluster.Silos.Single(static silo => silo.ServiceProvider.GetService<NodeHost>()!.Self!.Name == "n1");
-        IServiceProvider other = cluster.Silos.First(silo => silo != first).ServiceProvider;
+        // The autopilot gives added silos their copies, by grain calls.
+        await cluster.StartSilosAsync(2);
+        TestStore store = cluster.GetStore();
+        IServiceProvider other = cluster.Silos[1].ServiceProvider;
         IClerk clerk = other.GetRequiredService<IClerk>();
         await clerk.PutAsync("k", "a");
         await Eventually.Holds("each group has three voters", async () => (await ApplicationObserver.AssessAsync(other)).Groups
@@ -32,7 +35,7 @@ public sealed class CallFilterTests
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Contains(Remedy, health.Description, StringComparison.Ordinal);
 
-        await cluster.StopSiloAsync(first);
+        await store.CrashAsync(cluster.Silos[0]);
         await clerk.AppendAsync("k", "b");
         Assert.Equal("ab", await clerk.GetStringAsync("k"));
     }

@@ -4,9 +4,12 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Streams;
+using Orleans.TestingHost;
 using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Providers.Streams;
+using Quorleans.Providers.Tests.Guest;
+using Quorleans.Testing;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Streams;
@@ -119,11 +122,12 @@ public sealed class StreamHostingTests
     [Fact]
     public async Task Producer_WithoutAMajority_GetsATypedError()
     {
-        using TestDirectory directory = TestDirectory.OnDisk();
-        await using EmbeddedCluster cluster = await StartAsync(directory, nodes: 3, timeout: TimeSpan.FromSeconds(1));
-        foreach (string node in (string[])["n2", "n3"])
-            await cluster.StopNodeAsync(node, abrupt: true, TestContext.Current.CancellationToken);
-        IAsyncStream<Note> notes = Get(cluster, StreamCluster.NewStream());
+        await using InProcessTestCluster cluster = await TestSilos.StartAsync(3, static silo => silo.UseQuorleans()
+            .Configure<ClerkOptions>(static clerk => clerk.OperationTimeout = TimeSpan.FromSeconds(1))
+            .AddQuorleansStreams(Name, static _ => { }, static orleans => orleans.ConfigureStreamPubSub(StreamPubSubType.ImplicitOnly)));
+        foreach (SiloHandle silo in cluster.Silos.Skip(1)) await cluster.GetStore().CrashAsync(silo);
+        IAsyncStream<Note> notes =
+            cluster.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(Name).GetStream<Note>(StreamCluster.NewStream());
         foreach (Task sent in Enumerable.Range(0, 200).Select(number => notes.OnNextAsync(Note.Of(number))).ToList())
             Assert.Equal(ClerkError.DeadlineExceeded, (await Assert.ThrowsAsync<QuorleansStorageException>(() => sent)).Error);
     }
@@ -132,7 +136,7 @@ public sealed class StreamHostingTests
         cluster.GetServices("n1")!.GetRequiredKeyedService<IStreamProvider>(Name).GetStream<Note>(stream);
 
     private static async Task<EmbeddedCluster> StartAsync(
-        TestDirectory directory, int nodes, long? budget = null, TimeSpan? timeout = null, int? version = null)
+        TestDirectory directory, int nodes, long? budget = null, int? version = null)
     {
         EmbeddedCluster cluster = new(new EmbeddedClusterOptions
         {
@@ -141,7 +145,7 @@ public sealed class StreamHostingTests
             ConfigureNode = node => node with { HighestVersion = version ?? node.HighestVersion },
             ConfigureSilo = (_, silo) =>
             {
-                silo.Services.AddQuorleansClerk(clerk => clerk.OperationTimeout = timeout ?? Eventually.Timeout);
+                silo.Services.AddQuorleansClerk(clerk => clerk.OperationTimeout = Eventually.Timeout);
                 silo.AddQuorleansStreams(
                     Name, static options => options.RetentionBytesPerQueue = 0,
                     static orleans => orleans.ConfigureStreamPubSub(StreamPubSubType.ImplicitOnly));
