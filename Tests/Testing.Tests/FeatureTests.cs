@@ -33,6 +33,19 @@ public sealed class FeatureTests
     }
 
     [Fact]
+    public async Task LargeState_WithAnUnknownOutcome_SurvivesTheRestartOfASingleSilo()
+    {
+        await using InProcessTestCluster cluster = await Clusters.DeployAsync(1);
+        TestStore store = cluster.GetStore();
+        IAccount account = cluster.Client.GetGrain<IAccount>("ann");
+        WriteFault fault = store.FailNextWrite(account, WriteFailure.AfterCommit);
+        await account.PayCarefully(new string('x', 3 << 20), 10);
+        Assert.True(fault.HasOccurred);
+        await store.RestartAsync(cluster.Silos[0]);
+        Assert.Equal(10, await account.ReadStored());
+    }
+
+    [Fact]
     public async Task Leader_FollowsAMovedShard()
     {
         await using InProcessTestCluster cluster = await Clusters.DeployAsync(2);

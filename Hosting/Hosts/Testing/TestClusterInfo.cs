@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -9,13 +10,16 @@ using Quorleans.Providers.Configuration;
 namespace Quorleans.Hosting;
 
 /// <summary>A silo's knowledge of its <c>InProcessTestCluster</c> or <c>TestCluster</c>.</summary>
-/// <param name="ClusterId">The id that the test cluster has chosen.</param>
+/// <param name="Identity">Tells it from an earlier cluster in the same folder, to which a test may have given the same ids.</param>
 /// <param name="InitialSilos">The number of silos that <c>DeployAsync</c> starts.</param>
 /// <param name="StartsTogether">Whether they all start at once. A <c>TestCluster</c> awaits its primary first.</param>
 /// <param name="SiloNumber">The silo's instance number, from 0; null if the test has named the silo itself.</param>
-internal sealed record TestClusterInfo(string ClusterId, int InitialSilos, bool StartsTogether, int? SiloNumber)
+internal sealed record TestClusterInfo(object Identity, int InitialSilos, bool StartsTogether, int? SiloNumber)
 {
     private const string CountOption = "InitialSilosCount";
+
+    // The cluster itself would stay in memory for as long as its identity.
+    private static readonly ConditionalWeakTable<object, object> Identities = [];
 
     /// <summary>Reads it from a silo's services; null if the silo belongs to no test cluster in this process.</summary>
     public static TestClusterInfo? Find(IServiceProvider silo)
@@ -24,13 +28,14 @@ internal sealed record TestClusterInfo(string ClusterId, int InitialSilos, bool 
         {
             IConfiguration settings = silo.GetRequiredService<IConfiguration>();
             int? number = NumberOf(settings["Orleans:Name"] ?? "");
-            return new(settings["Orleans:ClusterId"] ?? "", settings.GetValue<int>(CountOption), StartsTogether: false, number);
+            string identity = $"{settings["Orleans:ClusterId"]}:{settings["BaseSiloPort"]}";
+            return new(identity, settings.GetValue<int>(CountOption), StartsTogether: false, number);
         }
 
-        if (Read(Read(FindInProcessCluster(silo), "Options"), CountOption) is not short count) return null;
-        string clusterId = silo.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;
+        object? cluster = FindInProcessCluster(silo);
+        if (Read(Read(cluster, "Options"), CountOption) is not short count) return null;
         string name = silo.GetRequiredService<IOptions<SiloOptions>>().Value.SiloName;
-        return new(clusterId, count, StartsTogether: true, NumberOf(name));
+        return new(Identities.GetOrCreateValue(cluster!), count, StartsTogether: true, NumberOf(name));
     }
 
     // An InProcessTestCluster passes its options to no silo. But the action that sets the silo's ids has captured the cluster.

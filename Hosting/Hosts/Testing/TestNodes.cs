@@ -12,11 +12,11 @@ internal sealed class TestNodes
     private readonly Lock _lock = new();
     private readonly List<TestNode> _nodes;
     private readonly PortClaims _ports = new();
-    private readonly string _clusterId;
+    private readonly object _identity;
 
     private TestNodes(TestClusterInfo cluster, NodeFolders folders)
     {
-        _clusterId = cluster.ClusterId;
+        _identity = cluster.Identity;
         InitialSilos = cluster.InitialSilos;
         Folder = folders.Path;
         _nodes = [.. folders.ListNodes().Select(static (name, number) => new TestNode(number, name))];
@@ -56,7 +56,7 @@ internal sealed class TestNodes
         lock (ByFolder)
         {
             TestNodes? earlier = ByFolder.GetValueOrDefault(folders.Path);
-            if (earlier?._clusterId == cluster.ClusterId) return earlier;
+            if (cluster.Identity.Equals(earlier?._identity)) return earlier;
             if (earlier is { Connected.Length: > 0 }) return null;
 
             // This cluster may continue with an earlier one's data. It must then begin with the node that has the vote.

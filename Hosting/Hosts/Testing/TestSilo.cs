@@ -58,6 +58,7 @@ internal sealed partial class TestSilo(IServiceProvider services, ILogger<TestSi
         if (isTemporary && !options.Sets.Port) options.Port = _port ??= Cluster!.ClaimPort(Node);
         else options.SharesPort = options.Node is null;
         options.Node = Node.Name;
+        if (isTemporary) UseSmallSegments(options);
     }
 
     /// <inheritdoc/>
@@ -118,6 +119,14 @@ internal sealed partial class TestSilo(IServiceProvider services, ILogger<TestSi
     Task IHostedService.StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     Task IHostedService.StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    // A node allocates two segments of its log at once, and temporary folders stay until the process ends. With the default size, a
+    // hundred tests of three silos would fill 10 GB.
+    private static void UseSmallSegments(QuorleansOptions options)
+    {
+        var ofTest = options.ConfigureNode ?? (static node => node);
+        options.ConfigureNode = node => ofTest(node with { LogSegmentBytes = 1 << 20 });
+    }
 
     private bool TryClaim(QuorleansOptions options)
     {
