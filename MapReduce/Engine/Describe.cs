@@ -24,6 +24,9 @@ internal static class Describe
         return text.ToString();
     }
 
+    /// <summary>The key of a reducer or combiner.</summary>
+    public static string Key(ReadOnlySpan<byte> key, object owner) => Bytes(owner is IKeyText typed ? typed.TextOf(key) : key);
+
     public static string Bytes(ReadOnlySpan<byte> bytes)
     {
         StringBuilder text = new("\"");

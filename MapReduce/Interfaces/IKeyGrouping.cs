@@ -25,7 +25,7 @@ public static class KeyGroupings
     /// <summary>Names that end before the first byte of a value, such as a TAB; a key without it is its own group.</summary>
     public static IKeyGrouping Before(byte delimiter) => new Delimited(delimiter);
 
-    /// <summary>The first part of keys that <see cref="Codecs.Pair"/> writes.</summary>
+    /// <summary>The first part of keys that are tuples of two, or that <see cref="Codecs.Pair"/> writes.</summary>
     public static IKeyGrouping FirstOfPair { get; } = new Pairs();
 
     private sealed class Fixed(int bytes) : IKeyGrouping

@@ -24,6 +24,7 @@ public sealed class SubmissionTests
         { "number of reducers is -1", Good with { Reducers = -1 } },
         { "number of reducers is 10001", Good with { Reducers = 10_001 } },
         { "memory of a task in bytes is 5", Good with { MemoryBytes = 5 } },
+        { "number of map tasks is 0", Good with { Maps = 0 } },
         { "size of a split in bytes is 10", Good with { SplitBytes = 10 } },
         { "longest record in bytes is 0", Good with { MaxRecordBytes = 0 } },
         { "number of bad records is -1", Good with { MaxBadRecords = -1 } },

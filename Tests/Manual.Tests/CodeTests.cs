@@ -45,6 +45,7 @@ public sealed class CodeTests
         Assert.Empty(from page in Page.All
                      from example in Page.Examples(page)
                      where example.Language is not ("csharp" or "console" or "json" or "mermaid" or "sql" or "text" or "xml" or "yaml")
+                     where (page, example.Language) != ("docs/mapreduce.md", "python") // Tests/Packages/guides.sh runs these
                      select $"{page}({example.Line}): '{example.Language}'");
 
     [Fact]

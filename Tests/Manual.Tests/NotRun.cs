@@ -33,7 +33,7 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new("Samples/cluster/make-certs.sh", "writes into the checkout", "Tests/Process.Tests/TlsTests.cs"),
         new("quorleans recover", "needs a stopped node", "Tests/Process.Tests/RecoverTests.cs"),
         new("quorleans backup .*--every", "never ends", "Tests/Client.Tests/BackupCommandTests.cs"),
-        new("quorleans mr run --mapper", "needs Python", "Tests/Client.Tests/MapReduceCommandTests.cs"),
+        new("quorleans mr run .*--mapper 'python3", "needs Python", Guides),
         new("quorleans mr cancel", "races with the job's end", "Tests/Client.Tests/JobCommandTests.cs"),
         new("quorleans streams discard [0-9]", "needs a failing subscriber", "Tests/Client.Tests/StreamsCommandTests.cs"),
         new("quorleans events .*--follow", "never ends", "Tests/Client.Tests/EventsCommandTests.cs"),

@@ -122,19 +122,6 @@ internal static class Preludes
         "docs/mapreduce.md" or "Packages/MapReduce/README.md" => """
             public static IJobs jobs = null!;
             public class WordCount : IMapReduceApplication { public IReadOnlyList<JobDefinition> Define(JobArguments arguments) => []; }
-            public class ByCity : IMapper<object, string, double> { public void Map(object sale, IMapContext<string, double> to) { } }
-            public class Revenue : IReducer<string, double>
-            {
-                public void Reduce(string city, IEnumerable<double> prices, IReduceContext to) { }
-            }
-            public class ByUser : IMapper<Row, (string, long), string>
-            {
-                public void Map(Row row, IMapContext<(string, long), string> to) { }
-            }
-            public class Visits : IReducer<(string, long), string>
-            {
-                public void Reduce((string, long) key, IEnumerable<string> all, IReduceContext to) { }
-            }
             """,
         _ => "",
     };

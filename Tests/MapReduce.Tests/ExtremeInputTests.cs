@@ -44,7 +44,7 @@ public sealed class ExtremeInputTests : IDisposable
     public void TenThousandSmallFiles_WithEmptyOnes_AreFewTasks()
     {
         for (int i = 0; i < 10_000; i++) _folder.Add($"f{i:00000}", i % 10 == 0 ? "" : $"word w{(char)('a' + i % 26)}");
-        JobReport report = JobFolder.Run(_folder.Request(new WordCount()) with { Reducers = 2 })[0];
+        JobReport report = JobFolder.Run(_folder.Request(new WordCount()) with { Reducers = 2, Slots = 4 })[0];
         Assert.Contains("word 9000", _folder.Lines);
         Assert.InRange(report.Maps, 1, 10);
         Assert.Equal(10_000, report.InputFiles);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# guides.sh PACKAGES   Runs the example of docs/outbox.md, the first job of docs/mapreduce.md and the sample cluster of docs/cluster.md.
+# guides.sh PACKAGES   Runs the example of docs/outbox.md, the jobs of docs/mapreduce.md and the sample cluster of docs/cluster.md.
 # PACKAGES is made by `dotnet pack -c Release -o PACKAGES`. The cluster needs the ports of Samples/cluster/cluster.json.
 set -euo pipefail
 packages=$(cd "$1" && pwd)
@@ -42,8 +42,15 @@ echo "The example of the outbox works."
   dotnet nuget add source "$packages" --configfile nuget.config >/dev/null
   bash -ec "$(commands mapreduce.md 'dotnet new install' | sed "s#/tmp/packages#$packages#")" | tee output
   diff <(block mapreduce.md 'dotnet new install' | grep -v '^\$ ') <(tail -n 2 output)
+  cd WordCounts
+  for job in WordIndex Revenue; do block mapreduce.md "class $job" > $job.cs; done
+  for script in map.py reduce.py; do block mapreduce.md "# $script" > $script; done
+  dotnet build -v q -clp:NoSummary -warnaserror
+  for example in dll:WordIndex dll:Revenue 'python3 map.py'; do
+    diff <(block mapreduce.md "$example" | grep -v '^\$ ') <(bash -ec "$(commands mapreduce.md "$example")")
+  done
 )
-echo "The first MapReduce job works."
+echo "The MapReduce jobs work."
 
 cd "$root"
 bash -ec "$(commands cluster.md 'cluster.sh start' | sed "s#Samples/cluster/cluster.json#$CLUSTER_CONFIG#")" | tee "$folder/output"

@@ -27,6 +27,9 @@ internal static class Misdeeds
             case "native success":
                 ExitNatively(0);
                 break;
+            case "kill":
+                Process.GetCurrentProcess().Kill();
+                break;
             case "failfast":
                 Environment.FailFast("the application gives up");
                 break;

@@ -50,6 +50,15 @@ public sealed class CrashTests : IAsyncLifetime
         Assert.Equal((2, 1), (next.Map!.Records, next.Map.BadRecords));
     }
 
+    [Fact]
+    public async Task KilledWorker_IsReportedAsKilled_AndItsRecordIsNotSkipped()
+    {
+        _bench.Add("a", "good\nbad\n");
+        TaskOutcome outcome = await _bench.FirstMapAsync(_host, _bench.Misbehaving("kill") with { MaxBadRecords = 1 });
+        Assert.StartsWith("the worker was killed (SIGKILL)", outcome.Failure!.Message, StringComparison.Ordinal);
+        Assert.Null(outcome.Failure.Record);
+    }
+
     [Theory]
     [InlineData("reduce")]
     [InlineData("combine")]

@@ -6,7 +6,8 @@ using Quorleans.MapReduce.Jobs;
 namespace Quorleans.Client.Commands;
 
 /// <summary>Runs a job on the cluster, and shows it.</summary>
-internal sealed class ClusterJob(ClientContext context, IJobs jobs, MergedOutput? merged = null)
+/// <param name="maps">The user's number of map tasks, which a coordinator of an earlier release drops from the job.</param>
+internal sealed class ClusterJob(ClientContext context, IJobs jobs, MergedOutput? merged = null, int? maps = null)
 {
     private const double MillisecondsPerSecond = 1000;
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(15);
@@ -46,7 +47,9 @@ internal sealed class ClusterJob(ClientContext context, IJobs jobs, MergedOutput
             case JobPhase.Failed: throw new ClientException(view.Error ?? "the job failed");
             case JobPhase.Cancelled: throw new ClientException($"the job {view.Spec.Id} was cancelled; nothing was published");
             default:
-                MergedOutput.Report(merged, context.Output, view.Spec.Output, ReadReports(view, json), json);
+                IReadOnlyList<JobReport> reports = ReadReports(view, json);
+                MergedOutput.Report(merged, context.Output, view.Spec.Output, reports, json);
+                JobReports.NoteMaps(context.Output, maps ?? view.Spec.Maps, reports);
                 return ExitCode.Ok;
         }
     }

@@ -26,7 +26,8 @@ internal sealed record JobFigures(string Title, StepFigures Step, string Status,
         string step = view.Steps > 1 ? string.Create(CultureInfo.InvariantCulture, $" ({view.Step + 1} of {view.Steps})") : "";
         string backups = view.Backups == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {view.Backups} backups");
         return new JobFigures(
-            $"{(view.Name.Length > 0 ? view.Name : view.Spec.Application)}{step} {view.Phase.ToString().ToLowerInvariant()}", view, view.Status,
+            $"{(view.Name.Length > 0 ? view.Name : JobNames.Of(view.Spec))}{step} {view.Phase.ToString().ToLowerInvariant()}",
+            view, view.Status,
             string.Create(CultureInfo.InvariantCulture, $"attempts {view.Attempts}, {view.Running} running, {view.Retries} retried{backups}"), TimeSpan.FromMilliseconds(view.Milliseconds));
     }
 }

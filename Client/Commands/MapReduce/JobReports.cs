@@ -26,6 +26,14 @@ internal static class JobReports
         foreach (JobReport report in reports) WriteText(output.Error, report);
     }
 
+    /// <summary>Says so if a job did not get the number of map tasks that the user has asked for.</summary>
+    public static void NoteMaps(ClientOutput output, int? wanted, IReadOnlyList<JobReport> reports)
+    {
+        if (wanted is null || reports is not [JobReport first, ..] || first.Maps == wanted) return;
+        output.Error.WriteLine($"note: the job had {Count(first.Maps, "map task")} instead of {wanted}. A task needs at least one record, "
+            + "and reads the whole of a file that is compressed, not UTF-8, or in the format json. Nodes before 0.9 ignore --maps.");
+    }
+
     /// <summary>Escapes user text for a line of the console.</summary>
     public static string Escape(string text) => TextEscaper.Escape(System.Text.Encoding.UTF8.GetBytes(text));
 

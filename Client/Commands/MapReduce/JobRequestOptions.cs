@@ -64,6 +64,12 @@ internal sealed class JobRequestOptions
     private readonly Option<bool> _keepInvalid = new("--keep-invalid") { Description = "Count bytes that are not valid in their encoding and read on, where the application would refuse them." };
     private readonly Option<string?> _compress = new("--compress") { Description = "Compress the output files: gzip or zstd.", HelpName = "NAME" };
     private readonly Option<bool> _plainNames = new("--plain-names") { Description = "Name more than ten output files without leading zeros: mr-out-2 instead of mr-out-02." };
+    private readonly Option<int> _maps = new("--maps")
+    {
+        Description = "The number of map tasks, to spread a slow mapper over a short input. By default the input and the slots decide.",
+        HelpName = "N",
+    };
+
     private readonly Option<int> _reducers = new("--reducers")
     {
         Description = "The number of reduce tasks and output files; 0: the mapper's pairs are the output, in input order.",
@@ -90,7 +96,12 @@ internal sealed class JobRequestOptions
     public void AddTo(Command command, bool canMerge)
     {
         if (canMerge) command.Add(_outputFile);
-        foreach (Option option in (Option[])[_app, _mapper, _reducer, _taskTimeout, _input, _recursive, _format, _separator, _header, _encoding, _keepInvalid, _output, _compress, _plainNames, _reducers, _memory, _maxRecord, _maxBadRecords, _arg, _overwrite, _noSync]) command.Add(option);
+        Option[] options =
+        [
+            _app, _mapper, _reducer, _taskTimeout, _input, _recursive, _format, _separator, _header, _encoding, _keepInvalid, _output,
+            _compress, _plainNames, _maps, _reducers, _memory, _maxRecord, _maxBadRecords, _arg, _overwrite, _noSync,
+        ];
+        foreach (Option option in options) command.Add(option);
         command.Validators.Add(result =>
         {
             bool hasProgram = result.GetResult(_mapper) is not null || result.GetResult(_reducer) is not null;
@@ -104,6 +115,7 @@ internal sealed class JobRequestOptions
             if (result.GetValueOrDefault<string?>() is { } name && !InputEncodings.IsKnown(name)) result.AddError($"--encoding: there is no encoding '{name}'; name one such as windows-1252, iso-8859-1, shift_jis or utf-16");
         });
         _header.InRange(0, 1000);
+        _maps.InRange(1, JobRules.MaxMaps);
         _reducers.InRange(0, JobRules.MaxReducers);
         _memory.InRange(1, 1024);
         _maxRecord.InRange(1, 1024);
@@ -211,6 +223,7 @@ internal sealed class JobRequestOptions
             PlainNames = parsed.GetValue(_plainNames),
             Output = merged?.Folder ?? parsed.GetValue(_output)!,
             Overwrite = merged is null && parsed.GetValue(_overwrite),
+            Maps = parsed.GetResult(_maps) is null ? null : parsed.GetValue(_maps),
             Reducers = parsed.GetRequiredValue(_reducers),
             MemoryBytes = (long)parsed.GetRequiredValue(_memory) << 20,
             MaxRecordBytes = parsed.GetRequiredValue(_maxRecord) << 20,
@@ -268,7 +281,7 @@ internal sealed class JobRequestOptions
         string app = spec.Application;
         try
         {
-            IReadOnlyList<JobDefinition> jobs = application.Define(arguments);
+            IReadOnlyList<JobDefinition> jobs = JobCode.Define(application, arguments);
             JobCode.CheckReducers(spec, jobs);
 
             // Arguments of users' applications may be read only by mappers and reducers.

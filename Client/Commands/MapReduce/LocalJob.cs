@@ -32,6 +32,7 @@ internal sealed class LocalJob(ClientContext context, MergedOutput? merged)
             await left;
             (JobRequest request, IReadOnlyList<JobReport> reports) = await run;
             MergedOutput.Report(merged, context.Output, Path.GetFullPath(request.Output), reports, json);
+            JobReports.NoteMaps(context.Output, request.Maps, reports);
             foreach (string argument in request.Arguments.Unknown) context.Output.Error.WriteLine($"note: the application did not read the argument {JobReports.Escape(argument)}; is it misspelt?");
             return ExitCode.Ok;
         }

@@ -24,6 +24,7 @@ internal sealed class MapReduceRunCommand : ClientCommand
             "mr run --local --app grep --arg pattern=Tea --input grains:cart --output-file -",
             "mr run --app ./Mine.dll:My.App --input texts --output out --max-bad-records 10",
             "mr run --local --mapper 'cut -f2' --reducers 0 --input logs --output-file column.txt",
+            "mr run --mapper ./fetch.sh --maps 24 --reducers 0 --input urls.txt --output-file titles.txt",
             "mr run --local --mapper 'python3 map.py' --reducer 'python3 reduce.py' --input logs --output-file result.txt")
     {
         Add(_local);
@@ -44,7 +45,8 @@ internal sealed class MapReduceRunCommand : ClientCommand
         {
             // Not interrupted: a job that was submitted without an answer would run on.
             JobView job = await cluster.Jobs.SubmitAsync(spec, CancellationToken.None);
-            return await new ClusterJob(Context, cluster.Jobs, merged).FollowAsync(job, cancels: true, Json(parsed), cancellationToken);
+            ClusterJob running = new(Context, cluster.Jobs, merged, spec.Maps);
+            return await running.FollowAsync(job, cancels: true, Json(parsed), cancellationToken);
         });
     }
 

@@ -9,11 +9,17 @@ public static class InputPlanner
 {
     private const long SmallestSplit = 4 << 20;
     private const long LargestSplit = 64 << 20;
-    private const int MaxRecordBytes = 64 << 20;
+
+    // A requested number of tasks shares an input up to this size by its records, and a larger one by its bytes.
+    private const long ShortListBytes = 1 << 20;
+    private const int PartsPerTask = 16;
+
+    // A part that ended with a byte-order mark would lose the first record.
+    private const long SmallestPart = 16;
 
     /// <summary>
     /// The splits, in the order of the files. Large files are cut, small ones packed together, so that neither 10,000 small files nor one large
-    /// one determines the parallelism.
+    /// one determines the parallelism. Unless a size is given, files are never packed into fewer splits than there are slots.
     /// </summary>
     /// <param name="files">Full paths.</param>
     /// <param name="format">The format of the records.</param>
@@ -21,81 +27,50 @@ public static class InputPlanner
     /// <param name="splitBytes">The size of a split; 0: chosen by the input's size.</param>
     /// <exception cref="MapReduceException">A file no longer exists.</exception>
     public static IReadOnlyList<InputSplit> Plan(IReadOnlyList<string> files, IRecordFormat format, int slots, long splitBytes = 0) =>
-        Plan(files, InputReading.Of(format), slots, splitBytes, MaxRecordBytes, null, CancellationToken.None);
+        Plan(files, InputReading.Of(format), slots, new JobRequest { Jobs = [], Inputs = files, Output = "", SplitBytes = splitBytes });
 
     /// <summary>Divides files into splits.</summary>
-    /// <param name="files">Full paths.</param>
-    /// <param name="reading">The options for reading them.</param>
     /// <param name="slots">The number of concurrent tasks.</param>
-    /// <param name="splitBytes">The size of a split; 0: chosen by the input's size.</param>
-    /// <param name="maxRecordBytes">The longest record.</param>
     /// <param name="progress">Gets the number of bytes that are planned, while files are read.</param>
-    /// <param name="cancellation">Cancels the reading.</param>
     internal static IReadOnlyList<InputSplit> Plan(
-        IReadOnlyList<string> files, InputReading reading, int slots, long splitBytes, int maxRecordBytes, Action<long>? progress, CancellationToken cancellation)
+        IReadOnlyList<string> paths, InputReading reading, int slots, JobSettings settings, Action<long>? progress = null,
+        CancellationToken cancellation = default)
     {
-        InputState[] states = [.. files.Select(StateOf)];
-        long[] lengths = [.. states.Select(static state => state.Mark.Bytes)];
-        if (splitBytes <= 0) splitBytes = Math.Clamp(lengths.Sum() / (slots * 4L), SmallestSplit, LargestSplit);
-        List<InputSplit> splits = [];
-        List<FileRange> pack = [];
-        long packed = 0;
-        long planned = 0;
-        for (int i = 0; i < files.Count; i++)
-        {
-            long alignment = reading.Format.Alignment;
-            bool isCut = EndOf(0, lengths[i], alignment, splitBytes) < lengths[i];
-            // Offsets in decoded text are not offsets in the file.
-            if (isCut && !reading.IsPlain(files[i])) (isCut, alignment) = (false, 0);
-            IReadOnlyList<long>? cuts = isCut && reading.Format is IFieldFormat { HasLinesInRecords: true } ? FindCuts(i) : null;
-            for (long start = 0; start < lengths[i];)
-            {
-                long end = cuts is null ? EndOf(start, lengths[i], alignment, splitBytes) : cuts.FirstOrDefault(cut => cut > start, lengths[i]);
-                if (packed + (end - start) > splitBytes) Close();
-                pack.Add(new FileRange(files[i], start, end) { State = states[i], Mark = states[i].Mark });
-                packed += end - start;
-                start = end;
-            }
-
-            planned += lengths[i];
-        }
-
-        Close();
-        return splits;
-
-        void Close()
-        {
-            if (pack.Count > 0) splits.Add(new InputSplit([.. pack]));
-            pack.Clear();
-            packed = 0;
-        }
-
-        // Reads all records, because only this shows which line feeds are part of a record.
-        List<long> FindCuts(int file)
-        {
-            List<long> cuts = [];
-            using RecordReader reader = new(reading, maxRecordBytes, cancellation);
-            reader.Open(new FileRange(files[file], 0, lengths[file]));
-            long next = splitBytes;
-            while (reader.TryRead(out _))
-            {
-                if (reader.Position < next) continue;
-                cuts.Add(reader.Position);
-                next = reader.Position + splitBytes;
-                progress?.Invoke(planned + reader.Position);
-            }
-
-            return cuts;
-        }
+        List<FileRange> files = [.. paths.Select(WholeFile).Where(static file => file.Bytes > 0)];
+        FileCutter cutter = new(reading, settings.MaxRecordBytes, progress, cancellation);
+        if (settings.Maps is { } maps) return PlanTasks(files, reading, cutter, maps);
+        bool isChosen = settings.SplitBytes > 0;
+        long splitBytes = isChosen ? settings.SplitBytes : Math.Clamp(files.Sum(BytesOf) / (slots * 4L), SmallestSplit, LargestSplit);
+        List<FileRange> parts = cutter.Cut(files, splitBytes, findsRecords: false);
+        List<InputSplit> splits = SplitPacking.BySize(parts, splitBytes);
+        bool leavesSlotsIdle = splits.Count < Math.Min(slots, parts.Count);
+        return leavesSlotsIdle && !isChosen ? SplitPacking.ByCount(parts, slots, BytesOf) : splits;
     }
 
-    private static long EndOf(long start, long length, long alignment, long splitBytes)
+    private static List<InputSplit> PlanTasks(List<FileRange> files, InputReading reading, FileCutter cutter, int maps)
     {
-        if (alignment == 0) return length;
-        long end = start + Math.Max(alignment, splitBytes / alignment * alignment);
+        if (maps < 1) throw new MapReduceException(JobFailure.Input, $"the number of map tasks is {maps}; it must be 1 or more");
+        long bytes = files.Sum(BytesOf);
+        bool isFramed = reading.Format is IFramedRecordFormat;
+        bool canStartAtAnyRecord = isFramed || reading.Format is IFieldFormat { Alignment: 1 };
+        if (bytes <= ShortListBytes && canStartAtAnyRecord)
+        {
+            // The time that a mapper spends on a URL or a file name does not depend on its length.
+            List<FileRange> records = cutter.Cut(files, partBytes: 1, findsRecords: true);
+            bool areAllCut = files.TrueForAll(file => reading.IsPlain(file.Path));
+            return SplitPacking.ByCount(records, maps, areAllCut ? static _ => 1 : BytesOf);
+        }
 
-        // A small remainder joins the previous split.
-        return end + (splitBytes / 10) >= length ? length : end;
+        long partBytes = Math.Clamp(bytes / maps / PartsPerTask, SmallestPart, LargestSplit);
+        return SplitPacking.ByCount(cutter.Cut(files, partBytes, findsRecords: isFramed), maps, BytesOf);
+    }
+
+    private static long BytesOf(FileRange range) => range.Bytes;
+
+    private static FileRange WholeFile(string path)
+    {
+        InputState state = StateOf(path);
+        return new FileRange(path, 0, state.Mark.Bytes) { State = state, Mark = state.Mark };
     }
 
     // The splits end at the length in the state, so a file whose length says nothing about its content would be cut silently.

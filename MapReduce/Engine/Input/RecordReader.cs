@@ -40,6 +40,8 @@ internal sealed partial class RecordReader(InputReading reading, int maxRecordBy
     private LineNumbers? _lines;
     private long _decodedLines;
 
+    public IRecordFormat Format => _format;
+
     /// <summary>The offset of the last record.</summary>
     public long Position { get; private set; }
 

@@ -125,8 +125,7 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
             BadRecords badRecords = new(request.MaxBadRecords);
             InputReading reading = InputReading.Of(definition, isFirst) with { MemoryBytes = request.MemoryBytes };
             if (isFirst) InputChecks.CheckFiles(definition, inputs);
-            IReadOnlyList<InputSplit> splits =
-                InputPlanner.Plan(inputs, reading, request.Slots, request.SplitBytes, request.MaxRecordBytes, null, cancellation);
+            IReadOnlyList<InputSplit> splits = InputPlanner.Plan(inputs, reading, request.Slots, request, null, cancellation);
             InputChecks.CheckColumns(definition, reading, splits, request.MaxRecordBytes, null, cancellation);
             long inputBytes = splits.Sum(static split => split.Bytes);
             int outputs = _reducers == 0 ? MapOnly.CopyTasks(splits.Count) : _reducers;
@@ -142,7 +141,7 @@ public sealed class LocalRunner(JobProgress progress, Func<string, WorkFiles>? w
                         KeySampler.FindBounds(
                             definition, request.Arguments, splits, _reducers, request.MaxRecordBytes, reading, cancellation),
                         definition.KeyOrder)
-                    : definition.Partitioner,
+                    : EqualKeys.PartitionerOf(definition, _reducers) ?? definition.Partitioner,
                 MemoryBytes = request.MemoryBytes,
                 MaxRecordBytes = request.MaxRecordBytes,
                 BadRecords = badRecords,

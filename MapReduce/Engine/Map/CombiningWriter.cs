@@ -27,7 +27,8 @@ internal sealed class CombiningWriter(SortBuffer buffer, RunWriter writer, IUtf8
             }
             catch (Exception e) when (e is not MapReduceException and not OperationCanceledException)
             {
-                throw new MapReduceException(JobFailure.UserCode, $"the combiner failed for the key {Describe.Bytes(key)}: {Describe.Exception(e)}", e);
+                string text = Describe.Key(key, combiner);
+                throw new MapReduceException(JobFailure.UserCode, $"the combiner failed for the key {text}: {Describe.Exception(e)}", e);
             }
         }
     }

@@ -90,17 +90,8 @@ public static class KeySampler
     }
 
     // Samples the same places for any splits, so that the outputs do not depend on the splits.
-    private static List<FileRange> WholeRanges(IReadOnlyList<InputSplit> splits)
-    {
-        List<FileRange> ranges = [];
-        foreach (FileRange range in splits.SelectMany(static split => split.Ranges))
-        {
-            if (ranges is [.., { } last] && last.Path == range.Path && last.End == range.Start) ranges[^1] = last with { End = range.End };
-            else ranges.Add(range);
-        }
-
-        return ranges;
-    }
+    private static List<FileRange> WholeRanges(IReadOnlyList<InputSplit> splits) =>
+        SplitPacking.Join(splits.SelectMany(static split => split.Ranges));
 
     private static List<byte[]> Bounds(List<byte[]> keys, int partitions, IKeyComparer? order)
     {
@@ -115,9 +106,12 @@ public static class KeySampler
         return bounds;
     }
 
-    private sealed class Sampling(JobArguments arguments, RecordReader reader, CancellationToken cancellation) : IUtf8MapContext
+    private sealed class Sampling(JobArguments arguments, RecordReader reader, CancellationToken cancellation)
+        : IUtf8MapContext, IRecordSource
     {
         private readonly CurrentRow _row = new();
+
+        public IRecordFormat Format => reader.Format;
 
         public Row Row => _row.Of(reader);
 

@@ -86,7 +86,7 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
         }
 
         settings.Watch?.Close();
-        if (shortRows > 0) context.Count("rows with fewer fields than the header", shortRows);
+        AddCounters(context, shortRows);
         FinishMapper(context, cancellation);
         context.Finish();
         settings.Watch?.Close();
@@ -101,6 +101,12 @@ public sealed class MapAttempt(MapSettings settings, WorkFiles files, JobProgres
             reportedRecords = records;
             reportedBytes = reader.BytesRead;
         }
+    }
+
+    private void AddCounters(MapContext context, long shortRows)
+    {
+        if (shortRows > 0) context.Count("rows with fewer fields than the header", shortRows);
+        if (EqualKeys.MayBeSeparated(settings.Definition, settings.Partitioner, settings.Partitions)) context.Count(EqualKeys.Warning);
     }
 
     private static void FinishMapper(MapContext context, CancellationToken cancellation)

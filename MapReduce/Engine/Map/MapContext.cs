@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Quorleans.MapReduce.Engine;
 
 /// <summary>A map attempt's side of the user's code: calls the mapper and takes its pairs.</summary>
-internal abstract class MapContext : TaskContext, IMapTaskContext, IDisposable
+internal abstract class MapContext : TaskContext, IMapTaskContext, IRecordSource, IDisposable
 {
     private readonly WorkFiles _files;
     private readonly List<Run> _runs = [];
@@ -20,6 +20,8 @@ internal abstract class MapContext : TaskContext, IMapTaskContext, IDisposable
     public string InputPath { get; set; } = "";
 
     public long Position { get; set; }
+
+    public IRecordFormat Format => Reader!.Format;
 
     public Row Row => _row.Of(Reader!);
 

@@ -125,7 +125,8 @@ public sealed class ReduceAttempt(ReduceSettings settings, WorkFiles files, JobP
                 }
                 catch (Exception e) when (e is not MapReduceException && !(e is OperationCanceledException && cancellation.IsCancellationRequested))
                 {
-                    throw new MapReduceException(JobFailure.UserCode, $"the reducer failed for the key {Describe.Bytes(groups.Key)}: {Describe.Exception(e)}", e);
+                    string key = Describe.Key(groups.Key, reducer);
+                    throw new MapReduceException(JobFailure.UserCode, $"the reducer failed for the key {key}: {Describe.Exception(e)}", e);
                 }
             }
 

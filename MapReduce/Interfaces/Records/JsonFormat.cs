@@ -72,19 +72,19 @@ internal sealed class JsonFormat(bool isByLine) : IFieldFormat
                 switch (json.TokenType)
                 {
                     case JsonTokenType.String when !json.ValueIsEscaped && Utf8.IsValid(json.ValueSpan):
-                        row.Add(name, json.ValueSpan);
+                        row.Add(name, json.ValueSpan, FieldKind.JsonString);
                         break;
                     case JsonTokenType.String:
                         byte[] text = ArrayPool<byte>.Shared.Rent(Math.Max(1, json.ValueSpan.Length));
-                        row.Add(name, text.AsSpan(0, json.CopyString(text)));
+                        row.Add(name, text.AsSpan(0, json.CopyString(text)), FieldKind.JsonString);
                         ArrayPool<byte>.Shared.Return(text);
                         break;
                     case JsonTokenType.Null:
-                        row.Add(name, []);
+                        row.Add(name, [], FieldKind.JsonNull);
                         break;
                     default:
                         json.Skip();
-                        row.Add(name, record[start..(int)json.BytesConsumed]);
+                        row.Add(name, record[start..(int)json.BytesConsumed], FieldKind.Json);
                         break;
                 }
             }

@@ -11,6 +11,7 @@ public sealed class Row
 {
     private readonly List<int> _ends = [];
     private byte[] _bytes = new byte[256];
+    private FieldKind[] _kinds = new FieldKind[8];
     private int _used;
     private List<string> _ownNames = [];
     private List<string> _formerNames = [];
@@ -89,8 +90,12 @@ public sealed class Row
         End();
     }
 
-    internal void Add(string name, ReadOnlySpan<byte> field)
+    internal FieldKind KindOf(int index) => index < _ownNames.Count ? _kinds[index] : FieldKind.Text;
+
+    internal void Add(string name, ReadOnlySpan<byte> field, FieldKind kind)
     {
+        if (Count == _kinds.Length) Array.Resize(ref _kinds, Count * 2);
+        _kinds[Count] = kind;
         _ownNames.Add(name);
         Add(field);
     }

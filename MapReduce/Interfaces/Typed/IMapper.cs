@@ -1,7 +1,10 @@
 namespace Quorleans.MapReduce;
 
 /// <summary>Turns a record into pairs. One instance serves one attempt of a task.</summary>
-/// <typeparam name="TInput">The record: <see cref="string"/> (a line as text), <c>byte[]</c>, a <see cref="Row"/>, a type whose constructor takes fields by name, or what a codec reads.</typeparam>
+/// <typeparam name="TInput">
+/// The record: <see cref="string"/> (a line as text), <c>byte[]</c>, a single value such as a number, a <see cref="Row"/>, a type whose
+/// members are named like fields, or what a codec reads.
+/// </typeparam>
 public interface IMapper<in TInput, out TKey, out TValue>
 {
     /// <summary>Maps a record.</summary>

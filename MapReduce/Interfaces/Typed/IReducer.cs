@@ -25,7 +25,7 @@ public interface IReduceContext : ITaskContext
 {
     /// <summary>
     /// Writes a record of the output, each part as text: strings and <c>byte[]</c> as they are, everything else as the invariant culture
-    /// writes it.
+    /// writes it. Collections, records and tuples with collections, and objects without a <c>ToString</c> of their own become JSON.
     /// </summary>
     void Write<TOutputKey, TOutputValue>(TOutputKey key, TOutputValue value);
 }

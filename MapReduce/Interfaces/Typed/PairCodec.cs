@@ -49,9 +49,27 @@ internal static class PairCodec
     }
 }
 
-/// <inheritdoc cref="PairCodec"/>
-internal sealed class PairCodec<TFirst, TSecond>(ICodec<TFirst> first, ICodec<TSecond> second) : ICodec<(TFirst First, TSecond Second)>
+/// <summary>A <see cref="PairCodec{TFirst,TSecond}"/> of any types.</summary>
+internal interface IPairCodec
 {
+    /// <summary>Whether both parts have a <see cref="LayoutCodec{T}"/>.</summary>
+    bool HasOnlyLayouts { get; }
+}
+
+/// <inheritdoc cref="PairCodec"/>
+internal sealed class PairCodec<TFirst, TSecond>(ICodec<TFirst> first, ICodec<TSecond> second)
+    : IBuiltInCodec<(TFirst First, TSecond Second)>, IPairCodec
+{
+    public bool HasOnlyLayouts => first is LayoutCodec<TFirst> && second is LayoutCodec<TSecond>;
+
+    public KeyForm<(TFirst First, TSecond Second)> ForKeys()
+    {
+        KeyForm<TFirst> left = KeyForm<TFirst>.Of(first);
+        KeyForm<TSecond> right = KeyForm<TSecond>.Of(second);
+        PairCodec<TFirst, TSecond> keys = new(left.Codec, right.Codec);
+        return new(keys, left.LosesVariants || right.LosesVariants, left.UsesLayouts || right.UsesLayouts);
+    }
+
     public void Write((TFirst First, TSecond Second) value, IBufferWriter<byte> to)
     {
         ArrayBufferWriter<byte> bytes = new(64);

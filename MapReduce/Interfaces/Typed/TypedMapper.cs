@@ -5,7 +5,7 @@ namespace Quorleans.MapReduce;
 /// <summary>Lets a typed mapper run on bytes.</summary>
 /// <remarks>With <c>isOutput</c> the pairs are the job's output, so they are written as text and not with the codecs.</remarks>
 internal sealed class TypedMapper<TInput, TKey, TValue>(
-    IMapper<TInput, TKey, TValue> mapper, RecordBinder<TInput> inputs, ICodec<TKey> keys, ICodec<TValue> values, bool isOutput)
+    IMapper<TInput, TKey, TValue> mapper, RecordBinder<TInput> inputs, PairEncoding<TKey, TValue> pairs, bool isOutput)
     : IUtf8Mapper, IMapContext<TKey, TValue>
 {
     private readonly ArrayBufferWriter<byte> _key = new(256);
@@ -47,10 +47,9 @@ internal sealed class TypedMapper<TInput, TKey, TValue>(
         }
         else
         {
-            _key.ResetWrittenCount();
-            _value.ResetWrittenCount();
-            keys.Write(key, _key);
-            values.Write(value, _value);
+            if (pairs.LosesNull(key, value)) Count("warning: pairs whose null key or value reaches the reducer as an empty one");
+            pairs.WriteKey(key, _key);
+            pairs.WriteValue(key, value, _value);
         }
 
         _context!.Emit(_key.WrittenSpan, _value.WrittenSpan);

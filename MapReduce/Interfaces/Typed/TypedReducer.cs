@@ -4,7 +4,8 @@ using System.Collections;
 namespace Quorleans.MapReduce;
 
 /// <summary>Lets a typed reducer run on bytes.</summary>
-internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer, ICodec<TKey> keys, ICodec<TValue> values) : IUtf8Reducer, IReduceContext
+internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer, PairEncoding<TKey, TValue> pairs)
+    : IKeyText, IUtf8Reducer, IReduceContext
 {
     private readonly ArrayBufferWriter<byte> _key = new(256);
     private readonly ArrayBufferWriter<byte> _value = new(256);
@@ -14,11 +15,13 @@ internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer,
 
     public CancellationToken Cancellation => _context!.Cancellation;
 
+    public ReadOnlySpan<byte> TextOf(ReadOnlySpan<byte> key) => pairs.TextOf(key);
+
     public void Reduce(ReadOnlySpan<byte> key, IUtf8Values bytes, IUtf8ReduceContext context)
     {
         _context = context;
-        using TypedValues<TValue> group = new(bytes, values);
-        reducer.Reduce(keys.Read(key), group, this);
+        using TypedValues<TValue> group = pairs.Open(key, bytes, out TKey typed);
+        reducer.Reduce(typed, group, this);
     }
 
     public void Finish(IUtf8ReduceContext context)
@@ -40,28 +43,27 @@ internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer,
 }
 
 /// <summary>Lets a typed combiner run on bytes.</summary>
-internal sealed class TypedCombiner<TKey, TValue>(ICombiner<TKey, TValue> combiner, ICodec<TKey> keys, ICodec<TValue> values) : IUtf8Combiner
+internal sealed class TypedCombiner<TKey, TValue>(ICombiner<TKey, TValue> combiner, PairEncoding<TKey, TValue> pairs)
+    : IKeyText, IUtf8Combiner
 {
     private readonly ArrayBufferWriter<byte> _value = new(256);
 
+    public ReadOnlySpan<byte> TextOf(ReadOnlySpan<byte> key) => pairs.TextOf(key);
+
     public void Combine(ReadOnlySpan<byte> key, IUtf8Values bytes, IUtf8CombineOutput output)
     {
-        using TypedValues<TValue> group = new(bytes, values);
-        _value.ResetWrittenCount();
-        values.Write(combiner.Combine(keys.Read(key), group), _value);
+        using TypedValues<TValue> group = pairs.Open(key, bytes, out TKey typed);
+        pairs.WriteValue(typed, combiner.Combine(typed, group), _value);
         output.Emit(_value.WrittenSpan);
     }
 }
 
-/// <summary>Compares keys as their type does.</summary>
-internal sealed class TypedOrder<TKey>(IComparer<TKey> order, ICodec<TKey> keys) : IKeyComparer
-{
-    public int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => order.Compare(keys.Read(left), keys.Read(right));
-}
-
 /// <summary>A group's values. They are not kept, so they can be read only once.</summary>
-internal sealed class TypedValues<TValue>(IUtf8Values bytes, ICodec<TValue> values) : IEnumerable<TValue>, IEnumerator<TValue>
+/// <param name="hasKeys">Whether each value begins with its key. The caller has then moved to the first value, to read that key.</param>
+internal sealed class TypedValues<TValue>(IUtf8Values bytes, ICodec<TValue> values, bool hasKeys) : IEnumerable<TValue>, IEnumerator<TValue>
 {
+    private readonly bool _hasKeys = hasKeys;
+    private bool _isAhead = hasKeys;
     private bool _begun;
     private bool _over;
 
@@ -80,8 +82,11 @@ internal sealed class TypedValues<TValue>(IUtf8Values bytes, ICodec<TValue> valu
 
     public bool MoveNext()
     {
-        if (_over || !bytes.MoveNext()) return false;
-        Current = values.Read(bytes.Current);
+        if (_over) return false;
+        if (!_isAhead && !bytes.MoveNext()) return false;
+        _isAhead = false;
+        ReadOnlySpan<byte> value = bytes.Current;
+        Current = values.Read(_hasKeys ? value[PairCodec.EndOfFirst(value)..] : value);
         return true;
     }
 

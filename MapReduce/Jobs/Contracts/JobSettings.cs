@@ -48,6 +48,12 @@ public abstract record JobSettings
     /// <summary>The size of a split in bytes; 0: chosen by the input's size. Default: 0.</summary>
     public long SplitBytes { get; init; }
 
+    /// <summary>
+    /// The number of map tasks, from 1 to 10,000; it overrides <see cref="SplitBytes"/>. There are fewer if the input cannot be cut that
+    /// often. Default: null, which chooses it by the input and the slots.
+    /// </summary>
+    public int? Maps { get; init; }
+
     /// <summary>The longest record in bytes. Default: 64 MiB.</summary>
     public int MaxRecordBytes { get; init; } = 64 << 20;
 

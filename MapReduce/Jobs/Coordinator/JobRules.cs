@@ -18,6 +18,9 @@ public static class JobRules
     /// <summary>The maximum of <see cref="JobSpec.TaskTimeoutSeconds"/>.</summary>
     public const int MaxTimeoutSeconds = 24 * 60 * 60;
 
+    /// <summary>The maximum of <see cref="JobSettings.Maps"/>.</summary>
+    internal const int MaxMaps = 10_000;
+
     private const int MaxIdCharacters = 64;
     private const int MaxSpecBytes = 64 << 10;
     private const int MaxPathCharacters = 4096;
@@ -82,6 +85,7 @@ public static class JobRules
     private static string? NumberProblem(JobSpec spec)
     {
         if (spec.Reducers is < 0 or > MaxReducers) return Range("number of reducers", spec.Reducers, 0, MaxReducers);
+        if (spec.Maps is < 1 or > MaxMaps) return Range("number of map tasks", spec.Maps.Value, 1, MaxMaps);
         if (spec.MemoryBytes is < MinMemoryBytes or > MaxMemoryBytes) return Range("memory of a task in bytes", spec.MemoryBytes, MinMemoryBytes, MaxMemoryBytes);
         if (spec.SplitBytes is not 0 and < MinSplitBytes) return Range("size of a split in bytes", spec.SplitBytes, MinSplitBytes, long.MaxValue);
         if (spec.MaxRecordBytes is < 1 or > MaxRecordBytes) return Range("longest record in bytes", spec.MaxRecordBytes, 1, MaxRecordBytes);

@@ -23,12 +23,25 @@ internal sealed class JobCode
         OutputCompressions.Of(spec);
         JobArguments arguments = new(spec.Arguments);
         IReadOnlyList<JobDefinition> steps =
-            InputOverrides.Apply(StoreInput.WithFormat(spec), ApplicationLoader.Load(spec.Application).Define(arguments));
+            InputOverrides.Apply(StoreInput.WithFormat(spec), Define(ApplicationLoader.Load(spec.Application), arguments));
         CheckReducers(spec, steps);
 
         // A mapper or reducer of the user's may be the only one to read an argument.
         if (ApplicationLoader.IsBuiltIn(spec.Application) && arguments.Unknown is [string unknown, ..]) throw new JobArgumentException($"the application {spec.Application} knows no argument {unknown}");
         return steps.Count > 0 ? new JobCode(arguments, steps) : throw new MapReduceException(JobFailure.UserCode, $"the application {spec.Application} has no jobs");
+    }
+
+    /// <exception cref="ApplicationLoadException">A job has a type that is not supported. Another attempt would not help.</exception>
+    public static IReadOnlyList<JobDefinition> Define(IMapReduceApplication application, JobArguments arguments)
+    {
+        try
+        {
+            return application.Define(arguments);
+        }
+        catch (NotSupportedException e)
+        {
+            throw new ApplicationLoadException($"the application {application.GetType().Name} cannot run: {e.Message}", e);
+        }
     }
 
     /// <exception cref="JobArgumentException">A step has 0 reducers and cannot run without them.</exception>

@@ -11,6 +11,9 @@ internal sealed record StepPlan
     // The layout is the same. Earlier programs must refuse such a plan, because they would sort and reduce.
     private const int MapOnlyVersion = 2;
 
+    // The layout is the same. Earlier programs must refuse such a plan, because they would send a key to another reduce task.
+    private const int EqualKeysVersion = 3;
+
     public required int Step { get; init; }
 
     public required string Name { get; init; }
@@ -20,6 +23,9 @@ internal sealed record StepPlan
 
     /// <summary>Whether the step has 0 reducers: see <see cref="MapOnly"/>.</summary>
     public bool IsMapOnly { get; init; }
+
+    /// <summary>Whether <see cref="EqualKeys"/> chooses the partitions. A step that an earlier program has planned keeps its own.</summary>
+    public bool JoinsEqualKeys { get; init; }
 
     /// <summary>The number of files read.</summary>
     public required int InputFiles { get; init; }
@@ -36,12 +42,28 @@ internal sealed record StepPlan
     /// <summary>The input's size in bytes.</summary>
     public long InputBytes => Splits.Sum(static split => split.Bytes);
 
+    private int WrittenVersion => this switch
+    {
+        { IsMapOnly: true } => MapOnlyVersion,
+        { JoinsEqualKeys: true } => EqualKeysVersion,
+        _ => Version,
+    };
+
+    /// <summary>The partitioner that all map tasks of the step use.</summary>
+    public IPartitioner PartitionerOf(JobDefinition definition)
+    {
+        if (Bounds is not null) return new RangePartitioner(Bounds, definition.KeyOrder);
+        if (!JoinsEqualKeys) return definition.Partitioner;
+        return EqualKeys.PartitionerOf(definition, Reducers)
+            ?? throw new MapReduceException(JobFailure.UserCode, $"the KeyOrder of {Name} has changed since the job began");
+    }
+
     public void Write(string path, bool durable)
     {
         using MemoryStream bytes = new();
         using (BinaryWriter writer = new(bytes, Encoding.UTF8, leaveOpen: true))
         {
-            writer.Write7BitEncodedInt(IsMapOnly ? MapOnlyVersion : Version);
+            writer.Write7BitEncodedInt(WrittenVersion);
             writer.Write7BitEncodedInt(Step);
             writer.Write(Name);
             writer.Write7BitEncodedInt(Reducers);
@@ -69,11 +91,12 @@ internal sealed record StepPlan
         {
             using BinaryReader reader = new(new MemoryStream(SealedFile.Read(path).ToArray()), Encoding.UTF8);
             int version = reader.Read7BitEncodedInt();
-            if (version is not (Version or MapOnlyVersion))
-                throw new InvalidDataException(FileFormat.Newer(path, version, MapOnlyVersion).TrimEnd('.'));
+            if (version is not (Version or MapOnlyVersion or EqualKeysVersion))
+                throw new InvalidDataException(FileFormat.Newer(path, version, EqualKeysVersion).TrimEnd('.'));
             StepPlan plan = new()
             {
                 IsMapOnly = version == MapOnlyVersion,
+                JoinsEqualKeys = version == EqualKeysVersion,
                 Step = reader.Read7BitEncodedInt(),
                 Name = reader.ReadString(),
                 Reducers = reader.Read7BitEncodedInt(),

@@ -12,13 +12,13 @@ namespace Quorleans.MapReduce.Tasks;
 public sealed class ProgramApplication : IMapReduceApplication
 {
     /// <summary>The application's name in jobs that run programs. It cannot be confused with a file, because those have absolute paths.</summary>
-    public const string Name = "program:";
+    public const string Name = JobNames.Programs;
 
     /// <summary>The argument with the mapper's command; without it, the input's lines are the mapper's output.</summary>
-    public const string MapperArgument = "program.mapper";
+    public const string MapperArgument = JobNames.Mapper;
 
     /// <summary>The argument with the reducer's command; without it, the mapper's lines are written in the order of their keys.</summary>
-    public const string ReducerArgument = "program.reducer";
+    public const string ReducerArgument = JobNames.Reducer;
 
     /// <summary>The argument with the folder in which the commands run.</summary>
     public const string FolderArgument = "program.folder";

@@ -108,7 +108,8 @@ internal sealed class ProgramPipe : IDisposable
         _threads[^1].Join(MessagesGrace);
         Report();
         if (_killedBecause is { } reason) throw new MapReduceException(JobFailure.UserCode, $"{_command} was ended: {reason}");
-        if (_process.ExitCode != 0) throw new MapReduceException(JobFailure.UserCode, string.Create(CultureInfo.InvariantCulture, $"{_command} exited with status {_process.ExitCode}{_messages.Last}"));
+        if (_process.ExitCode != 0)
+            throw new MapReduceException(JobFailure.UserCode, $"{_command} {WorkerEnd.OfProgram(_process.ExitCode)}{_messages.Last}");
 
         // `head` stops early on purpose, but so does a program that fails in a pipeline, whose status is that of its last program.
         if (_hasUnread || _messages.HasUnread)

@@ -30,7 +30,7 @@ internal static class MapTask
             IsFirst = plan.Step == 0,
             Arguments = code.Arguments,
             Partitions = plan.IsMapOnly ? 0 : plan.Reducers,
-            Partitioner = plan.Bounds is { } bounds ? new RangePartitioner(bounds, definition.KeyOrder) : definition.Partitioner,
+            Partitioner = plan.PartitionerOf(definition),
             MemoryBytes = spec.MemoryBytes,
             MaxRecordBytes = spec.MaxRecordBytes,
             BadRecords = badRecords,

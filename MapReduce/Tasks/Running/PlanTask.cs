@@ -24,8 +24,7 @@ internal static class PlanTask
             throw new MapReduceException(JobFailure.Input, $"the format {spec.Format} applies to files, not to kv: inputs; leave it out");
         if (selected is not null) InputChecks.CheckFiles(definition, files);
         InputReading reading = InputReading.Of(definition, step == 0) with { MemoryBytes = spec.MemoryBytes };
-        IReadOnlyList<InputSplit> splits =
-            InputPlanner.Plan(files, reading, Math.Max(1, plan.Slots), spec.SplitBytes, spec.MaxRecordBytes, Report, cancellation);
+        IReadOnlyList<InputSplit> splits = InputPlanner.Plan(files, reading, Math.Max(1, plan.Slots), spec, Report, cancellation);
         InputChecks.CheckColumns(definition, reading, splits, spec.MaxRecordBytes, Report, cancellation);
         if (splits.Count > MostMaps)
             throw new MapReduceException(JobFailure.Input, $"the input has {splits.Count} splits, more than {MostMaps}, the limit; ask for larger splits");
@@ -35,6 +34,7 @@ internal static class PlanTask
             Name = definition.Name,
             Reducers = reducers == 0 ? MapOnly.CopyTasks(splits.Count) : reducers,
             IsMapOnly = reducers == 0,
+            JoinsEqualKeys = EqualKeys.PartitionerOf(definition, reducers) is not null,
             InputFiles = files.Count,
             Splits = splits,
             ReadsStore = readsStore,

@@ -3,7 +3,10 @@ using Quorleans.MapReduce.Engine;
 
 namespace Quorleans.MapReduce.Tasks;
 
-/// <summary>The format of files with scanned parts of the store: a length of four bytes, then a key, a TAB and the value. Such a file is never split.</summary>
+/// <summary>
+/// The format of files with scanned parts of the store: a length of four bytes, then a key, a TAB and the value. Such a file can be split
+/// only by reading it.
+/// </summary>
 internal sealed class StoreRecordFormat : IFramedRecordFormat
 {
     private const int LengthBytes = 4;

@@ -30,6 +30,7 @@ internal sealed class WorkerProcess
     private TaskFailure? _killed;
     private bool _isReady;
     private bool _hasEnded;
+    private bool _wasKilledByOthers;
     private string _howItEnded = "";
     private int _attempts;
     private int _threadsAtFirst;
@@ -241,6 +242,7 @@ internal sealed class WorkerProcess
         lock (_lock)
         {
             _hasEnded = true;
+            _wasKilledByOthers = _killed is null && WorkerEnd.WasKilled(_process.ExitCode);
             _howItEnded = WorkerEnd.Describe(_process.ExitCode, _output.LastWords, _key, _isReady);
             if (_attempt is { } attempt) attempt.End(Crash(attempt, _howItEnded));
             _attempt = null;
@@ -261,7 +263,9 @@ internal sealed class WorkerProcess
         {
             Key = attempt.Order.Key,
             Milliseconds = attempt.Milliseconds,
-            Failure = new TaskFailure(kind, (_killed?.Message ?? how) + at, record),
+
+            // A kill from outside is not the fault of the current record, so --max-bad-records must not skip it.
+            Failure = new TaskFailure(kind, (_killed?.Message ?? how) + at, _wasKilledByOthers ? null : record),
         };
     }
 

@@ -11,6 +11,8 @@ public sealed class WordCount : IMapReduceApplication
         int least = arguments.Number("least", otherwise: 1);
         return
         [
+            // The types of a record, a key and a value. To read a table, make the first one a C# record whose members are named like the
+            // columns, and add Input = RecordFormats.Csv(). Keys and values may also be decimals, dates, tuples or records.
             new TypedJob<string, string, long>
             {
                 Name = "word count",
@@ -30,6 +32,7 @@ public sealed class WordCount : IMapReduceApplication
         }
     }
 
+    // Combine shrinks a key's values inside a map task, and is optional. Reduce gets the values of all tasks, and can read them once.
     private sealed class Adder : ICombiner<string, long>, IReducer<string, long>
     {
         public long Combine(string word, IEnumerable<long> counts) => counts.Sum();

@@ -38,9 +38,9 @@ public sealed class LabBench : IAsyncLifetime
     /// <summary>A job of an application that is built in.</summary>
     internal JobSpec BuiltIn(string name) => _folders.Spec($"out-{++_outputs}") with { Application = name, Inputs = Texts, Reducers = 10 };
 
-    /// <summary>A job of one of the test applications, whose maps get a file each: all are longer than the smallest split.</summary>
+    /// <summary>A job of one of the test applications, with the default number of map tasks.</summary>
     internal JobSpec Application(string type, params (string Name, string Value)[] arguments) =>
-        BuiltIn($"{Applications}:{type}") with { SplitBytes = 1024, Arguments = Arguments(arguments) };
+        BuiltIn($"{Applications}:{type}") with { SplitBytes = 0, Arguments = Arguments(arguments) };
 
     /// <summary>Runs a job to its end, which must be a good one.</summary>
     internal async Task<JobView> RunAsync(JobSpec spec)

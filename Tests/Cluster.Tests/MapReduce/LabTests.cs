@@ -52,6 +52,7 @@ public sealed class LabTests(LabBench bench, ITestOutputHelper output) : IClassF
     public async Task EachMap_RunsOnce_WhenNothingFails()
     {
         JobSpec spec = bench.Application("JobCount", ("markers", bench.MakeMarkers()), ("milliseconds", "300"));
+        spec = spec with { Maps = bench.Texts.Count };
         JobView view = await bench.RunAsync(spec);
         Print(view);
         Assert.Equal(["a", $"{bench.Texts.Count}"], Assert.Single(LabBench.Lines(spec)));
@@ -91,7 +92,7 @@ public sealed class LabTests(LabBench bench, ITestOutputHelper output) : IClassF
         const int MostJobs = 5;
         for (int job = 1; ; job++)
         {
-            JobSpec spec = bench.Application("Crash", ("milliseconds", "500")) with { MaxAttempts = 20 };
+            JobSpec spec = bench.Application("Crash", ("milliseconds", "500")) with { MaxAttempts = 20, Maps = bench.Texts.Count };
             JobView view = await bench.RunAsync(spec);
             Print(view);
             JobFolders.AssertSame(bench.Sequential(spec, ("exit", "0"), ("slow", "0")), spec.Output);

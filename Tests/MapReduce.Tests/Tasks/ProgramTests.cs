@@ -44,7 +44,7 @@ public sealed class ProgramTests : IDisposable
     {
         _folder.Add("a", "tea\nmilk\n");
         _folder.Add("b", "cake");
-        Run("grep -c .", null);
+        JobFolder.Run(_folder.Request(new ProgramApplication(), (ProgramApplication.MapperArgument, "grep -c .")) with { Slots = 1 });
         Assert.Equal(["3"], _folder.Lines);
     }
 
@@ -104,7 +104,7 @@ public sealed class ProgramTests : IDisposable
     [Theory]
     [InlineData("cat; echo what is this >&2; exit 3", "exited with status 3; it last said: what is this")]
     [InlineData("no-such-program", "exited with status 127")]
-    [InlineData("kill -9 $$", "exited with status 137")]
+    [InlineData("kill -9 $$", "exited with status 137: it was killed (SIGKILL)")]
     public void ProgramThatFails_FailsTheJob_WithItsLastWords(string command, string message)
     {
         _folder.Add("a", "x\n");

@@ -29,9 +29,34 @@ internal static class OutputText
 
                 to.Advance(written);
                 break;
-            default:
+            case IConvertible or IFormattable:
                 Encoding.UTF8.GetBytes(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "", to);
                 break;
+            default:
+                FormatObject(value, to);
+                break;
         }
+    }
+
+    /// <summary>Calls <c>ToString</c> in the invariant culture. Tuples and records would format their parts in the worker's.</summary>
+    public static string InvariantText(object? value)
+    {
+        CultureInfo culture = CultureInfo.CurrentCulture;
+        if (ReferenceEquals(culture, CultureInfo.InvariantCulture)) return value?.ToString() ?? "";
+        CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
+        try
+        {
+            return value?.ToString() ?? "";
+        }
+        finally
+        {
+            CultureInfo.CurrentCulture = culture;
+        }
+    }
+
+    private static void FormatObject(object value, ArrayBufferWriter<byte> to)
+    {
+        if (OwnText.ShowsContent(value)) Encoding.UTF8.GetBytes(InvariantText(value), to);
+        else OutputJson.Write(value, to);
     }
 }
