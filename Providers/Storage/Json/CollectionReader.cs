@@ -68,20 +68,33 @@ internal sealed class CollectionReader(StateModel model, bool mayFill) : Reading
     private object? ReadContent(JsonReader reader, Type type, string? id, object? initial, JsonSerializer serializer)
     {
         bool isList = reader.TokenType == JsonToken.StartArray;
+        if (model.CollectionOf(type) is { IsPlainSubclass: true }) return ReadSubclass(reader, type, id, initial, serializer);
         if (model.CollectionOf(type) is not { IsKnown: true } shape)
             return isList ? serializer.Deserialize(reader, type) : ReadRest(reader, id).ToObject(type, serializer);
         if (type.IsInterface || isList != shape.KeyType is null) throw Unexpected(reader, type);
         object target = Begin(shape, type, id, initial, mayFill, out object? comparer);
         if (id is not null && shape.IsFilledLater) serializer.ReferenceResolver!.AddReference(serializer, id, target);
-        bool counts = ((ReadTypes)serializer.SerializationBinder).IsAdapted;
         int count = 0;
         if (!isList) count = ReadEntries(reader, shape, target, serializer);
-        else if (counts) count = ReadItems(reader, shape, target, serializer);
+        else if (shape.HasUniqueKeys) count = ReadItems(reader, shape, target, serializer);
         else serializer.Populate(reader, target);
         target = shape.Finish(target, comparer);
-        if (counts && ((IEnumerable)target).Cast<object>().Count() < count)
-            throw new StateRefusedException("It has equal items, of which only one would remain.");
+        if (shape.HasUniqueKeys) shape.RequireCount(target, count);
         if (id is not null && !shape.IsFilledLater) serializer.ReferenceResolver!.AddReference(serializer, id, target);
+        return target;
+    }
+
+    // The subclass's constructor chooses the comparer. Json.NET would fill it in the same way, but would not count the items.
+    private object ReadSubclass(JsonReader reader, Type type, string? id, object? initial, JsonSerializer serializer)
+    {
+        CollectionShape shape = model.CollectionOf(type)!;
+        bool isList = reader.TokenType == JsonToken.StartArray;
+        if (isList != shape.KeyType is null) throw Unexpected(reader, type);
+        object target = mayFill && initial?.GetType() == type ? initial : model.ResolveContract(type).DefaultCreator!();
+        shape.TryRefill(target, null);
+        if (id is not null) serializer.ReferenceResolver!.AddReference(serializer, id, target);
+        int count = isList ? ReadItems(reader, shape, target, serializer) : ReadEntries(reader, shape, target, serializer);
+        shape.RequireCount(target, count);
         return target;
     }
 

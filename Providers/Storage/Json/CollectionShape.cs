@@ -26,6 +26,12 @@ internal abstract class CollectionShape
     /// <summary>Whether the type is one of .NET's collections that are created empty and then filled.</summary>
     public abstract bool IsFilledLater { get; }
 
+    /// <summary>Whether it is a set or a dictionary, which keeps only one of several equal keys.</summary>
+    public abstract bool HasUniqueKeys { get; }
+
+    /// <summary>Whether it is an application's subclass of such a collection of .NET, and leaves the JSON as it is.</summary>
+    public bool IsPlainSubclass { get; private set; }
+
     /// <summary>Describes a type; returns null if it is no generic collection.</summary>
     public static CollectionShape? Create(Type type, StateModel model)
     {
@@ -40,7 +46,20 @@ internal abstract class CollectionShape
         Type generic = key is null ? typeof(SequenceShape<>).MakeGenericType(item) : typeof(DictionaryShape<,>).MakeGenericType(key, item);
         CollectionShape shape = (CollectionShape)Activator.CreateInstance(generic, contract)!;
         (shape.KeyType, shape.ItemType, shape.HasComplexKeys) = (key, item, key is not null && IsComplex(key, model));
+        shape.IsPlainSubclass = shape is { HasUniqueKeys: true, HasComplexKeys: false } && OnlyInherits(contract);
         return shape;
+    }
+
+    /// <summary>The number of a collection's items.</summary>
+    public abstract int CountOf(object collection);
+
+    /// <summary>Refuses a read that has merged items, because the next write would store the loss.</summary>
+    public void RequireCount(object collection, int stored)
+    {
+        int count = CountOf(collection);
+        if (count >= stored) return;
+        throw new StateRefusedException($"It has equal items, of which only one would remain: {count} of {stored} in all. If its comparer "
+            + "or its items' Equals has changed, undo that.");
     }
 
     /// <summary>The comparer of a set or dictionary; null for the default one.</summary>
@@ -76,6 +95,15 @@ internal abstract class CollectionShape
     /// <summary>For the usual sequences that are not <see cref="IsKnown"/>: creates one from a list. Null for other types.</summary>
     public virtual Func<object, object>? FromList => null;
 
+    private static bool OnlyInherits(JsonContract contract)
+    {
+        if (contract is not { DefaultCreator: not null, DefaultCreatorNonPublic: false }) return false;
+        Type[] own = [.. MemberReflection.Hierarchy(contract.UnderlyingType).SkipWhile(StateModel.IsFramework)];
+        if (own is not [{ BaseType.IsGenericType: true }, ..]) return false;
+        return !own.SelectMany(static level => level.GetMembers(MemberReflection.Declared).Append(level))
+            .SelectMany(static member => member.CustomAttributes).Any(PlainTypes.ChangesJson);
+    }
+
     private static bool IsComplex(Type key, StateModel model) =>
         model.ResolveContract(key) is not (JsonPrimitiveContract or JsonStringContract) && !key.IsAssignableFrom(typeof(string))
         && (key.GetMethod("op_Implicit", [typeof(string)]) ?? key.GetMethod("op_Explicit", [typeof(string)])) is null;
@@ -109,6 +137,12 @@ internal abstract class CollectionShape<TItem, TKey> : CollectionShape
     public override bool IsFilledLater => _createEmpty is not null;
 
     /// <inheritdoc/>
+    public override bool HasUniqueKeys => KeyType is not null || _comparer is not null;
+
+    /// <inheritdoc/>
+    public override int CountOf(object collection) => ((IEnumerable<TItem>)collection).Count();
+
+    /// <inheritdoc/>
     public override object? ComparerOf(object collection)
     {
         object? comparer = _comparer?.GetValue(collection);
@@ -140,6 +174,7 @@ internal abstract class CollectionShape<TItem, TKey> : CollectionShape
         TItem[] copy = items is null ? [] : [.. (IEnumerable<TItem>)items];
         if (target.Count > 0) target.Clear();
         foreach (TItem item in copy) target.Add(item);
+        if (HasUniqueKeys) RequireCount(target, copy.Length);
         return true;
     }
 }

@@ -63,20 +63,24 @@ internal ref struct PlainReader(StateContracts contracts, Type declared, BinaryD
         if ((hasId && !type.HasId) || (type.Item is { HasOddItems: true } && !IsAtEmptyCollection())) return Odd;
         string? key = hasId && _objects is not null ? Encoding.UTF8.GetString(id) : null;
         if (key is not null && !_objects!.TryAdd(key, null)) return GivenUp;
-        if (type.Collection is { } shape)
-        {
-            string? tagged = id.Contains((byte)' ') ? Encoding.UTF8.GetString(id) : null;
-            object items = CollectionReader.Begin(shape, type.Read, tagged, initial, slot.MayFill && shape.IsKnown, out object? comparer);
-            if (!(shape.KeyType is null ? TryReadItems(items, type) : TryReadEntries(items, type))) return GivenUp;
-            return shape.FromList?.Invoke(items) ?? shape.Finish(items, comparer);
-        }
-
+        if (type.Collection is not null) return ReadCollection(slot, type, id, initial);
         if (type.Create is null) return ReadBytes();
         object target = (slot.MayFill ? initial : null) ?? type.Create();
         if (key is not null && type.Prototype is not null) _objects![key] = target;
         if (!TryReadMembers(target, type)) return GivenUp;
         if (key is not null && target is not ValueType) _objects![key] = target;
         return target;
+    }
+
+    private object ReadCollection(PlainSlot slot, PlainType type, scoped ReadOnlySpan<byte> id, object? initial)
+    {
+        CollectionShape shape = type.Collection!;
+        string? tagged = id.Contains((byte)' ') ? Encoding.UTF8.GetString(id) : null;
+        object items = CollectionReader.Begin(shape, type.Read, tagged, initial, slot.MayFill && shape.IsKnown, out object? comparer);
+        bool isRead = shape.KeyType is null ? TryReadItems(items, type, out int count) : TryReadEntries(items, type, out count);
+        if (!isRead) return GivenUp;
+        object collection = shape.FromList?.Invoke(items) ?? shape.Finish(items, comparer);
+        return shape.HasUniqueKeys && shape.CountOf(collection) < count ? GivenUp : collection;
     }
 
     private object ReadReference(PlainSlot slot, object? initial) => _objects!.GetValueOrDefault(_json.GetString()!) is { } known
@@ -125,22 +129,24 @@ internal ref struct PlainReader(StateContracts contracts, Type declared, BinaryD
         return required <= 0;
     }
 
-    private bool TryReadItems(object items, PlainType type)
+    private bool TryReadItems(object items, PlainType type, out int count)
     {
+        count = 0;
         if (!(Next(JsonTokenType.PropertyName) && _json.ValueSpan.SequenceEqual("$values"u8) && Next(JsonTokenType.StartArray)))
             return false;
         while (!Next(JsonTokenType.EndArray))
         {
             if (!TryReadItem(type, out object? item)) return false;
             type.Collection!.Add(items, item);
+            count++;
         }
 
         return Next(JsonTokenType.EndObject);
     }
 
-    private bool TryReadEntries(object entries, PlainType type)
+    private bool TryReadEntries(object entries, PlainType type, out int count)
     {
-        while (Next(JsonTokenType.PropertyName))
+        for (count = 0; Next(JsonTokenType.PropertyName); count++)
         {
             string name = _json.GetString()!;
             object? key = Type.GetTypeCode(type.Collection!.KeyType) switch

@@ -36,9 +36,6 @@ internal sealed class ReadTypes : ISerializationBinder
     /// <summary>The full name of a stored type that the application lacks; null if all were found so far.</summary>
     public string? Missing { get; private set; }
 
-    /// <summary>Whether the record is that of another build, so a set may have been a list.</summary>
-    public bool IsAdapted { get; set; }
-
     /// <summary>The type of a text, without <see cref="Nullable{T}"/>; null if the application lacks it or does not allow it.</summary>
     public Type? TryParse(string name)
     {

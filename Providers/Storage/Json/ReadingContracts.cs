@@ -25,7 +25,7 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
     private void AdaptCollection(JsonContract contract)
     {
         CollectionShape? shape = model.CollectionOf(contract.UnderlyingType);
-        if (shape is { IsKnown: true }) contract.Converter = new CollectionReader(model, mayFill: true);
+        if (shape is { IsKnown: true } or { IsPlainSubclass: true }) contract.Converter = new CollectionReader(model, mayFill: true);
         if (shape?.StackCreator is { } create && contract is JsonArrayContract stack)
             (stack.OverrideCreator, stack.HasParameterizedCreator) = (arguments => create(arguments[0]!), true);
 
@@ -141,7 +141,8 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
 
     private void ChooseCollectionReader(JsonProperty property, StateMember member, bool mayFill)
     {
-        if (property.Converter is not null || model.CollectionOf(member.Type) is not { IsKnown: true }) return;
+        if (property.Converter is not null || model.CollectionOf(member.Type) is not ({ IsKnown: true } or { IsPlainSubclass: true }))
+            return;
         property.Converter = member.HasItemSettings ? new NoConverter() : new CollectionReader(model, mayFill);
     }
 

@@ -109,7 +109,6 @@ internal sealed partial class StateJsonSerializer
     private object? Read(BinaryData input, Type type, ReadTypes types, RecordAdapter? adapter)
     {
         BinaryData json = adapter?.Tree.Write(isForStore: false) ?? input;
-        types.IsAdapted = adapter is not null;
         ReadReferences references = Prepare(json, Contracts.Reading, types);
         using StateJsonReader reader = references.Open();
         object? state;
