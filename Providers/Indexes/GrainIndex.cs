@@ -1,5 +1,7 @@
 using Orleans.Storage;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Storage.Json;
+using Quorleans.Providers.Storage.Json.Changes;
 
 namespace Quorleans.Providers;
 
@@ -45,6 +47,11 @@ public abstract class GrainIndex
     internal abstract IEnumerable<string> ValuesOf(object state);
 
     internal abstract object? Deserialize(IGrainStorageSerializer serializer, ReadOnlyMemory<byte> content);
+
+    /// <summary>Reads a state, and serializes it again.</summary>
+    internal virtual ValueTask<ReadOnlyMemory<byte>> RewriteAsync(
+        IGrainStorageSerializer serializer, ReadOnlyMemory<byte> content, long mostBytes, CancellationToken cancellationToken) =>
+        new(content);
 }
 
 /// <summary>
@@ -83,4 +90,11 @@ public sealed class GrainIndex<TState, TValue> : GrainIndex
 
     internal override object? Deserialize(IGrainStorageSerializer serializer, ReadOnlyMemory<byte> content) =>
         serializer.Deserialize<TState>(BinaryData.FromBytes(content));
+
+    internal override async ValueTask<ReadOnlyMemory<byte>> RewriteAsync(
+        IGrainStorageSerializer serializer, ReadOnlyMemory<byte> content, long mostBytes, CancellationToken cancellationToken)
+    {
+        (TState? state, RecordTree? record) = await serializer.ReadAsync<TState>(content, cancellationToken).ConfigureAwait(false);
+        return serializer.WriteAgain(state, record, mostBytes);
+    }
 }

@@ -1,6 +1,7 @@
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Rewriting;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 
@@ -88,6 +89,34 @@ internal sealed class IndexFunctions(
             failure = Describe(e);
             return null;
         }
+    }
+
+    /// <summary>Gives a state the indexed values that its record lacks, if each read makes up other ones.</summary>
+    /// <remarks>An example is a new member with <c>Guid.NewGuid()</c>. No later read would have its entry's value.</remarks>
+    /// <param name="values">The result of <see cref="TryEvaluate"/> for the content.</param>
+    /// <returns>The content to store with the entries; null if the stored one is enough, or no other would help.</returns>
+    public async Task<ReadOnlyMemory<byte>?> CompleteAsync(
+        StateKey key, GrainIndex index, ReadOnlyMemory<byte> content, string[] values, long mostBytes, CancellationToken cancellationToken)
+    {
+        if (HasValues(content, values)) return null;
+        try
+        {
+            content = await index.RewriteAsync(serializer, content, mostBytes, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e) when (StateClass.IsRefusal(e))
+        {
+            // The grain could not write this state either.
+            return null;
+        }
+
+        bool isStable = TryEvaluate(key, index, content, out _) is { } stored && HasValues(content, stored);
+        if (!isStable || content.Length > mostBytes) return null;
+        if (serializer is StateJsonSerializer { Recorder: { } recorder })
+            await recorder.BeforeWriteAsync(index.GrainType, index.StateType, cancellationToken).ConfigureAwait(false);
+        return content;
+
+        bool HasValues(ReadOnlyMemory<byte> state, string[] expected) =>
+            TryEvaluate(key, index, state, out _)?.SequenceEqual(expected) == true;
     }
 
     private static string Describe(Exception e) => $"{e.GetType().Name}: {e.Message.TrimEnd('.')}.";

@@ -6,6 +6,10 @@ namespace Quorleans.Providers.Indexes;
 /// <summary>The log messages of indexes and expiry.</summary>
 internal static partial class IndexLog
 {
+    /// <summary>The ways out if an index's function and its entries differ.</summary>
+    public const string MismatchAdvice = "Give the index a new Version. If the function is unchanged, and uses a member that old states "
+        + "get from an initializer, call GrainStates.RewriteAsync and then RebuildIndexAsync instead.";
+
     [LoggerMessage(310, LogLevel.Information, "The {Index} is being built: {States} states are done.")]
     public static partial void LogProgress(this ILogger logger, IndexDefinition index, long states);
 
@@ -24,7 +28,7 @@ internal static partial class IndexLog
     public static partial void LogNotIndexable(this ILogger logger, IndexDefinition index, string state, string failure);
 
     [LoggerMessage(315, LogLevel.Error, "The {Index} answers no query on this silo, because its function returns other values for {State} "
-        + "than the stored ones. Give the index a new Version.")]
+        + "than the stored ones. " + MismatchAdvice)]
     public static partial void LogMismatch(this ILogger logger, IndexDefinition index, StateKey state);
 
     [LoggerMessage(316, LogLevel.Information, "The {Index} is removed, because no silo has declared it for an hour.")]

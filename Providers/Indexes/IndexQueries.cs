@@ -112,7 +112,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
         }
 
         return indexes.Mismatches.TryGetValue(found.Id, out StateKey? state)
-            ? throw NotReady(index, $"Its function returns other values for {state} than the stored ones. Give the index a new Version.")
+            ? throw NotReady(index, $"Its function returns other values for {state} than the stored ones. {IndexLog.MismatchAdvice}")
             : found;
     }
 

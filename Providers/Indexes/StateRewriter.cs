@@ -16,6 +16,13 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
 
     private const int MaxAttempts = 20, BatchBytes = 16 << 20;
 
+    private enum Attempt
+    {
+        Needless,
+        Failed,
+        Stored,
+    }
+
     private IndexPlanner Planner => store.Planner;
 
     /// <summary>Divides a scan into batches of limited size.</summary>
@@ -33,7 +40,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
         if (batch.Count > 0) yield return batch;
     }
 
-    /// <summary>Replaces a state's content by another form of the same state. Its entries and its write time stay.</summary>
+    /// <summary>Replaces a state's content by another form of the same state, with that form's entries. Its write time stays.</summary>
     /// <returns>Whether the record was changed.</returns>
     /// <exception cref="InvalidDataException">Parts of the state are lost, or the new form is too large.</exception>
     public async Task<bool> ReplaceAsync(
@@ -57,7 +64,8 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             ReadOnlyMemory<byte> content = await convert(old).ConfigureAwait(false);
             if (content.Span.SequenceEqual(old.Span)) return false;
             if (content.Length > store.MaxStateBytes) throw new InvalidDataException(store.TooLarge(state.Key).Message);
-            if (await TryReplaceAsync(state, content, cancellationToken).ConfigureAwait(false)) return true;
+            if (attempts > 0) await Planner.Catalogs.RefreshAsync(state.Key, cancellationToken).ConfigureAwait(false);
+            if (await TryReplaceAsync(state, content, attempts > 0, cancellationToken).ConfigureAwait(false)) return true;
         }
 
         throw Busy(recordKey);
@@ -76,8 +84,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
                 return false;
             if (attempts > 0) await Planner.Catalogs.RefreshAsync(state.Key, cancellationToken).ConfigureAwait(false);
             CatalogIndex[] covering = Planner.Catalogs.Current.Covering(state.Key);
-            IndexSections old = state.Basis.Sections ?? IndexSections.None;
-            Dictionary<string, IndexSection> sections = new(old.ByIndex);
+            IReadOnlyDictionary<string, IndexSection> sections = (state.Basis.Sections ?? IndexSections.None).ByIndex;
             CatalogIndex[] due = [.. covering.Where(index => sections.GetValueOrDefault(index.Id) is null or { IsPending: true }
                 && (index.Definition.IsExpiry || functions.Declared.ContainsKey(index.Definition)))];
             if (due.Length == 0 && (covering.Length > 0 || !state.Record.IsIndexed)) return false;
@@ -88,25 +95,9 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             ReadOnlyMemory<byte>? content = needsContent ? await ContentAsync(state, cancellationToken).ConfigureAwait(false) : null;
             if (needsContent && content is null && await IsReplacedAsync(state, cancellationToken).ConfigureAwait(false)) continue;
 
-            // The changes of all indexes together may exceed one transaction, so each index has its own.
-            bool isChanged = due.Length == 0;
-            foreach (CatalogIndex index in due.TakeWhile(_ => !isChanged))
-            {
-                IndexSection section = SectionOf(state, index, content);
-                isChanged = !section.IsPending || !sections.ContainsKey(index.Id);
-                sections[index.Id] = section;
-            }
-
-            if (!isChanged) return false;
-            (long, WriteId) former = state.Record.IsIndexed ? old.Former : (state.Basis.Version, state.Record.Write);
-            WritePlan plan = await Planner.PlanAsync(
-                state.Key, state.Basis, indexes => Keep(sections, indexes, former), isStrict: false, attempts > 0, cancellationToken)
-                .ConfigureAwait(false);
-            if (plan.Sections is null && !state.Record.IsIndexed) return false;
-
-            // Only expiry needs the record of a deleted state.
-            byte[]? record = state.Record.IsDeleted && plan.Sections is null ? null : state.Record.Encode(state.Key, plan.Flags);
-            if (await TryAsync(plan, state.Key, record, cancellationToken).ConfigureAwait(false) is null) continue;
+            Attempt attempt = await TryIndexAsync(state, due, content, attempts > 0, cancellationToken).ConfigureAwait(false);
+            if (attempt == Attempt.Needless) return false;
+            if (attempt == Attempt.Failed) continue;
             if (due.Length > 1) await ReindexAsync(recordKey, null, cancellationToken).ConfigureAwait(false);
             return true;
         }
@@ -201,6 +192,71 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
         ClerkError.Busy, OperationOutcome.DidNotHappen,
         $"The state {key} changed {MaxAttempts} times in a row.");
 
+    // The changes of all indexes together may exceed one transaction, so this stores only the first one.
+    private async Task<Attempt> TryIndexAsync(
+        Loaded state, CatalogIndex[] due, ReadOnlyMemory<byte>? content, bool readsClaims, CancellationToken cancellationToken)
+    {
+        IndexSections old = state.Basis.Sections ?? IndexSections.None;
+        Dictionary<string, IndexSection> sections = new(old.ByIndex);
+        bool isChanged = due.Length == 0;
+        foreach (CatalogIndex index in due.TakeWhile(_ => !isChanged))
+        {
+            IndexSection section = SectionOf(state, index, content);
+            if (await CompleteAsync(state.Key, index, content, section, cancellationToken).ConfigureAwait(false) is { } complete)
+            {
+                bool isReplaced = await TryReplaceAsync(state, complete, readsClaims, cancellationToken).ConfigureAwait(false);
+                return isReplaced ? Attempt.Stored : Attempt.Failed;
+            }
+
+            isChanged = !section.IsPending || !sections.ContainsKey(index.Id);
+            sections[index.Id] = section;
+        }
+
+        if (!isChanged) return Attempt.Needless;
+        (long, WriteId) former = state.Record.IsIndexed ? old.Former : (state.Basis.Version, state.Record.Write);
+        WritePlan plan = await Planner.PlanAsync(
+            state.Key, state.Basis, indexes => Keep(sections, indexes, former), isStrict: false, readsClaims, cancellationToken)
+            .ConfigureAwait(false);
+        if (plan.Sections is null && !state.Record.IsIndexed) return Attempt.Needless;
+
+        // Only expiry needs the record of a deleted state.
+        byte[]? record = state.Record.IsDeleted && plan.Sections is null ? null : state.Record.Encode(state.Key, plan.Flags);
+        return await TryAsync(plan, state.Key, record, cancellationToken).ConfigureAwait(false) is null ? Attempt.Failed : Attempt.Stored;
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>?> CompleteAsync(
+        StateKey key, CatalogIndex index, ReadOnlyMemory<byte>? content, IndexSection section, CancellationToken cancellationToken)
+    {
+        if (content is not { } bytes || section.IsPending || index.Definition.IsExpiry) return null;
+        GrainIndex function = functions.Declared[index.Definition];
+        return await functions.CompleteAsync(key, function, bytes, section.Values, store.MaxStateBytes, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    // As after a grain's write, the state is pending in an index whose function this silo lacks.
+    private IndexSections SectionsOf(Loaded state, IndexSections old, ReadOnlyMemory<byte> content, CatalogIndex[] covering)
+    {
+        Dictionary<string, IndexSection> sections = new(old.ByIndex);
+        foreach (CatalogIndex index in covering.Where(static index => !index.Definition.IsExpiry))
+        {
+            if (functions.Declared.ContainsKey(index.Definition)) sections[index.Id] = SectionOf(state, index, content);
+            else if (sections.TryGetValue(index.Id, out IndexSection? section)) sections[index.Id] = section with { IsPending = true };
+        }
+
+        return Keep(sections, covering, old.Former);
+    }
+
+    private async Task<WritePlan> PlanReplacementAsync(
+        Loaded state, IndexSections old, ReadOnlyMemory<byte> content, bool readsClaims, CancellationToken cancellationToken)
+    {
+        WritePlan plan = await Planner.PlanAsync(
+            state.Key, state.Basis, indexes => SectionsOf(state, old, content, indexes), isStrict: false, readsClaims, cancellationToken)
+            .ConfigureAwait(false);
+        if (plan.Sections is not null) return plan;
+        IndexSections empty = IndexSections.None with { Former = old.Former };
+        return plan with { Sections = empty, Steps = [Do.Put(IndexKeys.Sections(state.Key), empty.Encode())] };
+    }
+
     private IndexSection SectionOf(Loaded state, CatalogIndex index, ReadOnlyMemory<byte>? content)
     {
         if (index.Definition.IsExpiry) return Planner.WrittenNow(state.Key);
@@ -212,7 +268,8 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
 
     // An active grain may hold an ETag that has only the record's version. So a record without an index gets sections, too, which name that
     // version. The grain's next write removes them.
-    private async Task<bool> TryReplaceAsync(Loaded state, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    private async Task<bool> TryReplaceAsync(
+        Loaded state, ReadOnlyMemory<byte> content, bool readsClaims, CancellationToken cancellationToken)
     {
         (StateKey key, StateRecord old, (long version, IndexSections? sections)) = state;
 
@@ -222,7 +279,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
         WriteId write = isInParts ? WriteId.Next(store.Writer) : old.Write;
         if (sections is null || isInParts)
             sections = (sections ?? IndexSections.None) with { Former = isInParts && !old.MayHaveParts ? default : (version, write) };
-        WritePlan plan = new(version, sections, [], [Do.Put(IndexKeys.Sections(key), sections.Encode())]);
+        WritePlan plan = await PlanReplacementAsync(state, sections, content, readsClaims, cancellationToken).ConfigureAwait(false);
         StateFlags flags = (old.Flags & ~StateFlags.InParts) | plan.Flags;
         long? written = null;
         try

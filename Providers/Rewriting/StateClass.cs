@@ -47,11 +47,7 @@ internal abstract class StateClass
         {
             (T? state, RecordTree? record) = await _serializer.ReadAsync<T>(content, cancellationToken).ConfigureAwait(false);
             state ??= EmptyState.Create<T>(activators);
-
-            // As in a grain, the ETag leads to the members that only a newer build knows.
-            return _serializer is StateJsonSerializer own
-                ? own.Serialize(state, options.MaxStateBytes, own.Attach("etag", record), out _)
-                : _serializer.Serialize(state);
+            return _serializer.WriteAgain(state, record, options.MaxStateBytes);
         }
 
         public override async ValueTask<ReadOnlyMemory<byte>> ShowAsync(ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
