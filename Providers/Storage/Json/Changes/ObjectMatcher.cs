@@ -144,6 +144,18 @@ internal sealed class ObjectMatcher
         ? plan == old
         : RecordTree.TextOf(node, "$type") == RecordTree.TextOf(other, "$type");
 
+    // An ordinary class changes in place, so a new instance continues an old one only as its unchanged copy. Copies in another order
+    // may be two objects that have exchanged their values, as when the ranks 1 and 2 become 2 and 1.
+    private void DropGuessesAboutClasses(JsonNode?[] now, JsonNode?[] old, JsonNode?[] places, bool[] guessed)
+    {
+        int[] guesses = [.. Enumerable.Range(0, now.Length)
+            .Where(i => guessed[i] && _after.PlanOf(now[i]) is { Form: JsonForm.Members, ChangesByCopy: false })];
+        foreach (int i in guesses.Where(i => _after.Of(now[i]) != _before.Of(places[i]))) places[i] = null;
+        JsonNode?[] originals = [.. guesses.Select(i => places[i]).OfType<JsonNode>()];
+        if (old.Intersect(originals).SequenceEqual(originals)) return;
+        foreach (int i in guesses.Where(i => places[i] != old.ElementAtOrDefault(i))) places[i] = null;
+    }
+
     private void MatchItems(JsonArray items, JsonArray previous, bool isGuess)
     {
         if (items.All(static item => item is null or JsonValue)) return;
@@ -165,6 +177,7 @@ internal sealed class ObjectMatcher
                 Pair((record, node) => record.Of(RecordContent.MemberOf(node as JsonObject, first)), static (_, _) => false);
         }
 
+        DropGuessesAboutClasses(now, old, places, guessed);
         for (int i = 0; i < places.Length; i++) Match(items[i], places[i], Place.Item, isGuess || guessed[i]);
 
         // A value pairs two items only if no other item of either list has it.
