@@ -71,6 +71,11 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
         return seen;
     }
 
+    /// <summary>Whether a class has a member with a stored name, but excludes it.</summary>
+    public bool Ignores(Type type, string stored) => LevelsOf(type)
+        .SelectMany(level => level.GetMember(stored.TrimStart('#'), MemberTypes.Field | MemberTypes.Property, MemberReflection.Declared))
+        .Any(contracts.Model.IsExcluded);
+
     /// <summary>Describes a declared type.</summary>
     public TypeShape TypeOf(Type declared, int depth = 0)
     {

@@ -37,30 +37,26 @@ public static class ClassCatalog
         string path = Path.GetFullPath(file, ProjectOf(caller) ?? ProjectOf(AppContext.BaseDirectory) ?? AppContext.BaseDirectory);
         string? text = File.Exists(path) ? File.ReadAllText(path) : null;
         bool accepts = Environment.GetEnvironmentVariable(AcceptVariable)?.ToUpperInvariant() is "1" or "TRUE";
-        if (Compare(host.Services, types, path, text, accepts) is { } next) File.WriteAllText(path, next);
+        if (Compare(host.Services, types, path, text, accepts, Console.Error) is { } next) File.WriteAllText(path, next);
     }
 
     /// <summary>Compares a build with the text of its file, which is null if there is none.</summary>
     /// <returns>The accepted text; null if nothing has changed.</returns>
-    internal static string? Compare(IServiceProvider services, Type[] types, string path, string? text, bool accepts)
+    internal static string? Compare(
+        IServiceProvider services, Type[] types, string path, string? text, bool accepts, TextWriter? warnings = null)
     {
         StateContracts contracts = services.GetRequiredService<StateJsonSerializer>().Contracts;
         List<FileBlock> build = new BuildBlocks(contracts, services.GetRequiredService<GrainTypeResolver>()).Describe(types);
         if (build.Count == 0) throw Failure("The assembly has no states and no serializable classes. Pass that of the silo.");
-        FileComparison comparison;
-        try
-        {
-            comparison = new(ClassFile.Parse(text ?? ""), build);
-        }
-        catch (FormatException e)
-        {
-            throw Failure($"Cannot read {path}. {e.Message}");
-        }
-
+        List<FileBlock> blocks = Parse(path, text ?? "");
+        bool isOutdated = text is not null && !ClassFile.IsCurrent(text);
+        if (isOutdated) FirstFormat.Complete(blocks, build);
+        FileComparison comparison = new(blocks, build);
         string[] errors = [.. comparison.Errors is [] ? build.Select(FindMistake).OfType<string>() : comparison.Errors];
         if (errors.Length > 0) throw Failure([$"These differences from {path} endanger stored values:", .. Indented(errors)]);
+        if (accepts) return isOutdated || comparison.Changes.Count > 0 ? ClassFile.Format(build) : null;
+        if (isOutdated) warnings?.WriteLine($"{path} has an earlier format, which misses some changes. Run once with {AcceptVariable}=1.");
         if (comparison.Changes.Count == 0) return null;
-        if (accepts) return ClassFile.Format(build);
         HashSet<Type> states = contracts.Shapes.Within(types.SelectMany(GrainClasses.DeclarationsOf).Select(static state => state.Class));
         IEnumerable<string> keys = comparison.Grown
             .Where(block => states.Contains(block.Type!) && contracts.PlanOf(block.Type!) is
@@ -86,6 +82,18 @@ public static class ClassCatalog
                 // The class of a message need not be fit for JSON.
                 return (e as StateRefusedException)?.Message;
             }
+        }
+    }
+
+    private static List<FileBlock> Parse(string path, string text)
+    {
+        try
+        {
+            return ClassFile.Parse(text);
+        }
+        catch (FormatException e)
+        {
+            throw Failure($"Cannot read {path}. {e.Message}");
         }
     }
 

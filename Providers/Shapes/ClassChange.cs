@@ -30,6 +30,13 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
         $"This build does not know the stored {NameOf(type, stored)}, and keeps it for other builds. That is expected during a deployment "
         + $"and after a rollback. To erase it, give the class {Retirement(stored, id)}.");
 
+    /// <summary>The effect of excluding a stored member, and the ways out. It follows the member's name.</summary>
+    public static string IgnoredAdvice(string stored) => "is neither read nor stored any more, because it has Newtonsoft's [JsonIgnore] or "
+        + $"[NonSerialized]. Remove that attribute. To erase the stored values instead, give the class {Retirement(stored)}.";
+
+    public static ClassChange Ignored(Type type, string stored, ClassProblemKind kind) =>
+        Of(type, kind, $"{NameOf(type, stored)} {IgnoredAdvice(stored)}");
+
     public static ClassChange Guessed(Type type, string stored) => Of(type, ClassProblemKind.Inferred,
         $"A write has given the stored {NameOf(type, stored)}, which this build does not know, to an object that looks like a copy of its "
         + $"owner. If that is another object, it has a wrong value now. {Keys}");

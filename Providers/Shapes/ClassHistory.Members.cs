@@ -40,9 +40,21 @@ internal sealed partial class ClassHistory
         ? ClassChange.NewTwice(_type, stored, member)
         : ClassChange.Unclear(_type, stored, member);
 
+    /// <summary>The warning about a member that writes erase.</summary>
+    public ClassChange Dropped(string stored) => _build.Shapes.Ignores(_type, stored)
+        ? ClassChange.Ignored(_type, stored, ClassProblemKind.LosesMember)
+        : ClassChange.Dropped(_type, stored);
+
     /// <summary>The note about a member that writes keep.</summary>
     public ClassChange Carried(string stored)
     {
+        if (_build.Shapes.Ignores(_type, stored))
+        {
+            // Only the deployment that adds the attribute takes the value away from the grains.
+            bool isNew = Deployed?.Find(stored) is not null;
+            return ClassChange.Ignored(_type, stored, isNew ? ClassProblemKind.LosesMember : ClassProblemKind.Carried);
+        }
+
         // An id that another member has taken cannot be retired.
         MemberShape? old = FindAll(stored).LastOrDefault();
         bool isFree = old?.Level == (Own.Bases?.Length ?? 0) && !Own.Members.Any(one => one.Id == old.Id && one.Level == old.Level);

@@ -103,7 +103,7 @@ internal sealed partial class ClassHistory
                 : SuccessorsOf(old.Name).FirstOrDefault(one => Deployed.Find(one.Name) is null);
             if (name is null)
             {
-                if (!Carries(old.Name) || Own.Computed?.Contains(old.Name) == true) yield return ClassChange.Dropped(_type, old.Name);
+                if (!Carries(old.Name) || Own.Computed?.Contains(old.Name) == true) yield return Dropped(old.Name);
             }
             else if (evidence == Evidence.Unclear) yield return Unclear(old.Name, name);
             else if (Own.Find(name) is { } now && !_build.IsWidened(old.Type, now.Type)) yield return ClassChange.Narrowed(_type, old, now);

@@ -72,6 +72,23 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
             "state", Escape($"{state.Provider}/{state.Name ?? "*"}"), Meet(state.Class))),
     ]);
 
+    private FileLine DescribeMember(string slot, string name, Type type, IEnumerable<Attribute> attributes) =>
+        new(slot, Escape(name), Meet(type))
+        {
+            Former = [.. attributes.OfType<FormerNameAttribute>().Select(static one => Escape(one.Name.TrimStart('#')))
+                .Distinct().Order(StringComparer.Ordinal)],
+        };
+
+    // A class without a shape, such as a generic definition, has no contract of Json.NET that could be asked.
+    private FileLine DescribeById(Type owner, MemberInfo member, bool hasShape)
+    {
+        Type type = (member as FieldInfo)?.FieldType ?? ((PropertyInfo)member).PropertyType;
+        MemberInfo declared = MemberReflection.OwnerOf(member);
+        bool isIgnored = hasShape ? contracts.Model.IsExcluded(declared) : declared.IsDefined(typeof(Newtonsoft.Json.JsonIgnoreAttribute));
+        FileLine line = DescribeMember(SlotOf(owner, member), MemberReflection.NameOf(member), type, StateMember.AttributesOf(member));
+        return line with { IsIgnored = isIgnored };
+    }
+
     private FileBlock? DescribeType(Type type)
     {
         ClassShape? shape = type.ContainsGenericParameters ? null : contracts.Shapes.Of(type);
@@ -99,14 +116,8 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
 
         // The block of a generic class's definition has all members with ids.
         if (type.IsConstructedGenericType && !members.Exists(static member => member.Slot == FileLine.WithoutId)) return null;
-        members.AddRange(kept.Select(one => (
-            SlotOf(type, one), MemberReflection.NameOf(one), (one as FieldInfo)?.FieldType ?? ((PropertyInfo)one).PropertyType,
-            StateMember.AttributesOf(one).AsEnumerable())));
-        lines.AddRange(members.Select(member => new FileLine(member.Slot, Escape(member.Name), Meet(member.Type))
-        {
-            Former = [.. member.Attributes.OfType<FormerNameAttribute>().Select(static one => Escape(one.Name.TrimStart('#')))
-                .Distinct().Order(StringComparer.Ordinal)],
-        }));
+        lines.AddRange(members.Select(member => DescribeMember(member.Slot, member.Name, member.Type, member.Attributes)));
+        lines.AddRange(kept.Select(member => DescribeById(type, member, hasShape: shape is not null)));
         lines.AddRange(BuildShapes.RetiredOf(type).DistinctBy(static one => one.Name).Select(one => new FileLine(
             one.Id is { } id ? SlotOf(type, one.Level, "id", id) : FileLine.WithoutId, Escape(one.Name), FileLine.Retired)));
         lines.AddRange(StoredConversions.MethodsOf(type)

@@ -9,7 +9,12 @@ internal static partial class ClassFile
 {
     private const string Header = "# The classes that stored states and events depend on. A test compares each build with this file.\n";
 
-    public static string Format(IEnumerable<FileBlock> blocks) => Header + string.Concat(blocks
+    private const string FormatLine = "format 2";
+
+    /// <summary>Whether a text has the current format. Version 0.8 wrote no such line.</summary>
+    public static bool IsCurrent(string text) => LinesOf(text).Contains(FormatLine);
+
+    public static string Format(IEnumerable<FileBlock> blocks) => $"{Header}{FormatLine}\n" + string.Concat(blocks
         .OrderBy(static block => block.ToString(), StringComparer.Ordinal)
         .Select(static block => $"\n{block}\n{string.Concat(Sorted(block).Select(static line => $"  {line}\n"))}"));
 
@@ -17,10 +22,9 @@ internal static partial class ClassFile
     public static List<FileBlock> Parse(string text)
     {
         List<FileBlock> blocks = [];
-        foreach ((int index, string raw) in text.ReplaceLineEndings("\n").Split('\n').Index())
+        foreach ((int index, string line) in LinesOf(text).Index())
         {
-            string line = string.Join(' ', raw.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
-            if (line is "" or ['#', ..]) continue;
+            if (line is "" or FormatLine or ['#', ..]) continue;
             if (line.StartsWith("<<<<<<<", StringComparison.Ordinal))
                 throw Wrong("begins a merge conflict. Keep the lines of both branches. If two have one id, change the undeployed member's");
             if (line.Split(' ', 2) is [("class" or "enum" or "grain") and var kind, var name])
@@ -31,7 +35,10 @@ internal static partial class ClassFile
             else if (blocks is [.., var block] && Line().Match(line) is { Success: true, Groups: var parts })
             {
                 string[] former = [.. parts["was"].Captures.Select(static one => one.Value)];
-                block.Lines.Add(new(parts["slot"].Value, parts["name"].Value, parts["value"].Value) { Former = former });
+                block.Lines.Add(new(parts["slot"].Value, parts["name"].Value, parts["value"].Value)
+                {
+                    Former = former, IsIgnored = parts["ignored"].Success,
+                });
             }
             else throw Wrong("is not understood. Expected is a line such as 'class Shop.Cart', and below it 'id 0 Total: decimal'");
 
@@ -41,13 +48,16 @@ internal static partial class ClassFile
         return blocks;
     }
 
+    private static IEnumerable<string> LinesOf(string text) => text.ReplaceLineEndings("\n").Split('\n')
+        .Select(static line => string.Join(' ', line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)));
+
     private static IEnumerable<FileLine> Sorted(FileBlock block) => block.Lines
         .OrderBy(static line => line.IsMember).ThenBy(static line => line.Slot.Split(' ')[0], StringComparer.Ordinal)
         .ThenBy(static line => line.Slot.Split(' ') is [_, var number] ? decimal.Parse(number, CultureInfo.InvariantCulture) : 0)
         .ThenBy(static line => line.Name, StringComparer.Ordinal);
 
-    [GeneratedRegex(@"^(?<slot>(base\.)*(id|parameter|value|base) -?[0-9]{1,20}|member|hashed|alias|convert|state) (?<name>[^ ]+?)"
-        + "(: (?<value>[^;]+))?(; was (?<was>[^ ;]+))*$")]
+    [GeneratedRegex(@"^(?<slot>(base\.)*(id|parameter|value|base) -?[0-9]{1,20}|member|hashed|alias|convert|state)"
+        + " (?<name>[^ ]+?)(: (?<value>[^;]+))?(; was (?<was>[^ ;]+))*(?<ignored>; not stored)?$")]
     private static partial Regex Line();
 }
 
@@ -75,6 +85,9 @@ internal sealed record FileLine(string Slot, string Name, string Value = "")
 
     public string[] Former { get; init; } = [];
 
+    /// <summary>Whether states leave the member out. Events and calls still have it.</summary>
+    public bool IsIgnored { get; init; }
+
     public string Kind => Slot.Split(' ')[0].Split('.')[^1];
 
     public bool IsMember => Kind is "id" or "parameter" or WithoutId or Hashed;
@@ -86,5 +99,6 @@ internal sealed record FileLine(string Slot, string Name, string Value = "")
     public string[] Names => [Name, .. Former];
 
     public override string ToString() =>
-        $"{Slot} {Name}{(Value == "" ? "" : ": ")}{Value}{string.Concat(Former.Select(static name => $"; was {name}"))}";
+        $"{Slot} {Name}{(Value == "" ? "" : ": ")}{Value}{string.Concat(Former.Select(static name => $"; was {name}"))}"
+        + (IsIgnored ? "; not stored" : "");
 }

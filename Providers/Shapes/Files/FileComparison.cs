@@ -133,6 +133,7 @@ internal sealed partial class FileComparison
                 + (heir.IsRetired ? $"Give {owner} {ClassChange.Retirement(former)}." : $"Give {heir.Name} [FormerName(\"{former}\")]."));
         }
 
+        CheckStillStored(line, heir, now);
         if (heir.IsRetired) now.Lines[now.Lines.IndexOf(heir)] = heir with { Slot = line.Slot };
         else if (line.IsRetired) Errors.Add($"{member} is retired, and stored states may still have its old values. Choose another name.");
         else if ((heir.Slot != line.Slot && line.Slot != FileLine.WithoutId) || (line.Slot == FileLine.Hashed && heir.Name != line.Name))
@@ -148,12 +149,21 @@ internal sealed partial class FileComparison
         }
     }
 
+    private void CheckStillStored(FileLine line, FileLine heir, FileBlock now)
+    {
+        if (line.IsIgnored || !heir.IsIgnored || now.Lines.Exists(one => one.IsRetired && one.Name == line.Name)) return;
+        Errors.Add($"{now.Name}.{line.Name} {ClassChange.IgnoredAdvice(line.Name)} If no state has this class, {ByHand}: write '{heir}'.");
+    }
+
     private void CheckReuse(FileLine line, FileBlock old, FileBlock now)
     {
         string member = $"{now.Name}.{line.Name}";
         FileLine[] others = [.. now.Lines.Where(one => one.IsMember && one != line)];
         if (line.Slot.Contains(' ') && Array.Find(others, one => one.IsRetired && one.Slot == line.Slot) is { } retired)
             Errors.Add($"{member} has the {line.Slot} of {retired.Name}, and would get its values from events. Give it an unused [Id].");
+
+        // Only states use names.
+        if (line.IsIgnored) return;
         foreach (FileLine other in others.Where(one => one.IsRetired || one.Former.Length > 0))
         {
             if (line.Names.Intersect(other.IsRetired ? other.Names : other.Former, StringComparer.OrdinalIgnoreCase).FirstOrDefault()

@@ -120,6 +120,14 @@ internal sealed class Build : TypeResolver, ILoggerProvider, ILogger
     public string Accept(string? file, string? space = null) => ClassCatalog.Compare(
         Services, Array.FindAll(_assembly.GetTypes(), type => type.Namespace == space), "classes.txt", file, accepts: true) ?? file!;
 
+    /// <summary>Compares the classes with a file, and returns the warnings.</summary>
+    public string Verify(string? file)
+    {
+        using StringWriter warnings = new();
+        ClassCatalog.Compare(Services, _assembly.GetTypes(), "classes.txt", file, accepts: false, warnings);
+        return warnings.ToString();
+    }
+
     public override Type ResolveType(string name) => TryResolveType(name, out Type type) ? type : throw new TypeLoadException(name);
 
     public override bool TryResolveType(string name, out Type type) =>

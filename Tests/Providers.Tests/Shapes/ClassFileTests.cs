@@ -29,8 +29,11 @@ public sealed class ClassFileTests(OneNode node) : IDisposable
     public void ReleasedFile_DescribesItsBuild_AndAWrongLineIsNamed()
     {
         Build build = _builds.Compile(Released);
-        Assert.Equal(Text, build.Accept(null));
-        string saved = Text.ReplaceLineEndings(" \r\n").Replace("  ", "\t", StringComparison.Ordinal);
+        Assert.Contains("earlier format", build.Verify(Text));
+        string current = Text.Replace("file.\n", "file.\nformat 2\n", StringComparison.Ordinal);
+        Assert.Equal([current, current], [build.Accept(null), build.Accept(Text)]);
+        Assert.Empty(build.Verify(current));
+        string saved = current.ReplaceLineEndings(" \r\n").Replace("  ", "\t", StringComparison.Ordinal);
         Assert.Same(saved, build.Accept(saved));
         Assert.Contains("Line 1 begins a merge conflict", Refusal(build, "<<<<<<< HEAD\n" + Text));
         Assert.Contains("Line 2 is not understood", Refusal(build, "class S\nid x Name"));
@@ -78,6 +81,32 @@ public sealed class ClassFileTests(OneNode node) : IDisposable
         Verify();
 
         void Verify() => ClassCatalog.Verify(build.TypeOf("S").Assembly, path);
+    }
+
+    [Theory]
+    [InlineData(true, "class S { [Id(0)] @ public int Hash { get; set; } }")]
+    [InlineData(false, "class S { [Id(0)] @ int Hash; }")]
+    [InlineData(true, "class B<T> { [Id(0)] @ public T Hash; } class S { public B<int> V = new(); }")]
+    public async Task MemberThatBecomesIgnored_FailsEveryCheck_UntilItIsRetired(bool isStrict, string source)
+    {
+        const string Problem = "Hash is neither read nor stored";
+        _builds.IsStrict = isStrict;
+        Build old = await _builds.DeployAsync("[GenerateSerializer] " + source.Replace("@", "", StringComparison.Ordinal), "");
+        await old.RunAsync();
+        string file = old.Accept(null);
+        source = "[GenerateSerializer] " + source.Replace("@", "[Newtonsoft.Json.JsonIgnore]", StringComparison.Ordinal);
+        Build next = _builds.Compile(source);
+
+        Assert.Contains(Problem, Refusal(next, file));
+        Assert.Contains(Problem, Assert.Single((await next.CheckAsync()).Problems).Message);
+        Assert.Matches("endangers.*" + Problem, Assert.Single((await _builds.DeployAsync(source)).Messages));
+
+        // Version 0.8 wrote the same line for an ignored member as for a stored one.
+        next.Verify(file.Replace("format 2", "", StringComparison.Ordinal));
+        Build retiring = _builds.Compile("[RetiredMember(\"Hash\")] " + source);
+        file = retiring.Accept(file);
+        Assert.Contains("; not stored", file);
+        Assert.Empty(retiring.Verify(file));
     }
 
     private static string Refusal(Build build, string text) => Assert.Throws<InvalidOperationException>(() => build.Accept(text)).Message;

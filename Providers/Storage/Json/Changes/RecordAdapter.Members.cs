@@ -201,7 +201,7 @@ internal sealed partial class RecordAdapter
         // Json.NET still sees the name, so MissingMemberHandling applies.
         if (differsInCase) node.Remove(name);
         else node[name] = null;
-        if (!versions.WasComputed(name)) Changes.Add(ClassChange.Dropped(plan.Type, name));
+        if (!versions.WasComputed(name)) Changes.Add(versions.Dropped(name));
         return null;
     }
 }
