@@ -51,6 +51,7 @@ internal sealed partial class MigratingGrainStorage(
             return;
         }
 
+        stateName = own.StoredName<T>(grainId, stateName);
         GrainState<T>? found = await ReadOwnAsync<T>(stateName, grainId, cancellationToken);
         if (found.ETag is null)
         {
@@ -111,6 +112,7 @@ internal sealed partial class MigratingGrainStorage(
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(state);
+        name = own.StoredName<T>(grain, name);
         bool needsMark = string.IsNullOrEmpty(state.ETag) && (mirrors || state.RecordExists);
         ImportMark mark = state.RecordExists ? ImportMark.Foreign : ImportMark.Created;
         bool isRedirected = StateLink.Find(state)?.Redirect is not null;

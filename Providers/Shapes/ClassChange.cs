@@ -110,6 +110,23 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
         $"The store has states of the grain type '{grainType}', but this build has no such class. If it was renamed, give it "
         + $"[GrainType(\"{grainType}\")]; its grains begin empty otherwise.");
 
+    public static ClassChange Undeclared(Type grain, string state) => new(ClassProblemKind.NoGrainClass,
+        $"{grain.Name} no longer declares its state '{state}'. If that was renamed or has another provider, undo the change; the state "
+        + "begins empty otherwise." + (Journals.NameOf(grain) is null ? "" : $" If it is the journal, add [JournalName(\"{state}\")]."));
+
+    public static ClassChange RenamedJournal(Type grain, string stored, string own)
+    {
+        string former = stored.Split('[')[0];
+        string remedy = former == own.Split('[')[0]
+            ? "Keep the names and the assembly versions of its type arguments"
+            : $"Give the class [JournalName(\"{former}\")]";
+        return new(ClassProblemKind.NoGrainClass,
+            $"The store has journals named '{stored}', but {grain.Name} reads '{own}'. {remedy}; its grains begin empty otherwise.");
+    }
+
+    public static ClassChange SwitchedJournal(Type grain, string stored, string own) => new(ClassProblemKind.Unreadable,
+        $"The journals of {grain.Name} were written by {stored}, which {own} cannot read. Restore its log-consistency provider.");
+
     private static string Choice(string stored, string member) =>
         $"If they are one member, give {member} [FormerName(\"{stored.TrimStart('#')}\")]. Otherwise give it [NewMember], or erase the "
         + $"stored value with {Retirement(stored)} on the class.";

@@ -44,9 +44,26 @@ internal sealed class GrainClasses(IOptions<GrainTypeOptions> options, GrainType
             foreach (Type argument in type.GenericTypeArguments)
                 yield return (type.GetGenericTypeDefinition() == typeof(Grain<>) ? "state" : null, provider, argument);
         }
-
-        static string Named(string? provider) => string.IsNullOrWhiteSpace(provider) ? Default : provider;
     }
+
+    /// <summary>The stored names of the journal and the transactional states of a class. A journal has no single class.</summary>
+    public static IEnumerable<(string Name, string Provider, Type? Class)> WrappedOf(Type grain)
+    {
+        if (Journals.NameOf(grain) is { } journal)
+            yield return (journal, Named(grain.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName), null);
+        foreach (ParameterInfo parameter in grain.GetConstructors().SelectMany(static constructor => constructor.GetParameters()))
+        {
+            IFacetMetadata? facet = parameter.GetCustomAttributes().OfType<IFacetMetadata>().FirstOrDefault();
+            if (facet is null or IPersistentStateConfiguration || parameter.ParameterType.GenericTypeArguments is not [{ } type]) continue;
+            if (facet.GetType().GetProperty("StorageName") is not { } storage) continue;
+            if (facet.GetType().GetProperty("StateName")?.GetValue(facet) is string name)
+                yield return (name, Named(storage.GetValue(facet) as string), type);
+        }
+    }
+
+    /// <summary>The name under which a grain type stores the journal that Orleans asks for.</summary>
+    public string JournalNameOf(GrainType type, string requested) =>
+        All.TryGetValue(GrainShape.NameOf(type), out Type? grain) ? Journals.StoredName(grain, requested) : requested;
 
     /// <summary>The application's grain types that declare a state in a provider. Those with reminders count for the default one.</summary>
     public IEnumerable<string> UsersOf(string provider) => All
@@ -57,6 +74,8 @@ internal sealed class GrainClasses(IOptions<GrainTypeOptions> options, GrainType
     /// <summary>The types that the application's grains store in a provider.</summary>
     public IEnumerable<Type> StoredIn(string provider) => UsersOf(provider).SelectMany(type => DeclarationsOf(All[type]))
         .Where(state => state.Provider == provider).Select(static state => state.Class);
+
+    private static string Named(string? provider) => string.IsNullOrWhiteSpace(provider) ? Default : provider;
 
     private static string? ProductOf(Assembly assembly) => assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
 }

@@ -24,6 +24,10 @@ internal sealed record GrainShape(string Type, KeyKinds Keys, Dictionary<string,
     /// <summary>Further facts about its states in the last deployed build, by their names; null for none.</summary>
     public Dictionary<string, StateReading?>? Readings { get; init; }
 
+    /// <summary>The names that its journal and its transactional states have had in any build since 0.9; null for none.</summary>
+    /// <remarks>Their records have classes of Orleans, so earlier versions would misread them in <see cref="States"/>.</remarks>
+    public string[]? Wrapped { get; init; }
+
     /// <summary>The name of a grain type in the catalog.</summary>
     public static string NameOf(GrainType type) =>
         (GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type).ToString()!;

@@ -29,6 +29,9 @@ internal sealed partial class ShapeRecorder(
         ? known
         : field = new(Shapes!, store.Catalog, grains.StoredIn(provider));
 
+    /// <summary>The catalog as it was last read.</summary>
+    public ShapeCatalog Catalog => store.Catalog;
+
     /// <summary>The provider's option <c>MigrateFrom</c>.</summary>
     public string? MigratesFrom { get; init; }
 
@@ -163,6 +166,7 @@ internal sealed partial class ShapeRecorder(
             .ToDictionary(static state => state.Name, state => Shapes?.TypeOf(state.Class) ?? new(state.Class.ToString())))
         {
             Readings = StateReading.Of(grain, provider, contracts, MigratesFrom),
+            Wrapped = [.. GrainClasses.WrappedOf(grain).Where(state => state.Provider == provider).Select(static state => state.Name)],
         };
 
     [LoggerMessage(9670, LogLevel.Information, "A member of a state was renamed. {Change}")]

@@ -13,6 +13,7 @@ namespace Quorleans.Providers.Shapes;
 internal sealed partial class ShapeService(IServiceProvider services, ILogger<ShapeRecorder> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
+    private const int SampleStates = 50;
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
     private readonly CancellationTokenSource _stop = new();
     private Task _recording = Task.CompletedTask;
@@ -33,6 +34,25 @@ internal sealed partial class ShapeService(IServiceProvider services, ILogger<Sh
             provider, new ShapeStore(states.Clerk, services.GetLimits(options.ClerkKey), states.Scope, TimeProvider.System),
             services.GetRequiredService<GrainClasses>(), (options.GrainStorageSerializer as StateJsonSerializer)?.Contracts,
             services.GetRequiredService<ILogger<ShapeRecorder>>()) { MigratesFrom = options.MigrateFrom };
+
+    /// <summary>Looks at the first states of each grain type that may have some which its class no longer reads.</summary>
+    public static async Task LogAbandonedAsync(IServiceProvider services, string provider, CancellationToken cancellationToken)
+    {
+        ShapeRecorder recorder = services.GetRequiredKeyedService<ShapeRecorder>(provider);
+        StateIndexes states = services.GetRequiredKeyedService<StateIndexes>(provider);
+        GrainClasses grains = services.GetRequiredService<GrainClasses>();
+        StateCatalog stored = new(RangeReaders.Of(states.Clerk)) { ShowsDamaged = true };
+        foreach (string type in grains.UsersOf(provider))
+        {
+            AbandonedStates abandoned = new(grains.All[type], recorder.Catalog.FindGrain(type), services);
+            if (!abandoned.MayExist) continue;
+            IAsyncEnumerable<StateEntry> all = stored.ListAsync(states.Scope, GrainType.Create(type), [], SampleStates, cancellationToken);
+            await foreach (StateEntry state in all.Take(SampleStates).Where(static one => one.Record.Exists).ConfigureAwait(false))
+            {
+                if (abandoned.Inspect(state.Name, state.Record.Content.Span) is { } change) recorder.Log(change);
+            }
+        }
+    }
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle) =>
@@ -62,6 +82,7 @@ internal sealed partial class ShapeService(IServiceProvider services, ILogger<Sh
                 ShapeRecorder recorder = services.GetRequiredKeyedService<ShapeRecorder>(provider);
                 foreach (string type in await recorder.StartAsync(_stop.Token).ConfigureAwait(false))
                     if (await IsOrphanAsync(provider, type).ConfigureAwait(false)) recorder.Log(ClassChange.WithoutClass(type));
+                await LogAbandonedAsync(services, provider, _stop.Token).ConfigureAwait(false);
                 return;
             }
             catch (Exception e) when (e is ClerkException or QuorleansStorageException)

@@ -90,13 +90,16 @@ internal sealed class ShapeStore(IClerk clerk, KeyValueLimits limits, StateScope
     {
         GrainShape? known = catalog.FindGrain(grain.Type);
         Dictionary<string, StateReading?>? readings = StateReading.Merge(known?.Readings, grain.Readings);
+        string[] recorded = known?.Wrapped ?? [];
+        string[] wrapped = [.. recorded.Union(grain.Wrapped ?? [])];
         if (known is not null)
         {
-            if (known.Keys.HasFlag(grain.Keys) && !grain.States.Except(known.States).Any() && readings == known.Readings) return null;
+            bool hasAllStates = !grain.States.Except(known.States).Any() && wrapped.Length == recorded.Length;
+            if (known.Keys.HasFlag(grain.Keys) && hasAllStates && readings == known.Readings) return null;
             grain = new(grain.Type, grain.Keys | known.Keys, grain.States.UnionBy(known.States, static state => state.Key).ToDictionary());
         }
 
-        grain = grain with { Readings = readings };
+        grain = grain with { Readings = readings, Wrapped = wrapped is [] ? null : wrapped };
         return new(grain.Type, ShapeCatalog.KeyOf(scope, grain), ShapeCatalog.Encode(grain), known is null, null);
     }
 

@@ -51,16 +51,17 @@ internal sealed class StateInspector(IServiceProvider services, string[] provide
                 .MakeGenericMethod(state).Invoke(this, [SerializerOf(provider)])!;
         }
 
-        if (catalog.StateOf(type, name) is not null)
-        {
-            return _ => [new(ClassProblemKind.NoGrainClass, $"{grain.Name} no longer declares its state '{name}'. If that was renamed or "
-                + "has another provider, undo the change; the state begins empty otherwise.")];
-        }
+        if (catalog.StateOf(type, name) is not null) return _ => [ClassChange.Undeclared(grain, name)];
+        AbandonedStates abandoned = new(grain, catalog.FindGrain(GrainShape.NameOf(type)), services);
 
         // The states of journals, transactions, subscriptions and tenants name their classes themselves.
         Reader? any = providers.Select(SerializerOf).DefaultIfEmpty(services.GetRequiredService<StateJsonSerializer>())
             .OfType<StateJsonSerializer>().Select(ReaderOf<object>).FirstOrDefault();
-        return content => content.ToMemory().Span.StartsWith("{\"$"u8) ? any?.Invoke(content) : null;
+        return content =>
+        {
+            if (abandoned.Inspect(name, content) is { } change) return [change];
+            return content.ToMemory().Span.StartsWith("{\"$"u8) ? any?.Invoke(content) : null;
+        };
     }
 
     private Reader ReaderOf<T>(IGrainStorageSerializer serializer)

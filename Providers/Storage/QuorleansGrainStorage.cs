@@ -4,6 +4,7 @@ using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Shapes;
 using Quorleans.Providers.Storage.Json;
 using Quorleans.Providers.Storage.Json.Changes;
 
@@ -17,6 +18,9 @@ internal sealed class QuorleansGrainStorage(
     /// <summary>Gets the failed writes of journaled grains.</summary>
     public JournalRefusals Refusals { get; init; } = new(TimeProvider.System, NullLogger.Instance);
 
+    /// <summary>See <see cref="GrainClasses.JournalNameOf"/>.</summary>
+    public Func<GrainType, string, string> JournalNames { get; init; } = static (_, requested) => requested;
+
     /// <summary>The key of the store's Clerk; null for the default one.</summary>
     public object? ClerkKey { get; init; }
 
@@ -27,6 +31,10 @@ internal sealed class QuorleansGrainStorage(
     public IClerk Clerk => indexes.Clerk;
 
     private StateJsonSerializer? Own => serializer as StateJsonSerializer;
+
+    /// <summary>The name under which a state is stored. Only that of a journal can differ from the requested one.</summary>
+    public string StoredName<T>(GrainId grain, string stateName) =>
+        Journals.Owns(typeof(T)) ? JournalNames(grain.Type, stateName) : stateName;
 
     /// <summary>The key of a state.</summary>
     public StateKey KeyOf(GrainId grain, string stateName) => keys.Of(grain, stateName);
@@ -53,6 +61,7 @@ internal sealed class QuorleansGrainStorage(
             return;
         }
 
+        stateName = StoredName<T>(grainId, stateName);
         StateKey key = keys.Of(grainId, stateName);
         (StateETag etag, ReadOnlyMemory<byte>? content, _) =
             await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
@@ -75,6 +84,7 @@ internal sealed class QuorleansGrainStorage(
             return;
         }
 
+        stateName = StoredName<T>(grainId, stateName);
         StateKey key = keys.Of(grainId, stateName);
         object holder = link?.Owner ?? grainState;
         PreparedWrite write = link?.Write ?? Prepare(key, grainState.State, grainState.ETag);
@@ -119,6 +129,7 @@ internal sealed class QuorleansGrainStorage(
             return;
         }
 
+        stateName = StoredName<T>(grainId, stateName);
         StateKey key = keys.Of(grainId, stateName);
         object holder = link?.Owner ?? grainState;
 

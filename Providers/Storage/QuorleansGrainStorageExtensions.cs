@@ -126,6 +126,7 @@ public static class QuorleansGrainStorageExtensions
             options.DeleteStateOnClear && options.MigrateFrom is null)
         {
             Refusals = new(indexes.Store.Planner.Time, services.GetRequiredService<ILogger<JournalRefusals>>()),
+            JournalNames = (type, requested) => services.GetRequiredService<GrainClasses>().JournalNameOf(type, requested),
             ClerkKey = options.ClerkKey, CopiesMarks = () => earlier.Value.MayNeedMarks(),
         };
         if (options.MigrateFrom is not { } old) return own;

@@ -70,6 +70,9 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
     [
         .. GrainClasses.DeclarationsOf(grain).Distinct().Select(state => new FileLine(
             "state", Escape($"{state.Provider}/{state.Name ?? "*"}"), Meet(state.Class))),
+        .. GrainClasses.WrappedOf(grain).Distinct().Select(state => state.Class is null
+            ? new FileLine("journal", Escape($"{state.Provider}/{state.Name}"), Escape(Journals.ConsistencyOf(grain) ?? "Default"))
+            : new FileLine("transaction", Escape($"{state.Provider}/{state.Name}"), Meet(state.Class))),
     ]);
 
     private FileLine DescribeMember(string slot, string name, Type type, IEnumerable<Attribute> attributes) =>

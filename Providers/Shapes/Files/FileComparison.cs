@@ -52,6 +52,21 @@ internal sealed partial class FileComparison
 
     private static int VersionOf(FileLine line) => int.TryParse(line.Value, CultureInfo.InvariantCulture, out int version) ? version : 0;
 
+    private static string KeepJournal(FileLine line) => $"[JournalName(\"{Uri.UnescapeDataString(line.Name.Split('/')[^1])}\")]";
+
+    private static string? FindJournalLoss(FileLine line, FileBlock now, FileLine? same)
+    {
+        if (same is null)
+        {
+            return $"The {now} no longer has its journal {line.Name}, so its grains would begin empty. Keep the provider, and give a "
+                + $"renamed or moved class {KeepJournal(line)}. To abandon the stored events, {ByHand}.";
+        }
+
+        if (same.Value == line.Value) return null;
+        return $"The {now} has changed its log-consistency provider from {line.Value} to {same.Value}. Undo that. If both store the same "
+            + $"form, {ByHand}: write '{same}'.";
+    }
+
     private string Renamed(string type) => TypeNames().Replace(type, name => _renamed.GetValueOrDefault(name.Value, name.Value));
 
     private void ReportRemoved(FileBlock old)
@@ -62,6 +77,7 @@ internal sealed partial class FileComparison
         if (old.Name.Contains('<') || old.Lines.Count == 0) return;
         string alias = old.Aliases.FirstOrDefault() ?? old.Name;
         string attribute = old.Kind == "grain" ? $"[GrainType(\"{old.Name}\")]" : $"[Alias(\"{alias}\")]";
+        if (old.Lines.Find(static line => line.Slot == "journal") is { } journal) attribute += $" and {KeepJournal(journal)}";
         Errors.Add($"The {old} is gone. If it was renamed or moved, give it {attribute}. If no stored state or event needs it any more, "
             + $"{ByHand}: delete its block.");
     }
@@ -105,7 +121,9 @@ internal sealed partial class FileComparison
                 + $"'{line.Name} = {line.Slot.Split(' ')[1]}'. If the number still means the same, and is no dictionary's key, {ByHand}.",
             "convert" when !same.Any(one => VersionOf(one) >= VersionOf(line)) => $"{now.Name}.{line.Name} has lost [ConvertStored(Version"
                 + $" = {line.Value})]. Keep it. If all states have been written since it was deployed, {ByHand}: delete its line.",
-            "state" when !same.Any(one => IsWidened(Renamed(line.Value), one.Value)) => $"The {now} no longer has its {line}. Keep the "
+            "journal" => FindJournalLoss(line, now, same.FirstOrDefault()),
+            "state" or "transaction" when !same.Any(one => IsWidened(Renamed(line.Value), one.Value)) =>
+                $"The {now} no longer has its {line}. Keep the "
                 + $"provider, the name and the class, or give a renamed class its [Alias]. To abandon the stored states, {ByHand}.",
             _ => null,
         };

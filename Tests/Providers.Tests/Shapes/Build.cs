@@ -86,6 +86,7 @@ internal sealed class Build : TypeResolver, ILoggerProvider, ILogger
                 grains.Classes.Clear();
                 grains.Classes.UnionWith(assembly.GetTypes().Where(typeof(Grain).IsAssignableFrom));
             });
+            silo.AddLogStorageBasedLogConsistencyProvider("Log").AddStateStorageBasedLogConsistencyProvider("Snapshot");
             if (isStrict) silo.UseQuorleansStrictClasses();
             if (Index is { } index) silo.AddQuorleansIndex(index);
         }).Build();
