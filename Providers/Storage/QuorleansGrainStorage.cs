@@ -15,7 +15,7 @@ internal sealed class QuorleansGrainStorage(
     StateStore store, StateKeys keys, StateIndexes indexes, IGrainStorageSerializer serializer, IActivatorProvider activators,
     bool deleteOnClear) : IGrainStorage
 {
-    /// <summary>Gets the failed writes of journaled grains.</summary>
+    /// <summary>Gets the failed reads and writes of journaled grains.</summary>
     public JournalRefusals Refusals { get; init; } = new(TimeProvider.System, NullLogger.Instance);
 
     /// <summary>See <see cref="GrainClasses.JournalNameOf"/>.</summary>
@@ -63,14 +63,22 @@ internal sealed class QuorleansGrainStorage(
 
         stateName = StoredName<T>(grainId, stateName);
         StateKey key = keys.Of(grainId, stateName);
-        (StateETag etag, ReadOnlyMemory<byte>? content, _) =
-            await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
-        (T? state, RecordTree? record) = content is not { } bytes ? (EmptyState.Create<T>(activators), null)
-            : await serializer.ReadAsync<T>(bytes, cancellationToken).ConfigureAwait(false);
-        StateLink.Find(grainState)?.Loaded = (this, key, content);
-        grainState.State = state ?? EmptyState.Create<T>(activators);
-        grainState.RecordExists = content is not null;
-        grainState.ETag = Own?.Attach(etag.Text, record) ?? etag.Text;
+        try
+        {
+            (StateETag etag, ReadOnlyMemory<byte>? content, _) =
+                await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
+            (T? state, RecordTree? record) = content is not { } bytes ? (EmptyState.Create<T>(activators), null)
+                : await serializer.ReadAsync<T>(bytes, cancellationToken).ConfigureAwait(false);
+            StateLink.Find(grainState)?.Loaded = (this, key, content);
+            grainState.State = state ?? EmptyState.Create<T>(activators);
+            grainState.RecordExists = content is not null;
+            grainState.ETag = Own?.Attach(etag.Text, record) ?? etag.Text;
+        }
+        catch (Exception e) when (JournalRefusals.WouldSpin(typeof(T), e))
+        {
+            Refusals.ReportRead(grainId, e);
+            throw;
+        }
     }
 
     /// <inheritdoc/>

@@ -47,6 +47,23 @@ public sealed class JournaledGrainTests(OneNode node) : ILogger
     }
 
     [Fact]
+    public async Task FailedRead_OfAJournal_IsLoggedOnceAMinute()
+    {
+        QuorleansGrainStorage storage = CreateStorage();
+        GrainId grain = StorageCalls.NewGrain();
+        await storage.WriteStateAsync("chat", grain, new GrainStateWithMetaDataAndETag<Item>(new Item()));
+
+        foreach (int lines in (int[])[1, 1, 2])
+        {
+            Exception error = await Assert.ThrowsAsync<Newtonsoft.Json.JsonSerializationException>(
+                () => storage.ReadStateAsync("chat", grain, new LogStateWithMetaDataAndETag<Item>()));
+            Assert.Equal(lines, _log.Count);
+            Assert.All([grain.ToString(), error.Message], part => Assert.Contains(part, _log.Last(), StringComparison.Ordinal));
+            _time.Advance(TimeSpan.FromSeconds(30));
+        }
+    }
+
+    [Fact]
     public async Task Journal_ThatIsAccepted_ComesBack()
     {
         (QuorleansGrainStorage storage, GrainId grain) = (CreateStorage(), StorageCalls.NewGrain());
