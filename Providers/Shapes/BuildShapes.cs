@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Dynamic;
 using System.Globalization;
 using System.Reflection;
 using Newtonsoft.Json.Serialization;
@@ -80,7 +81,7 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
     public TypeShape TypeOf(Type declared, int depth = 0)
     {
         Type type = Nullable.GetUnderlyingType(declared) ?? declared;
-        bool hasItems = depth < DeepestItem && PlanOf(type)?.Form is JsonForm.Items or JsonForm.Entries;
+        bool hasItems = depth < DeepestItem && ShowsItems(type);
         CollectionShape? collection = hasItems ? contracts.Model.CollectionOf(type) : null;
         return new(type.ToString())
         {
@@ -107,6 +108,13 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
 
     private static string AliasOf(Type type) =>
         type.GetCustomAttributes<AliasAttribute>(inherit: false).FirstOrDefault()?.Alias ?? type.ToString().Split('[')[0];
+
+    // Dynamic values keep the description that 0.8 gave them. Another one would make an unchanged class a new version.
+    private bool ShowsItems(Type type)
+    {
+        if (type == typeof(ExpandoObject)) return false;
+        return JsonValues.IsFor(type) || PlanOf(type)?.Form is JsonForm.Items or JsonForm.Entries;
+    }
 
     private ReadPlan? PlanOf(Type type)
     {

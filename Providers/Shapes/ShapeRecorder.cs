@@ -21,6 +21,7 @@ internal sealed partial class ShapeRecorder(
 
     // Has names of grain types, and shapes. They are recorded once, so an older silo does not become the deployed build again.
     private readonly ConcurrentDictionary<object, bool> _recorded = [];
+    private readonly ConcurrentDictionary<(Type State, string Doubt), bool> _doubts = [];
     private ImmutableHashSet<ClassChange> _logged = [];
     private ImmutableHashSet<Type> _met = [], _readBack = [];
 
@@ -99,6 +100,15 @@ internal sealed partial class ShapeRecorder(
         string name = ClassChange.NameOf(state);
         string cause = member is null ? "its own type" : $"{ClassChange.NameOf(member.Info.DeclaringType!)}.{member.Info.Name}";
         LogReadBack(logger, name, bytes, cause);
+    }
+
+    /// <summary>Logs each of the <see cref="StateComparison.Doubts"/> once for each class.</summary>
+    public void LogDoubts(Type state, IEnumerable<string> doubts)
+    {
+        foreach (string doubt in doubts)
+        {
+            if (_doubts.TryAdd((state, doubt), true)) LogDoubt(logger, state, doubt);
+        }
     }
 
     private async Task RecordWrittenAsync(GrainType grain, Type state, CancellationToken cancellationToken)
@@ -180,6 +190,9 @@ internal sealed partial class ShapeRecorder(
 
     [LoggerMessage(9674, LogLevel.Warning, "States have a member of another build. {Change}")]
     private static partial void LogCarried(ILogger logger, string change);
+
+    [LoggerMessage(9681, LogLevel.Warning, "A value of {State} may change when it is stored. {Doubt}")]
+    private static partial void LogDoubt(ILogger logger, Type state, string doubt);
 
     [LoggerMessage(9679, LogLevel.Information, "A write of {State} has read {Bytes} bytes back to check them, because of {Cause}. That "
         + "takes several times the CPU of a plain value. See 'The cost of the check' in docs/grain-storage.md.")]

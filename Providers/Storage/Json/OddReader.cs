@@ -84,6 +84,7 @@ internal sealed class OddReader : IReferenceResolver, IArrayPool<char>
         return new(new StringReader(before + Encoding.UTF8.GetString(json) + after))
         {
             ChecksDates = StateJsonReader.HasLocalExtremes(json), ArrayPool = this, MaxDepth = MaxDepth,
+            Expandos = ExpandoTokens.OccurIn(json) ? new(_serializer) : null,
         };
     }
 }

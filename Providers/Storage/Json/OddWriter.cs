@@ -50,6 +50,9 @@ internal sealed class OddWriter
     /// <summary>The member with the largest value.</summary>
     public PlainMember? Largest { get; private set; }
 
+    /// <inheritdoc cref="StateComparison.Doubts"/>
+    public IReadOnlyCollection<string> Doubts { get; private set; } = [];
+
     public bool HasWritten(object value) => _references.Knows(value);
 
     /// <summary>Adds a value to the record. Returns false if its JSON or its reading depends on the rest of the state.</summary>
@@ -91,6 +94,7 @@ internal sealed class OddWriter
         // The code of a later value may change an earlier one, so all are read before the first comparison.
         OddReader reader = new(_contracts, _contracts.TypesOf(BinaryData.Empty, state));
         List<(object Value, object? Copy)> pairs = new(_written.Count);
+        StateComparison comparison = new(_contracts.Model);
         foreach ((OddValue odd, byte[] json) in _written)
         {
             if (odd.IsSkipped) reader.Skip(json);
@@ -100,10 +104,11 @@ internal sealed class OddWriter
                 object owner = odd.CreateOwner!();
                 reader.ReadMember(json, member, owner);
                 if (member.Member.IsCompared || member.Member.Original.Converter is null) pairs.Add((odd.Value, member.Member.Get(owner)));
+                else comparison.Observe(member.Member, odd.Value, owner);
             }
         }
 
-        StateComparison comparison = new(_contracts.Model);
+        Doubts = comparison.Doubts;
         return !reader.HasFailed && pairs.TrueForAll(pair => comparison.Compare(pair.Value, pair.Copy) is null);
     }
 

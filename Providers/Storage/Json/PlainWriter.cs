@@ -49,6 +49,9 @@ internal sealed class PlainWriter(StateContracts contracts, Type declared, JsonO
     /// <summary>The types of the record; null if each is plain and declared.</summary>
     public List<Type>? UnforeseenTypes => _hasDerived || _odd is not null ? _types.All : null;
 
+    /// <inheritdoc cref="StateComparison.Doubts"/>
+    public IReadOnlyCollection<string> Doubts => _odd?.Doubts ?? [];
+
     /// <summary>The characters of the odd values.</summary>
     public int OddLength => _odd?.Length ?? 0;
 

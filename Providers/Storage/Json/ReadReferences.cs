@@ -13,7 +13,7 @@ internal sealed class ReadReferences : IReferenceResolver
     private readonly Dictionary<string, object> _objects = new(StringComparer.Ordinal);
     private readonly ReadOnlyMemory<byte> _json;
     private readonly LongTexts? _texts;
-    private readonly bool _hasLocalExtremes;
+    private readonly bool _hasLocalExtremes, _hasExpandos;
     private Dictionary<string, int>? _unread;
 
     /// <summary>Prepares the reading of a record.</summary>
@@ -24,6 +24,7 @@ internal sealed class ReadReferences : IReferenceResolver
         _texts = LongTexts.TakeFrom(ref json);
         _json = HasRepetitions(json.Span) ? WithoutRepetitions(json.Span) : json;
         _hasLocalExtremes = StateJsonReader.HasLocalExtremes(json.Span);
+        _hasExpandos = ExpandoTokens.OccurIn(json.Span);
         Serializer = serializer;
         serializer.ReferenceResolver = this;
     }
@@ -51,7 +52,7 @@ internal sealed class ReadReferences : IReferenceResolver
     /// <summary>Opens the record, or the object at an offset.</summary>
     public StateJsonReader Open(int offset = 0) => new(new StreamReader(BinaryData.FromBytes(_json[offset..]).ToStream(), Encoding.UTF8))
     {
-        ChecksDates = _hasLocalExtremes, Texts = _texts,
+        ChecksDates = _hasLocalExtremes, Texts = _texts, Expandos = _hasExpandos ? new(Serializer) : null,
     };
 
     /// <inheritdoc/>

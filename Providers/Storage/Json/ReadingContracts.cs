@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Dynamic;
 using System.Runtime.CompilerServices;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -13,9 +14,11 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
     /// <inheritdoc/>
     protected override JsonContract CreateContract(Type objectType)
     {
+        if (JsonValues.IsFor(objectType)) return JsonValues.CreateContract(objectType);
         JsonContract contract = base.CreateContract(objectType);
         if (!runsCallbacks) contract.OnDeserializedCallbacks.Clear();
         contract.Converter ??= model.OrleansConverterOf(objectType);
+        if (objectType == typeof(ExpandoObject)) Expandos.AdaptReading(contract);
         if (model.HasConverter(objectType)) return contract;
         if (contract is JsonObjectContract members) AdaptMembers(members);
         else if (contract is JsonArrayContract or JsonDictionaryContract) AdaptCollection(contract);

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Dynamic;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
@@ -14,7 +15,7 @@ internal sealed record Difference(string Problem, string Path = "")
 }
 
 /// <summary>Compares one state with the copy that was read from its JSON.</summary>
-internal sealed class StateComparison(StateModel model)
+internal sealed partial class StateComparison(StateModel model)
 {
     private static readonly Difference Changed = new("would be read back with another value");
 
@@ -34,13 +35,27 @@ internal sealed class StateComparison(StateModel model)
         if (state is null) return new Difference("is null, but would be read back with a value");
         if (copy is null) return new Difference("would be read back as null");
         if (state is IAddressable grain && copy is IAddressable other) return grain.GetGrainId() == other.GetGrainId() ? null : Changed;
+        if (JsonValues.IsValue(state)) return JsonValues.AreEqual(state, copy) ? null : Changed;
+        if (state is not ExpandoObject variables || copy is not ExpandoObject read) return CompareByPlan(state, copy);
+        ObserveVariables(variables, read);
+        return null;
+    }
+
+    private Difference? CompareByPlan(object state, object copy)
+    {
         Type type = state.GetType();
         ComparisonPlan plan = model.PlanOf(type);
         if (plan.Method == ComparedBy.Equality && AreEqual(state, copy)) return null;
         if (type != copy.GetType() && StateTypeNames.Substitute(type) != StateTypeNames.Substitute(copy.GetType()))
             return new Difference($"is of type {type.Name}, but would be read back as {copy.GetType().Name}");
         if (plan.Method == ComparedBy.Equality) return Changed;
-        if (plan is { Method: ComparedBy.None, CodecFields: [] } || (!type.IsValueType && !_visited.Add((state, copy)))) return null;
+        if (plan is { Method: ComparedBy.None, CodecFields: [] })
+        {
+            ObserveOpaque(state, copy);
+            return null;
+        }
+
+        if (!type.IsValueType && !_visited.Add((state, copy))) return null;
         MetCallback |= plan.HasCallback;
         // The default of ImmutableArray cannot be enumerated.
         if (plan.Method == ComparedBy.Items && type.IsValueType && state.Equals(copy)) return null;
@@ -94,6 +109,8 @@ internal sealed class StateComparison(StateModel model)
     {
         foreach (StateMember member in members)
         {
+            if (member is { IsCompared: false, Role: MemberRole.Stored } && member.IsWritten(state))
+                Observe(member, member.Get(state), copy);
             if (!member.IsCompared || !(member.IsKept || member.IsWritten(state))) continue;
             if (Compare(member.Get(state), member.Get(copy)) is { } difference) return difference.In("." + member.Info.Name);
         }

@@ -23,7 +23,8 @@ internal sealed class StateContracts
         _next = new(() => new(orleans, binary, manifest, resolver, isStrict));
         Writing = new JsonSerializerSettings(orleans);
         Names = new StateTypeNames(orleans.SerializationBinder!);
-        Model = new StateModel([.. Writing.Converters.Select(static converter => new OrleansConverter(converter))], binary, Names);
+        JsonConverter[] converters = [.. Writing.Converters.Select(static converter => new OrleansConverter(converter)), new JsonValues()];
+        Model = new StateModel(converters, binary, Names);
         Aliases = new TypeAliases(manifest, resolver);
         // The contracts name the converters. Json.NET would search this list for each value.
         Writing.Converters = [];

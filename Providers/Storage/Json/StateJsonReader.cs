@@ -19,6 +19,9 @@ internal sealed class StateJsonReader(TextReader text) : JsonTextReader(text)
     /// <summary>The texts for which the JSON has placeholders; null for none.</summary>
     public LongTexts? Texts { get; init; }
 
+    /// <summary>Translates the tokens of dynamic objects; null if the JSON has none.</summary>
+    public ExpandoTokens? Expandos { get; init; }
+
     /// <summary>Strings that replace equal ones, so that the copy of a large state shares them with the state; null for none.</summary>
     public HashSet<string>? Known { get; set; }
 
@@ -51,11 +54,13 @@ internal sealed class StateJsonReader(TextReader text) : JsonTextReader(text)
     /// <remarks>The text of a <c>$value</c> stays as it is, because the <c>$type</c> before it says whether it is a date.</remarks>
     public override bool Read()
     {
+        if (TokenType == JsonToken.PropertyName && Expandos?.NextType is { } type) return ReadVariable(type);
         DateParseHandling dates = DateParseHandling;
         if (TokenType == JsonToken.PropertyName && Value is "$value") DateParseHandling = DateParseHandling.None;
         bool hasToken = base.Read();
         DateParseHandling = dates;
         RestoreText();
+        Translate();
         return hasToken;
     }
 
@@ -63,7 +68,8 @@ internal sealed class StateJsonReader(TextReader text) : JsonTextReader(text)
     public override string? ReadAsString()
     {
         string? value = base.ReadAsString();
-        return RestoreText() ?? value;
+        value = RestoreText() ?? value;
+        return Translate() ?? value;
     }
 
     /// <inheritdoc/>
@@ -73,6 +79,21 @@ internal sealed class StateJsonReader(TextReader text) : JsonTextReader(text)
         if (Texts?.FindBytes(value) is not { } bytes) return value;
         SetToken(JsonToken.Bytes, bytes, updateIndex: false);
         return bytes;
+    }
+
+    // Json.NET passes the value of an integer's token to an untyped variable as it is, whatever its type.
+    private bool ReadVariable(Type type)
+    {
+        if (ReadAsString() is { } text && type != typeof(string))
+            SetToken(JsonToken.Integer, ExpandoTokens.Parse(text, type), updateIndex: false);
+        return TokenType != JsonToken.None;
+    }
+
+    private string? Translate()
+    {
+        string? replacement = Expandos?.Translate(TokenType, Value, Depth);
+        if (replacement is not null) SetToken(TokenType, replacement, updateIndex: false);
+        return replacement;
     }
 
     private string? RestoreText()

@@ -116,6 +116,7 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
         writer = new(Contracts, typeof(T), output);
         BinaryData? json = writer.TryWrite(input);
         if (json is not null && writer.UnforeseenTypes is { } types) Admit(json, typeof(T), types);
+        if (json is not null && writer.Doubts.Count > 0) Recorder?.LogDoubts(typeof(T), writer.Doubts);
         return json;
     }
 
@@ -136,6 +137,7 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
             throw new StateRefusedException(problem);
         }
 
+        Recorder?.LogDoubts(typeof(T), comparison.Doubts);
         Admit(json, typeof(T), types);
         return json;
     }

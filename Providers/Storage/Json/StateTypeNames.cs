@@ -1,5 +1,8 @@
 using System.Collections;
 using System.Collections.Concurrent;
+using System.Dynamic;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Newtonsoft.Json.Serialization;
 
@@ -11,6 +14,8 @@ internal sealed partial class StateTypeNames(ISerializationBinder orleans) : ISe
     /// <summary>The beginning of the names of the classes that the compiler generates for collection expressions.</summary>
     public const string CollectionExpression = "<>z__";
 
+    // These only hold data, so any record may create them.
+    private static readonly Type[] Dynamic = [typeof(ExpandoObject), typeof(JsonElement), typeof(JsonNode)];
     private static readonly ConcurrentDictionary<Type, Type> Substitutes = [];
     private readonly ConcurrentDictionary<(string?, string), Type> _types = [];
     private readonly ConcurrentDictionary<Type, string> _names = [];
@@ -67,6 +72,7 @@ internal sealed partial class StateTypeNames(ISerializationBinder orleans) : ISe
     public Type BindToType(string? assemblyName, string typeName) => _types.GetOrAdd((assemblyName, typeName), static (name, binder) =>
     {
         (string? assembly, string type) = name;
+        if (Array.Find(Dynamic, one => one.FullName == type) is { } known) return known;
         // Orleans' serializer writes these names, and cannot read them.
         bool isGenerated = type.StartsWith(CollectionExpression, StringComparison.Ordinal) && type.Contains('[');
         if (!isGenerated) return binder.BindToType(assembly, type);

@@ -34,6 +34,12 @@ internal sealed class ValueWriter(Type declared, Visibility visibility, JsonConv
     /// <summary>Writes a value of a declared type.</summary>
     public static void Write(JsonWriter writer, object? value, Type declared, JsonSerializer serializer)
     {
+        if (JsonValues.IsValue(value) && IsUntyped(declared))
+        {
+            JsonValues.WriteWithType(writer, value!, (WrittenTypes)serializer.SerializationBinder);
+            return;
+        }
+
         if (value is null || !IsUntyped(declared) || IsEvident(value)
             || serializer.ContractResolver.ResolveContract(value.GetType()) is not JsonPrimitiveContract)
         {
@@ -64,8 +70,8 @@ internal sealed class ValueWriter(Type declared, Visibility visibility, JsonConv
         if (visibility == Visibility.ReadOnly) references.RepeatNextTime(value!);
     }
 
-    // Whether the JSON alone is read as the value's type. A text in the form of a date is read as a DateTime.
-    private static bool IsEvident(object value) => value switch
+    /// <summary>Whether the JSON alone is read as the value's type. A text in the form of a date is read as a DateTime.</summary>
+    public static bool IsEvident(object value) => value switch
     {
         string text => !(text is [>= '0' and <= '9', _, _, _, _, _, _, _, _, _, 'T', ..] or ['/', 'D', 'a', 't', 'e', '(', ..]),
         double number => double.IsFinite(number),

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Dynamic;
 using System.Runtime.Serialization;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -16,6 +17,7 @@ internal sealed class WritingContracts(StateModel model) : DefaultContractResolv
             contract.OnSerializingCallbacks.Insert(0, RequireWholeState);
         if (objectType == typeof(decimal) || objectType == typeof(decimal?)) contract.Converter = new DecimalWriter();
         contract.Converter ??= model.OrleansConverterOf(objectType);
+        if (objectType == typeof(ExpandoObject)) Expandos.AdaptWriting(contract);
         if (model.HasConverter(objectType)) return contract;
         if (WideEnumWriter.IsFor(Nullable.GetUnderlyingType(objectType) ?? objectType)) contract.Converter = new WideEnumWriter();
         else if (contract is JsonObjectContract members) AdaptMembers(members);

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Dynamic;
 using System.Globalization;
 using Newtonsoft.Json.Serialization;
 
@@ -59,7 +60,7 @@ internal sealed class WrittenReferences(StateModel model) : IReferenceResolver
         if (_known.TryGetValue(value, out Definition? known) && IsUsable(known)) return known.Id;
         LeadsOutside |= IsOutside?.Invoke(value) == true;
         string number = Count++.ToString(CultureInfo.InvariantCulture);
-        string first = known?.First ?? number + (value is IEnumerable ? model.CollectionOf(value.GetType())?.TagOf(value) : null);
+        string first = known?.First ?? number + TagOf(value);
         Definition definition = _known[value] = new Definition(first, known is null ? first : first + Again + number);
         if (_hiddenDepth > 0) _hidden.Add(definition);
         return definition.Id;
@@ -70,6 +71,13 @@ internal sealed class WrittenReferences(StateModel model) : IReferenceResolver
 
     /// <inheritdoc/>
     public object ResolveReference(object context, string reference) => throw new NotSupportedException();
+
+    private string? TagOf(object value) => value switch
+    {
+        ExpandoObject variables => Expandos.TagOf(variables),
+        IEnumerable => model.CollectionOf(value.GetType())?.TagOf(value),
+        _ => null,
+    };
 
     private bool IsUsable(Definition definition) => !definition.MustRepeat || _hiddenDepth > 0;
 

@@ -1,3 +1,4 @@
+using System.Dynamic;
 using System.Globalization;
 using System.Numerics;
 using System.Reflection;
@@ -39,7 +40,8 @@ internal sealed class ReadPlan
             Slots = [new("Key", Type.GenericTypeArguments[0], contracts), new("Value", Type.GenericTypeArguments[1], contracts)];
         }
 
-        if (model.HasConverter(Type) || ProtobufMessages.IsMessage(Type)) return;
+        bool isConverted = model.HasConverter(Type) && Type != typeof(ExpandoObject);
+        if (isConverted || ProtobufMessages.IsMessage(Type)) return;
         switch (model.ResolveContract(Type))
         {
             case JsonPrimitiveContract:
