@@ -77,6 +77,15 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
         .SelectMany(level => level.GetMember(stored.TrimStart('#'), MemberTypes.Field | MemberTypes.Property, MemberReflection.Declared))
         .Any(contracts.Model.IsExcluded);
 
+    /// <summary>The names of a class's private fields whose values can make a write fail.</summary>
+    public IEnumerable<string> UnstoredFieldsOf(Type type)
+    {
+        if (type.IsEnum || type.ContainsGenericParameters || Of(type) is null) return [];
+        return contracts.Model.UnstoredFieldsOf(type).Where(static one => !IsLock(one)).Select(MemberReflection.NameOf).Distinct();
+
+        static bool IsLock(MemberInfo member) => member is FieldInfo { IsInitOnly: true } one && one.FieldType == typeof(object);
+    }
+
     /// <summary>Describes a declared type.</summary>
     public TypeShape TypeOf(Type declared, int depth = 0)
     {

@@ -54,6 +54,8 @@ public static class ClassCatalog
         FileComparison comparison = new(blocks, build);
         string[] errors = [.. comparison.Errors is [] ? build.Select(FindMistake).OfType<string>() : comparison.Errors];
         if (errors.Length > 0) throw Failure([$"These differences from {path} endanger stored values:", .. Indented(errors)]);
+        string[] fields = [.. build.SelectMany(DescribeFields)];
+        foreach (string warning in fields) warnings?.WriteLine(warning);
         if (accepts) return isOutdated || comparison.Changes.Count > 0 ? ClassFile.Format(build) : null;
         if (isOutdated) warnings?.WriteLine($"{path} has an earlier format, which misses some changes. Run once with {AcceptVariable}=1.");
         if (comparison.Changes.Count == 0) return null;
@@ -66,7 +68,7 @@ public static class ClassCatalog
         throw Failure(
         [
             text is null ? $"{path} does not exist yet. It would have:" : $"These differences from {path} are harmless:",
-            .. Indented(comparison.Changes), .. comparison.Notes.Concat(keys).Select(static note => "Note: " + note),
+            .. Indented(comparison.Changes), .. comparison.Notes.Concat(keys).Concat(fields).Select(static note => "Note: " + note),
             $"To accept them, run the test again with 'dotnet test -e {AcceptVariable}=1', and commit the file.",
         ]);
 
@@ -84,6 +86,9 @@ public static class ClassCatalog
             }
         }
     }
+
+    private static IEnumerable<string> DescribeFields(FileBlock block) =>
+        block.Lines.Where(static line => line.Slot == "field").Select(line => ClassChange.UnstoredField(block.Type!, line.Name));
 
     private static List<FileBlock> Parse(string path, string text)
     {

@@ -17,6 +17,11 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
     public static string Retirement(string stored, uint? id = null) =>
         FormattableString.Invariant($"[RetiredMember(\"{stored.TrimStart('#')}\"{(id is null ? "" : ", ")}{id})]");
 
+    /// <summary>The warning about a private field of a class without ids.</summary>
+    public static string UnstoredField(Type type, string name) => $"{NameOf(type)}.{name} is not stored, so a write fails if a read would "
+        + "not restore its value. If it is a cache or a flag, give it [Newtonsoft.Json.JsonIgnore]. To store it, give the class "
+        + "[GenerateSerializer], and each member an [Id].";
+
     /// <summary>The name of a type in messages.</summary>
     public static string NameOf(Type type) => type.Name.Split('`')[0];
 

@@ -151,6 +151,7 @@ internal sealed partial class ShapeRecorder(
         if (newGrains.Length + shapes.Length == 0) return true;
         await store.RefreshAsync(cancellationToken).ConfigureAwait(false);
         Log(newTypes.SelectMany(type => History.Of(type)!.FindDangers().Concat(History.Of(type)!.FindNotes())));
+        foreach (Type type in newTypes) LogUnstoredFields(type);
         try
         {
             foreach (string name in await store.RecordAsync(newGrains, shapes, cancellationToken).ConfigureAwait(false))
@@ -167,6 +168,14 @@ internal sealed partial class ShapeRecorder(
 
         static ClassChange Unrecorded(string subject) => new(ClassProblemKind.LosesMember,
             $"The catalog of classes lacks {subject}. Other builds drop its new and renamed members, so do not run them.");
+    }
+
+    private void LogUnstoredFields(Type type)
+    {
+        foreach (string warning in Shapes!.UnstoredFieldsOf(type).Select(name => ClassChange.UnstoredField(type, name)))
+        {
+            if (_doubts.TryAdd((type, warning), true)) LogUnstored(logger, warning);
+        }
     }
 
     private GrainShape? Describe(string type) => !grains.All.TryGetValue(type, out Type? grain) || GrainClasses.IsOfOrleans(grain)
@@ -193,6 +202,9 @@ internal sealed partial class ShapeRecorder(
 
     [LoggerMessage(9681, LogLevel.Warning, "A value of {State} may change when it is stored. {Doubt}")]
     private static partial void LogDoubt(ILogger logger, Type state, string doubt);
+
+    [LoggerMessage(9682, LogLevel.Warning, "A private field can make the writes of a state fail. {Field}")]
+    private static partial void LogUnstored(ILogger logger, string field);
 
     [LoggerMessage(9679, LogLevel.Information, "A write of {State} has read {Bytes} bytes back to check them, because of {Cause}. That "
         + "takes several times the CPU of a plain value. See 'The cost of the check' in docs/grain-storage.md.")]

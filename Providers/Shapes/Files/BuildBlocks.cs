@@ -121,6 +121,7 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
         if (type.IsConstructedGenericType && !members.Exists(static member => member.Slot == FileLine.WithoutId)) return null;
         lines.AddRange(members.Select(member => DescribeMember(member.Slot, member.Name, member.Type, member.Attributes)));
         lines.AddRange(kept.Select(member => DescribeById(type, member, hasShape: shape is not null)));
+        lines.AddRange(contracts.Shapes.UnstoredFieldsOf(type).Select(static name => new FileLine("field", name) { IsIgnored = true }));
         lines.AddRange(BuildShapes.RetiredOf(type).DistinctBy(static one => one.Name).Select(one => new FileLine(
             one.Id is { } id ? SlotOf(type, one.Level, "id", id) : FileLine.WithoutId, Escape(one.Name), FileLine.Retired)));
         lines.AddRange(StoredConversions.MethodsOf(type)

@@ -56,8 +56,8 @@ internal static partial class ClassFile
         .ThenBy(static line => line.Slot.Split(' ') is [_, var number] ? decimal.Parse(number, CultureInfo.InvariantCulture) : 0)
         .ThenBy(static line => line.Name, StringComparer.Ordinal);
 
-    [GeneratedRegex(@"^(?<slot>(base\.)*(id|parameter|value|base) -?[0-9]{1,20}|member|hashed|alias|convert|state|journal|transaction)"
-        + " (?<name>[^ ]+?)(: (?<value>[^;]+))?(; was (?<was>[^ ;]+))*(?<ignored>; not stored)?$")]
+    [GeneratedRegex(@"^(?<slot>(base\.)*(id|parameter|value|base) -?[0-9]{1,20}|member|hashed|alias|convert|state"
+        + "|journal|transaction|field) (?<name>[^ ]+?)(: (?<value>[^;]+))?(; was (?<was>[^ ;]+))*(?<ignored>; not stored)?$")]
     private static partial Regex Line();
 }
 

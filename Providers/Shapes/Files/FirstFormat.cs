@@ -17,6 +17,6 @@ internal static class FirstFormat
     {
         int index = lines.FindIndex(one => one.Slot == line.Slot && one.Name == line.Name);
         if (index >= 0) lines[index] = lines[index] with { IsIgnored = line.IsIgnored };
-        else if (line.Slot is "journal" or "transaction") lines.Add(line);
+        else if (line.Slot is "journal" or "transaction" or "field") lines.Add(line);
     }
 }

@@ -72,7 +72,7 @@ internal sealed class StateModel(JsonConverter[] converters, Serializer binary, 
         MemberInfo[] fields =
         [
             .. MemberReflection.Fields(type).Where(one => one.DeclaringType is { } owner && !IsFramework(owner)
-                && !OrleansMembers.HasSerializer(owner) && !one.FieldType.IsAssignableTo(typeof(Delegate))
+                && !OrleansMembers.HasSerializer(owner) && !TransientFields.Contains(one)
                 && !known.Any(one.IsSame) && !IsExcluded(MemberReflection.OwnerOf(one))),
         ];
         return fields.Length == 0 || names.IsAllowed(type) ? [] : fields;

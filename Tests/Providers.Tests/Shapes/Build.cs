@@ -27,6 +27,9 @@ internal sealed class Builds(IClerk clerk) : IDisposable
     /// <summary>Whether the next builds have strict classes.</summary>
     public bool IsStrict { get; set; }
 
+    /// <summary>Whether Orleans allows their types, as if they had generated serializers.</summary>
+    public bool AllowsAllTypes { get; set; } = true;
+
     /// <summary>Compiles a build with the state S of the grain type <c>s</c>.</summary>
     /// <param name="classes">Its classes.</param>
     /// <param name="steps">Statements that change the variable <c>s</c>. A write follows each.</param>
@@ -61,7 +64,7 @@ internal sealed class Builds(IClerk clerk) : IDisposable
 
     private Build Add(Assembly assembly)
     {
-        _all.Add(new Build(clerk, Scope, assembly, IsStrict));
+        _all.Add(new Build(clerk, Scope, assembly, IsStrict, AllowsAllTypes));
         return _all[^1];
     }
 }
@@ -73,13 +76,13 @@ internal sealed class Build : TypeResolver, ILoggerProvider, ILogger
     private readonly Assembly _assembly;
     private readonly IHost _host;
 
-    public Build(IClerk clerk, StateScope scope, Assembly assembly, bool isStrict = false)
+    public Build(IClerk clerk, StateScope scope, Assembly assembly, bool isStrict = false, bool allowsAllTypes = true)
     {
         _assembly = assembly;
         _host = new HostBuilder().UseOrleans(silo =>
         {
             silo.UseLocalhostClustering(serviceId: scope.ServiceId).AddQuorleansGrainStorageAsDefault()
-                .Configure<OrleansJsonSerializerOptions>(static json => json.AllowAllTypes = true);
+                .Configure<OrleansJsonSerializerOptions>(json => json.AllowAllTypes = allowsAllTypes);
             silo.Services.AddSingleton(clerk).AddSingleton<TypeResolver>(this).AddSingleton<ILoggerProvider>(this);
             silo.Services.PostConfigure<GrainTypeOptions>(grains =>
             {
