@@ -22,6 +22,9 @@ internal sealed class Subscription(StreamAdapter provider, StreamId stream, bool
 
     public bool Rewinds => rewinds;
 
+    /// <summary>Whether the grain has declared its handler's type as a filter.</summary>
+    public bool IgnoresOtherTypes { get; set; }
+
     /// <summary>Orleans' id. It is set before the first event.</summary>
     public Guid Id { get; set; }
 

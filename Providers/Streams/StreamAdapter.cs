@@ -26,6 +26,7 @@ namespace Quorleans.Providers.Streams;
 /// </remarks>
 internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IStreamFailureHandler, IDisposable
 {
+    private readonly ConcurrentDictionary<(GrainType Subscriber, string Error), bool> _loggedErrors = [];
     private readonly ConcurrentDictionary<QueueId, QueueReceiver> _receivers = [];
     private readonly QuorleansStreamOptions _options;
     private readonly StreamPullingAgentOptions _agent;
@@ -191,8 +192,10 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
 
     /// <summary>Sets consecutive events of a record aside at their subscriber's request.</summary>
     /// <exception cref="ClerkException">The store failed.</exception>
+    /// <param name="logsOnce">Whether only the first event with this error is logged for each class of subscribers.</param>
     public async Task SetAsideAsync(
-        Subscription subscription, EventPosition position, GrainId subscriber, string error, Exception? cause, int count = 1)
+        Subscription subscription, EventPosition position, GrainId subscriber, string error, Exception? cause, int count = 1,
+        bool logsOnce = false)
     {
         (QueueLog queue, EventReader reader) = (subscription.Queue.Log, _services.GetRequiredService<EventReader>());
         foreach (StreamRecord record in await queue.ReadAsync(position.Sequence - 1, position.Sequence, 1, CancellationToken.None))
@@ -204,7 +207,9 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
             };
             await queue.SetAsideAsync(new RecordPart(record, position.Index, count), failure, reader.Describe, CancellationToken.None);
             StreamMetrics.SetAside(Name, queue.Number, count);
-            QueueReceiver.LogSetAside(_logger, count, record.Stream, Name, failure.Subscriber, error);
+            if (logsOnce && !_loggedErrors.TryAdd((subscriber.Type, error), true)) continue;
+            string reason = logsOnce ? $"{error} Further such events are set aside without a log entry." : error;
+            QueueReceiver.LogSetAside(_logger, count, record.Stream, Name, failure.Subscriber, reason);
         }
     }
 

@@ -62,19 +62,33 @@ internal sealed class AtomicState<T>(IGrainContext grain, CommittedState<T> comm
 
     /// <inheritdoc/>
     public Task<StreamSubscriptionHandle<TEvent>> ResumeAsync<TEvent>(
-        StreamSubscriptionHandle<TEvent> handle, Func<TEvent, IStateUpdater<T>, Task> handler, StreamSequenceToken? token = null)
+        StreamSubscriptionHandle<TEvent> handle, Func<TEvent, IStateUpdater<T>, Task> handler, StreamSequenceToken? token = null) =>
+        ResumeAsync(handle, handler, ignoreOtherTypes: false, token);
+
+    /// <inheritdoc/>
+    public Task<StreamSubscriptionHandle<TEvent>> ResumeAsync<TEvent>(
+        StreamSubscriptionHandle<TEvent> handle, Func<TEvent, IStateUpdater<T>, Task> handler, bool ignoreOtherTypes,
+        StreamSequenceToken? token = null)
     {
         ArgumentNullException.ThrowIfNull(handle);
         Subscription subscription = Loaded.Mailbox.Follow<TEvent>(handle.ProviderName, handle.StreamId, rewinds: token is not null);
+        subscription.IgnoresOtherTypes = ignoreOtherTypes;
         return subscription.ResumeAsync(handle, InOrder(subscription, handler), token);
     }
 
     /// <inheritdoc/>
     public Task<StreamSubscriptionHandle<TEvent>> SubscribeAsync<TEvent>(
-        IAsyncStream<TEvent> stream, Func<TEvent, IStateUpdater<T>, Task> handler, StreamSequenceToken? token = null)
+        IAsyncStream<TEvent> stream, Func<TEvent, IStateUpdater<T>, Task> handler, StreamSequenceToken? token = null) =>
+        SubscribeAsync(stream, handler, ignoreOtherTypes: false, token);
+
+    /// <inheritdoc/>
+    public Task<StreamSubscriptionHandle<TEvent>> SubscribeAsync<TEvent>(
+        IAsyncStream<TEvent> stream, Func<TEvent, IStateUpdater<T>, Task> handler, bool ignoreOtherTypes,
+        StreamSequenceToken? token = null)
     {
         ArgumentNullException.ThrowIfNull(stream);
         Subscription subscription = Loaded.Mailbox.Follow<TEvent>(stream.ProviderName, stream.StreamId, rewinds: token is not null);
+        subscription.IgnoresOtherTypes = ignoreOtherTypes;
         return BeginAsync(InOrder(subscription, handler));
 
         async Task<StreamSubscriptionHandle<TEvent>> BeginAsync(Func<TEvent, EventPosition, Task> deliver)

@@ -34,7 +34,7 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     }
 
     /// <summary>Records that a subscription gets a handler with an inbox.</summary>
-    public void Follow(Subscription subscription) => StreamOf(subscription).Latest = subscription;
+    public void Follow(Subscription subscription) => StreamOf(subscription).Add(subscription);
 
     /// <summary>Records that a new subscription gets all events that are sent from now on.</summary>
     public async Task NoteBeginAsync(Subscription subscription)
@@ -68,7 +68,8 @@ internal sealed partial class DeadLetters(IGrainContext grain)
         }
 
         followed.HasHandler = true;
-        if (call.Result is null && followed.Latest is not null && deliveries.Any(static one => one.Skipped.Count > 0))
+        bool needsAll = followed.Latest is not null && !followed.IgnoresOtherTypes(id);
+        if (call.Result is null && needsAll && deliveries.Any(static one => one.Skipped.Count > 0))
             followed.Writing = KeepSkippedAsync(followed.Writing, Open(id, stream, []), deliveries);
 
         // After a timeout, Orleans answers the repeated delivery itself. The queue must keep the event until its copy is stored.
@@ -84,13 +85,14 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     }
 
     /// <summary>Sets consecutive events aside. It outlasts an outage, because a repeated delivery would skip them.</summary>
-    public async Task KeepAsync(Subscription subscription, EventPosition first, int count, string reason, Exception? cause = null)
+    public async Task KeepAsync(
+        Subscription subscription, EventPosition first, int count, string reason, Exception? cause = null, bool logsOnce = false)
     {
         while (true)
         {
             try
             {
-                await subscription.Provider.SetAsideAsync(subscription, first, grain.GrainId, reason, cause, count);
+                await subscription.Provider.SetAsideAsync(subscription, first, grain.GrainId, reason, cause, count, logsOnce);
                 return;
             }
             catch (ClerkException e)
@@ -107,7 +109,8 @@ internal sealed partial class DeadLetters(IGrainContext grain)
         foreach (SkippedEvents skipped in deliveries.SelectMany(static one => one.Skipped))
         {
             await KeepAsync(subscription, skipped.First, skipped.Count, $"The event is {skipped.Actual?.ToString() ?? "null"}, but the "
-                + $"handler takes {skipped.Expected}. To ignore other types, subscribe with their base class or object, and return.");
+                + $"handler takes {skipped.Expected}. To ignore other types, subscribe and resume with 'ignoreOtherTypes: true'.",
+                logsOnce: true);
         }
     }
 
@@ -171,8 +174,11 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     /// <summary>The activation's use of one stream. Orleans lets it use a stream with only one type of events.</summary>
     private sealed class Followed
     {
+        // The subscriptions before the latest one that ignore other types.
+        private readonly List<Subscription> _filters = [];
+
         /// <summary>The last subscription that has got a handler from an atomic state; null if the stream has no such handler.</summary>
-        public Subscription? Latest { get; set; }
+        public Subscription? Latest { get; private set; }
 
         /// <summary>Whether a handler has got events. Without <see cref="Latest"/>, the stream then keeps Orleans' behaviour.</summary>
         public bool HasHandler { get; set; }
@@ -183,5 +189,22 @@ internal sealed partial class DeadLetters(IGrainContext grain)
         public bool HasWarned { get; set; }
 
         public Task Writing { get; set; } = Task.CompletedTask;
+
+        public void Add(Subscription subscription)
+        {
+            // A subscription has no id yet when it is added, so its successor removes the handlers that it has replaced.
+            if (Latest is { } previous)
+            {
+                _filters.RemoveAll(one => one.Id == previous.Id && one.Id != Guid.Empty);
+                if (previous.IgnoresOtherTypes) _filters.Add(previous);
+            }
+
+            Latest = subscription;
+        }
+
+        // A reentrant grain may get events before its new subscription has an id.
+        public bool IgnoresOtherTypes(Guid id) => Latest!.Id == id
+            ? Latest.IgnoresOtherTypes
+            : _filters.Exists(one => one.Id == id) || (Latest.Id == Guid.Empty && Latest.IgnoresOtherTypes);
     }
 }

@@ -30,9 +30,24 @@ public interface IAtomicState<TState> : IStateUpdater<TState>
         StreamSubscriptionHandle<T> handle, Func<T, IStateUpdater<TState>, Task> handler, StreamSequenceToken? token = null);
 
     /// <summary>Subscribes with a handler that takes effect once for each event. Each later activation must resume it.</summary>
-    /// <inheritdoc cref="ResumeAsync" path="/param|/exception"/>
+    /// <inheritdoc cref="ResumeAsync{T}(StreamSubscriptionHandle{T}, Func{T, IStateUpdater{TState}, Task}, StreamSequenceToken)"
+    ///     path="/param|/exception"/>
     Task<StreamSubscriptionHandle<T>> SubscribeAsync<T>(
         IAsyncStream<T> stream, Func<T, IStateUpdater<TState>, Task> handler, StreamSequenceToken? token = null);
+
+    /// <summary>Resumes a subscription whose handler may want only some of the stream's types.</summary>
+    /// <param name="ignoreOtherTypes">Whether an event that is no <typeparamref name="T"/> is skipped, and no dead letter.</param>
+    /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
+    Task<StreamSubscriptionHandle<T>> ResumeAsync<T>(
+        StreamSubscriptionHandle<T> handle, Func<T, IStateUpdater<TState>, Task> handler, bool ignoreOtherTypes,
+        StreamSequenceToken? token = null) => ResumeAsync(handle, handler, token);
+
+    /// <summary>Subscribes with a handler that may want only some of the stream's types. Resume it with the same argument.</summary>
+    /// <param name="ignoreOtherTypes">Whether an event that is no <typeparamref name="T"/> is skipped, and no dead letter.</param>
+    /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
+    Task<StreamSubscriptionHandle<T>> SubscribeAsync<T>(
+        IAsyncStream<T> stream, Func<T, IStateUpdater<TState>, Task> handler, bool ignoreOtherTypes, StreamSequenceToken? token = null) =>
+        SubscribeAsync(stream, handler, token);
 }
 
 /// <summary>Changes an <see cref="IAtomicState{TState}"/>. <see cref="StateUpdaterExtensions"/> adds <c>UpdateAsync</c>.</summary>

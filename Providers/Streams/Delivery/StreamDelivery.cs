@@ -102,7 +102,7 @@ internal sealed class StreamDelivery : IBatchContainer
             // As in Orleans' own providers, a subscriber gets only the events of its type.
             if (all[i] is T || (all[i] is null && default(T) is null))
                 events.Add(new((T)all[i]!, new EventSequenceTokenV2(_sequence, _firstIndex + i)));
-            else if (skipped is [.., var last] && last.First.Index + last.Count == _firstIndex + i)
+            else if (skipped is [.., var last] && last.IsContinuedBy(_firstIndex + i, all[i]))
                 skipped[^1] = last with { Count = last.Count + 1 };
             else
                 (skipped ??= []).Add(new(new(_sequence, _firstIndex + i), 1, all[i]?.GetType(), typeof(T)));
@@ -133,4 +133,8 @@ internal sealed class StreamDelivery : IBatchContainer
 
 /// <summary>Consecutive events that do not have their subscriber's type.</summary>
 /// <param name="Actual">The type of the first one; null if that event is null.</param>
-internal readonly record struct SkippedEvents(EventPosition First, int Count, Type? Actual, Type Expected);
+internal readonly record struct SkippedEvents(EventPosition First, int Count, Type? Actual, Type Expected)
+{
+    /// <summary>Whether an event follows them directly, and has no further type that the log should name.</summary>
+    public bool IsContinuedBy(int index, object? item) => First.Index + Count == index && (item is null || item.GetType() == Actual);
+}

@@ -160,6 +160,32 @@ public sealed class AtomicMistakeTests(MailCluster cluster)
     }
 
     [Fact]
+    public async Task DeclaredFilter_LeavesNoDeadLetter_AndAnUndeclaredOneIsLoggedOnceForEachType()
+    {
+        await RunAsync(static grain => grain.Purse.SubscribeAsync(grain.Stream, HandleAsync, ignoreOtherTypes: true));
+        await SendAsync('a', 1);
+        await HasAsync(1);
+        await ResumeAsync(ignoreOtherTypes: true);
+        await SendAsync('b', 2);
+        await DeliveredAsync();
+        Assert.Empty(await LettersAsync());
+
+        await ResumeAsync(ignoreOtherTypes: false);
+        cluster.Log.All.Clear();
+        await SendAsync('c', 0.5f, 'd');
+        await SendAsync('e');
+        await SendAsync(3);
+        await HasAsync(1, 2, 3);
+        Assert.Equal(4, (await LettersAsync()).Sum(static letter => letter.Events));
+        Assert.Equal(2, cluster.Log.All.Count(static id => id == 353));
+
+        static Task HandleAsync(int coin, IStateUpdater<Purse> inbox) => AddAsync(inbox, coin);
+
+        Task ResumeAsync(bool ignoreOtherTypes) => RunAsync(async grain =>
+            await grain.Purse.ResumeAsync((await grain.Stream.GetAllSubscriptionHandles())[0], HandleAsync, ignoreOtherTypes));
+    }
+
+    [Fact]
     public async Task EventWithoutAHandler_IsADeadLetter_AndCanBeResent()
     {
         await RunAsync(SubscribeAsync);
