@@ -59,7 +59,7 @@ public sealed partial class ApplicationTests
     [InlineData("count(*) filter (Priority >= (select 'High'))", "error: enum_number")]
     [InlineData("count(*) filter (has_flag(Access, 'Reed'))", "error: 'Reed' is no member")]
     [InlineData("count(*) filter (Priority = 5)", "1")]
-    [InlineData("max((select coalesce(Priority, 'none') p from ticket group by 1 order by p limit 1))", "error: enum becomes text")]
+    [InlineData("count(*) filter (coalesce(Priority, 'none') >= 'High')", "error: enum_number")]
     [InlineData("max((select max(p) from (select Priority p from ticket union all select 'Low')))", "error: enum becomes text")]
     [InlineData("max((select max(p) from (select Priority::varchar p from ticket union all select 'Low')))", "Normal")]
     [InlineData("count(*) filter ((Extra->>'rate') = 0)", "error: round the JSON")]
@@ -196,6 +196,23 @@ public sealed partial class ApplicationTests
         DbException refusal = await Assert.ThrowsAnyAsync<DbException>(() => db.Connection.QueryAsync(
             "from ticket where greatest(Priority, @unnamed) < @high", new { unnamed, high = Priority.High }));
         Assert.Contains("enum_number(x)", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("select coalesce(Priority, 'none') p from ticket group by 1 order by 1")]
+    [InlineData("select case when Quantity > 1 then Priority else 'Few' end p from ticket order by all")]
+    [InlineData("select Priority p from ticket union all select 'Total' order by p")]
+    [InlineData("select first(Priority order by coalesce(Priority, 'none')) p from ticket")]
+    [InlineData("select Priority p from ticket qualify rank() over (order by coalesce(Priority, 'none')) = 1")]
+    public async Task SortByAnEnumWithALabel_UsesTheAlphabet_AndWarns(string query)
+    {
+        await using GrainDatabase db = await OpenTicketsAsync();
+        Assert.Equal("Critical", db.Connection.QueryFirst<string>(query));
+        Assert.Contains("an enum becomes text", Assert.Single(db.Warnings));
+
+        (_, string output, string error) = await app.RunAsync(["sql", query]);
+        Assert.StartsWith("p\nCritical\n", output);
+        Assert.Equal(2, error.Split("an enum becomes text").Length);
     }
 
     [Fact]

@@ -11,6 +11,8 @@ internal sealed partial class WrongOrder(SqlText text, Column[] columns, Action<
     private const string MixedEnum = "an enum becomes text where CASE, COALESCE or UNION mixes it with other text; "
         + "order by enum_number(x), or cast the enum with ::varchar if you want the alphabet";
 
+    private bool _hasWarned;
+
     /// <summary>The operands of a node whose order decides its result.</summary>
     public static PlanNode[] OrderedBy(PlanNode node) =>
         Comparison().IsMatch(node.Kind) ? node.Operands
@@ -33,16 +35,21 @@ internal sealed partial class WrongOrder(SqlText text, Column[] columns, Action<
         bool ordersText = false;
         foreach (PlanNode node in plan)
         {
-            IEnumerable<PlanNode[]> keys = node["orders"].Items.Concat(node["arg_orders"].Items)
-                .Select(static order => (PlanNode[])[order["expression"]]);
+            PlanNode[][] keys = [.. node["orders"].Items.Concat(node["arg_orders"].Items)
+                .Select(static order => (PlanNode[])[order["expression"]])];
             foreach ((int index, PlanNode[] operands) in keys.Append(OrderedBy(node)).Index())
             {
                 ordersText |= operands.Any(static operand => operand.Type["id"].Text == "VARCHAR");
-                if ((FindProblem(plan, operands) ?? FindMixedEnum(node, operands)) is not { } problem) continue;
 
-                // A report's label, such as coalesce(Priority, 'Total'), often only decides between equal rows.
-                bool mayNotMatter = ordersAll || (problem == MixedEnum && index < node["orders"].Items.Count());
-                if (!mayNotMatter || (index == 0 && !text.Names("summarize"))) throw new RefusedQueryException(problem);
+                // A report's label, such as coalesce(Priority, 'Total'), is a string in C#, too. The alphabet may be the wanted order.
+                if (index < keys.Length && IsMixedEnum(node, operands[0]))
+                {
+                    WarnOfMixedEnum();
+                    continue;
+                }
+
+                if ((FindProblem(plan, operands) ?? FindMixedEnum(node, operands)) is not { } problem) continue;
+                if (!ordersAll || (index == 0 && !text.Names("summarize"))) throw new RefusedQueryException(problem);
                 warn(problem);
             }
         }
@@ -60,7 +67,7 @@ internal sealed partial class WrongOrder(SqlText text, Column[] columns, Action<
 
         // The origin of a value is not followed through joins and common table expressions, so this may be about two different texts.
         if (ordersText && plan.Any(node => (PassesOn(node) ? node.Operands : node["expressions"].Items).Any(IsEnumAsText)))
-            warn(MixedEnum);
+            WarnOfMixedEnum();
     }
 
     [GeneratedRegex("^(COMPARE_(LESS|GREATER|(NOT_)?BETWEEN).*|greatest|least)$")]
@@ -76,6 +83,12 @@ internal sealed partial class WrongOrder(SqlText text, Column[] columns, Action<
     private static partial Regex Day();
 
     private static int EnumsIn(PlanNode expression) => expression.Type.All().Count(static type => type["id"].Text == "ENUM");
+
+    private void WarnOfMixedEnum()
+    {
+        if (!_hasWarned) warn(MixedEnum);
+        _hasWarned = true;
+    }
 
     private bool IsEnumAsText(PlanNode operand) => operand.IsCast && EnumsIn(operand.AsWritten(text)) > EnumsIn(operand);
 
