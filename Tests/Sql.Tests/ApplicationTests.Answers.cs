@@ -215,6 +215,33 @@ public sealed partial class ApplicationTests
         Assert.Equal(2, error.Split("an enum becomes text").Length);
     }
 
+    [Theory]
+    [InlineData("Day = $now", 4, false)]
+    [InlineData("$local = Day", 4, false)]
+    [InlineData("Day <> $now", 0, false)]
+    [InlineData("Day in @both", 4, false)]
+    [InlineData("Day = $now and Placed > $now", 3, false)]
+    [InlineData("Day = $now group by Day = $now having Day = $now", 4, false)]
+    [InlineData("Day >= $now::date and Day >= $today", 4, false)]
+    [InlineData("Day >= $now", 0, true)]
+    [InlineData("Day between $now and $now", 0, true)]
+    [InlineData("Day = $instant", 0, true)]
+    public async Task TimeBesideADate_EqualsItsDay_OrWarns(string condition, int expected, bool warns)
+    {
+        using LocalZone zone = new("Europe/Berlin");
+        await using GrainDatabase db = await OpenTicketsAsync();
+        var values = new
+        {
+            now = Noon, today = Noon.Date, both = (DateTime[])[Noon, Noon.AddDays(1)], instant = new DateTimeOffset(Noon),
+            local = new DateTime(2026, 7, 1, 0, 30, 0, DateTimeKind.Local),
+        };
+        string query = $"select count(*) from (select Placed, Placed::date as Day from ticket) where {condition}";
+
+        Assert.Equal(expected, db.Connection.ExecuteScalar<int>(query, values));
+        if (warns) Assert.Contains("to compare days", Assert.Single(db.Warnings));
+        else Assert.Empty(db.Warnings);
+    }
+
     [Fact]
     public async Task ReportOf07_WithAMixedLabelAndAHugeSum_KeepsWorking()
     {

@@ -178,7 +178,7 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         for (int round = 0; TryPlan(form) || (round > 0 && TryPlanWithCopies(form)); round++)
         {
             bool isChanged = false;
-            foreach (PlanNode node in round < MostRounds ? _plan : []) isChanged |= TypeConstantsOf(node);
+            foreach (PlanNode node in round < MostRounds ? _plan : []) isChanged |= TypeDaysOf(node) | TypeConstantsOf(node);
             if (!isChanged) return true;
         }
 
@@ -197,6 +197,18 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
         }
 
         return TryPlan(form);
+    }
+
+    private bool TypeDaysOf(PlanNode node)
+    {
+        if (!Search().IsMatch(node.Kind)) return false;
+        PlanNode[] operands = Array.ConvertAll(node.Operands, operand => operand.AsWritten(_text));
+        if (!DayComparisons.AreDays(operands)) return false;
+        bool isEquality = WrongOrder.OrderedBy(node) is [];
+        Token[] changed = [.. operands.SelectMany(ConstantsOf).Select(constant => _text.At(constant.Position)).OfType<Token>()
+            .Where(token => DayComparisons.Adapt(token, isEquality, warn))];
+        _typed.UnionWith(changed);
+        return changed.Length > 0;
     }
 
     private bool TypeConstantsOf(PlanNode node)
