@@ -22,7 +22,7 @@ internal sealed class ChangeOfStateRule(OperationAnalysisContext context)
         }
     }
 
-    private static bool IsState(IOperation? value) => value is IPropertyReferenceOperation { Property: { Name: "State" } property }
+    public static bool IsState(IOperation? value) => value is IPropertyReferenceOperation { Property: { Name: "State" } property }
         && property.ContainingType.Is(Operations.Providers, "IAtomicState");
 
     // A property with a body may return a copy, and a member that is not stored may be a cache.
@@ -49,7 +49,7 @@ internal sealed class ChangeOfStateRule(OperationAnalysisContext context)
         _ => null,
     };
 
-    private static IAnonymousFunctionOperation? FunctionAround(IOperation use) =>
+    public static IAnonymousFunctionOperation? FunctionAround(IOperation use) =>
         use.Ancestors().OfType<IAnonymousFunctionOperation>().FirstOrDefault(static one => one.Consumer()?.IsUpdate() == true);
 
     // The function's copy has objects of its own, so its lists never find one from State, unless the class defines its equality.
@@ -72,6 +72,7 @@ internal sealed class ChangeOfStateRule(OperationAnalysisContext context)
     // A method that returns the changed object from ReplaceAsync does store it.
     private void Report(IOperation change, IOperation part)
     {
+        if (FunctionAround(change) is null && new LaterUpdates(change, context.ContainingSymbol).MayStore()) return;
         IOperation[] body = [.. change.Ancestors().Last().Descendants()];
         IVariableDeclaratorOperation[] aliases =
             [.. body.OfType<IVariableDeclaratorOperation>().Where(static variable => IsState(variable.Initializer?.Value))];
