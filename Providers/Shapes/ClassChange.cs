@@ -129,6 +129,10 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
             $"The store has journals named '{stored}', but {grain.Name} reads '{own}'. {remedy}; its grains begin empty otherwise.");
     }
 
+    public static ClassChange EmptyJournal(GrainType type, string stored, string own) => new(ClassProblemKind.NoGrainClass,
+        $"A grain of the type '{type}' begins with an empty journal '{own}', although it has one named '{stored}'. Restore that name, "
+        + "with [JournalName] on the class, or in an override of InstallAdaptor.");
+
     public static ClassChange SwitchedJournal(Type grain, string stored, string own) => new(ClassProblemKind.Unreadable,
         $"The journals of {grain.Name} were written by {stored}, which {own} cannot read. Restore its log-consistency provider.");
 

@@ -5,6 +5,7 @@ using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Shapes;
+using Quorleans.Providers.States;
 using Quorleans.Providers.Storage.Json;
 using Quorleans.Providers.Storage.Json.Changes;
 
@@ -67,6 +68,8 @@ internal sealed class QuorleansGrainStorage(
         {
             (StateETag etag, ReadOnlyMemory<byte>? content, _) =
                 await store.ReadAsync(key, acceptsMissingParts: false, cancellationToken).ConfigureAwait(false);
+            if (etag.Version == 0 && Journals.Owns(typeof(T)))
+                await LogOtherJournalsAsync(grainId, stateName, cancellationToken).ConfigureAwait(false);
             (T? state, RecordTree? record) = content is not { } bytes ? (EmptyState.Create<T>(activators), null)
                 : await serializer.ReadAsync<T>(bytes, cancellationToken).ConfigureAwait(false);
             StateLink.Find(grainState)?.Loaded = (this, key, content);
@@ -201,6 +204,25 @@ internal sealed class QuorleansGrainStorage(
     /// <exception cref="QuorleansStorageException">It would not be read back.</exception>
     public ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state, object? predecessor = null) =>
         Serialize(key, state, predecessor, out _);
+
+    // Only the read knows a name that the grain chooses itself, or one with generic arguments.
+    private async Task LogOtherJournalsAsync(GrainId grain, string name, CancellationToken cancellationToken)
+    {
+        if (Own?.Recorder is not { } recorder) return;
+        StateCatalog states = new(RangeReaders.Of(Clerk)) { ShowsDamaged = true };
+        try
+        {
+            await foreach (StateEntry other in states.ListAsync(indexes.Scope, grain, cancellationToken).ConfigureAwait(false))
+            {
+                if (other.Name != name && Journals.FormOf(other.Record.Content.Span) is not null)
+                    recorder.Log(ClassChange.EmptyJournal(grain.Type, other.Name, name));
+            }
+        }
+        catch (ClerkException e)
+        {
+            throw new QuorleansStorageException(e.Error, OperationOutcome.DidNotHappen, $"Cannot list the states of {grain}: {e.Message}");
+        }
+    }
 
     private ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state, object? predecessor, out RecordTree? record)
     {

@@ -70,6 +70,16 @@ public sealed class StateNameTests(OneNode node) : IDisposable
         Assert.Equal("abcd", await AppendAsync(first.Storage, "LedgerGrain", "d"));
     }
 
+    [Fact]
+    public async Task NameFromRunTime_IsReportedByTheFirstRead()
+    {
+        Build build = await _builds.DeployAsync(First);
+        await AppendAsync(build.Storage, "chosen", "a");
+        Assert.Empty(build.Messages);
+        await AppendAsync(build.Storage, "changed", "b");
+        Assert.Contains("empty journal 'changed', although it has one named 'chosen'", Assert.Single(build.Messages));
+    }
+
     private static async Task AssertSilentAsync(Build build)
     {
         await ShapeService.LogAbandonedAsync(build.Services, "Default", default);
