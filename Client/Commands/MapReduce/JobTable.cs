@@ -37,7 +37,8 @@ internal static class JobTable
     public static void WriteDetails(ClientOutput output, JobView job)
     {
         Line("job", job.Spec.Id);
-        Line("application", string.Join(' ', [job.Spec.Application, .. job.Spec.Arguments.Select(static argument => $"{argument.Key}={argument.Value}")]));
+        IEnumerable<string> arguments = job.Spec.Arguments.Select(static argument => $"{argument.Key}={argument.Value}");
+        Line("application", string.Join(' ', [JobNames.Of(job.Spec), .. arguments]));
         foreach (string input in job.Spec.Inputs) Line("input", input);
         Line("output", OutputOf(job));
         Line("state", $"{job.Phase}{(job.Steps > 1 ? Text($", step {job.Step + 1} of {job.Steps}") : "")}{(job.Name.Length > 0 ? $": {job.Name}" : "")}");
