@@ -13,8 +13,10 @@ namespace Quorleans.Hosting.Tests;
 public sealed class DamagedMessageTests : IDisposable
 {
     private const int ValueBytes = 300_000;
+    private const int PieceBytes = WholeMessageWriter.PieceBytes;
     private readonly ServiceProvider _services = new ServiceCollection().AddSerializer().BuildServiceProvider();
     private int _failedAllocations;
+    private int _largeAllocations;
     private int _alteredMessages;
 
     private Serializer Serializer => _services.GetRequiredService<Serializer>();
@@ -46,6 +48,7 @@ public sealed class DamagedMessageTests : IDisposable
         await AwaitEqualReplicasAsync(grains);
         Assert.Equal(value, await silos.ClerkOf(1).GetStringAsync("torn"));
         Assert.Equal(value, await silos.ClerkOf(2).GetStringAsync("altered"));
+        Assert.Equal(0, _largeAllocations);
     }
 
     // 0xE0 ends an object in Orleans' encoding, so the decoder accepts many of these frames without their last fields.
@@ -117,7 +120,8 @@ public sealed class DamagedMessageTests : IDisposable
 
         public override Memory<byte> GetMemory(int sizeHint = 0)
         {
-            if (sizeHint > ValueBytes / 2 && Interlocked.Decrement(ref test._failedAllocations) >= 0) throw new OutOfMemoryException();
+            if (sizeHint > PieceBytes) Interlocked.Increment(ref test._largeAllocations);
+            if (sizeHint >= PieceBytes && Interlocked.Decrement(ref test._failedAllocations) >= 0) throw new OutOfMemoryException();
             return _buffer = inner.Output.GetMemory(sizeHint);
         }
 
@@ -125,7 +129,7 @@ public sealed class DamagedMessageTests : IDisposable
 
         public override void Advance(int bytes)
         {
-            if (bytes > ValueBytes / 2 && Interlocked.Decrement(ref test._alteredMessages) >= 0) _buffer.Span[bytes / 2] ^= 1;
+            if (bytes >= PieceBytes && Interlocked.Decrement(ref test._alteredMessages) >= 0) _buffer.Span[bytes / 2] ^= 1;
             inner.Output.Advance(bytes);
         }
 

@@ -7,10 +7,15 @@ namespace Quorleans.Clerk;
 /// <remarks>
 /// Orleans writes the length and the beginning of a message, and then asks for a buffer for the rest. If that fails for lack of memory,
 /// it goes on with the next message, which the receiver takes for the missing rest. This writer fails all later calls, so Orleans closes
-/// the connection and opens a new one.
+/// the connection and opens a new one. It also makes that failure rare: a pipe would take a long rest from the large object heap, where
+/// allocations fail first. Such a rest passes through native memory instead, and reaches the pipe in small pieces.
 /// </remarks>
 internal sealed class WholeMessageWriter(PipeWriter output) : PipeWriter
 {
+    /// <summary>The largest pooled array that is not a large object.</summary>
+    public const int PieceBytes = 64 << 10;
+
+    private NativeBytes? _longRest;
     private Exception? _failure;
 
     /// <inheritdoc/>
@@ -38,6 +43,7 @@ internal sealed class WholeMessageWriter(PipeWriter output) : PipeWriter
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
         ThrowIfTorn();
+        ReleaseLongRest();
         try
         {
             return output.GetMemory(sizeHint);
@@ -50,10 +56,41 @@ internal sealed class WholeMessageWriter(PipeWriter output) : PipeWriter
     }
 
     /// <inheritdoc/>
-    public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+    public override Span<byte> GetSpan(int sizeHint = 0)
+    {
+        if (sizeHint <= PieceBytes) return GetMemory(sizeHint).Span;
+        ThrowIfTorn();
+        ReleaseLongRest();
+        try
+        {
+            _longRest = NativeBytes.Allocate(sizeHint);
+            return _longRest.Span;
+        }
+        catch (Exception e)
+        {
+            _failure = e;
+            throw;
+        }
+    }
 
     /// <inheritdoc/>
-    public override void Advance(int bytes) => output.Advance(bytes);
+    public override void Advance(int bytes)
+    {
+        try
+        {
+            if (_longRest is null) output.Advance(bytes);
+            else WritePieces(_longRest.Span[..bytes]);
+        }
+        catch (Exception e)
+        {
+            _failure = e;
+            throw;
+        }
+        finally
+        {
+            ReleaseLongRest();
+        }
+    }
 
     /// <inheritdoc/>
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
@@ -70,6 +107,23 @@ internal sealed class WholeMessageWriter(PipeWriter output) : PipeWriter
 
     /// <inheritdoc/>
     public override ValueTask CompleteAsync(Exception? exception = null) => output.CompleteAsync(exception);
+
+    private void WritePieces(ReadOnlySpan<byte> rest)
+    {
+        while (!rest.IsEmpty)
+        {
+            int length = Math.Min(rest.Length, PieceBytes);
+            rest[..length].CopyTo(output.GetSpan(length));
+            output.Advance(length);
+            rest = rest[length..];
+        }
+    }
+
+    private void ReleaseLongRest()
+    {
+        _longRest?.Dispose();
+        _longRest = null;
+    }
 
     private void ThrowIfTorn()
     {
