@@ -85,6 +85,9 @@ public sealed record NodeDetails
     /// <summary>The value of <see cref="DataBytes"/> from which it refuses writes that add data; 0 when unknown.</summary>
     [Id(19)] public long DataLimitBytes { get; init; }
 
+    /// <summary>The reason why its heap is tight even with the smallest caches; otherwise null.</summary>
+    [Id(140)] internal string? HeapShortage { get; init; }
+
     /// <summary>Its failure domain, such as a rack or an availability zone; null if it names none.</summary>
     [Id(40)] public string? Zone { get; init; }
 

@@ -24,6 +24,9 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
     private Task _clearing = Task.CompletedTask;
     private Guid _damage;
 
+    /// <inheritdoc cref="RaftNodeOptions.AllowanceChanged"/>
+    public Action<HeapAllowance>? AllowanceChanged { get; init; }
+
     /// <summary>The node's name.</summary>
     public string Node => directory.Identity.Node;
 
@@ -80,7 +83,15 @@ internal sealed partial class LocalReplicas(NodeDirectory directory, ClusterDesc
             knownGroups = [.. ReplicaLedger.Read(disk).Entries.Where(static entry => !entry.Removed).Select(static entry => entry.Group)];
             StorageEngine engine = new(disk, StorageEngine.OptionsFor(options.MemoryBudgetBytes), (ulong)Random.Shared.NextInt64());
             Engine = engine;
-            Raft = RaftNode.Start(options.ToRaftOptions(cluster, DiskId), disk, transport, group => createMachine(group, engine), logger);
+            RaftNodeOptions raftOptions = options.ToRaftOptions(cluster, DiskId) with
+            {
+                AllowanceChanged = allowance =>
+                {
+                    engine.FitInto(allowance.Bytes);
+                    AllowanceChanged?.Invoke(allowance);
+                },
+            };
+            Raft = RaftNode.Start(raftOptions, disk, transport, group => createMachine(group, engine), logger);
             _refusal = null;
         }
         catch (Exception e)

@@ -49,6 +49,7 @@ internal sealed class NodeMetrics : IDisposable
         Size("quorleans.memory.data_limit", "The memory of data at which writes are refused.", static memory => memory.DataLimitBytes);
         Size("quorleans.memory.used", "The memory of data, logs and pinned values.", static memory => memory.UsedBytes);
         Size("quorleans.memory.budget", "The node's memory budget.", static memory => memory.BudgetBytes);
+        Size("quorleans.memory.allowed", "The part of the budget that the heap has room for.", static memory => memory.AllowedBytes);
         Count("quorleans.memory.refused", null, "Batches refused because memory was full.", static node => node._raft.Memory.Refused);
         Count("quorleans.raft.leader_changes", null, "Changes of role, term or leader seen here.", static node => Volatile.Read(ref node._leaderChanges));
         OfReplicas("quorleans.raft.has_leader", "1 if the replica works and knows its group's leader, else 0.",

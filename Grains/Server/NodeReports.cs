@@ -47,6 +47,7 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             MemoryBudgetBytes = raft?.Memory.BudgetBytes ?? 0,
             DataBytes = raft?.Memory.DataBytes ?? 0,
             DataLimitBytes = raft?.Memory.DataLimitBytes ?? 0,
+            HeapShortage = raft?.Memory.Allowance.Shortage?.ToString(),
             FileLimit = FileLimit(),
             CertificateExpiresMs = security.Expiry?.ToUnixTimeMilliseconds(),
             LacksUsers = security.LacksUsers,

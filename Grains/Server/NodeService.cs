@@ -63,7 +63,7 @@ public sealed class NodeService : IAsyncDisposable
             History = NodeWatches.HistoryOf(cluster.ClusterId), ClusterVersion = () => _machines!.HighestVersion,
         };
         _machines = new StateMachines(cluster, Shards, Handoff.Limits, _watches.Take);
-        _replicas = new LocalReplicas(directory, cluster, logger);
+        _replicas = new LocalReplicas(directory, cluster, logger) { AllowanceChanged = options.AllowanceChanged + _watches.FitInto };
         _raftRequests = new RaftRequests(_replicas, logger);
         _captures = new Captures(_replicas, _machines);
         _membership = new MembershipChanges(_replicas);

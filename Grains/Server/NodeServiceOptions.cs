@@ -9,6 +9,9 @@ namespace Quorleans.Grains.Raft;
 /// <summary>Options of a node.</summary>
 public sealed record NodeServiceOptions
 {
+    // The gaps between the pinned entries of a log take tens of megabytes, which a smaller heap cannot spare.
+    private const long LeastHeapForPinning = 1L << 30;
+
     private readonly long? _watchWindowBytes;
 
     /// <summary>The node's name, such as <c>n1</c>.</summary>
@@ -78,6 +81,12 @@ public sealed record NodeServiceOptions
     /// <summary>The part of the heap that the node can get at most.</summary>
     internal long HeapBytes { get; init; } = ProcessHeapBytes;
 
+    /// <summary>Tells the node how much of the heap the rest of the process leaves.</summary>
+    internal HeapGovernor Heap { get; init; } = HeapGovernor.OfProcess;
+
+    /// <inheritdoc cref="RaftNodeOptions.AllowanceChanged"/>
+    internal Action<HeapAllowance>? AllowanceChanged { get; init; }
+
     /// <inheritdoc cref="RaftNodeOptions.LeaseReads"/>
     public bool LeaseReads { get; init; }
 
@@ -93,9 +102,10 @@ public sealed record NodeServiceOptions
     {
         RaftNodeOptions raft = new()
         {
-            ClusterId = cluster.ClusterId, Node = Node, NodeId = diskId, Raft = Raft, SnapshotThresholdBytes = SnapshotThresholdBytes,
+            ClusterId = cluster.ClusterId, Node = Node, NodeId = diskId, SnapshotThresholdBytes = SnapshotThresholdBytes,
             LogSegmentBytes = LogSegmentBytes, MaxGather = MaxGather, Time = Time, MemoryBudgetBytes = MemoryBudgetBytes,
-            HeapBytes = HeapBytes, LeaseReads = LeaseReads,
+            HeapBytes = HeapBytes, LeaseReads = LeaseReads, Heap = Heap,
+            Raft = Raft with { PinsPayloads = HeapBytes >= LeastHeapForPinning },
         };
         return raft with { MaxSubmissionBytes = Math.Min(raft.MaxSubmissionBytes, BufferBytes(cluster.Limits)) };
     }

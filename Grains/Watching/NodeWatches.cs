@@ -35,6 +35,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
     private readonly ITimer _timer;
     private RaftNode? _raft;
     private long _queuedBytes;
+    private long _allowedBytes = long.MaxValue;
     private long _lookedAt = long.MinValue;
     private int _waiting;
     private int _isScheduled;
@@ -65,6 +66,9 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         set => Volatile.Write(ref _raft, value);
     }
 
+    /// <summary>The size of the recent changes in bytes.</summary>
+    public long WindowBytes => _desk.Bytes;
+
     /// <summary>Derives <see cref="History"/> from a cluster's id, which changes with a recovery. 0 would mean unknown.</summary>
     /// <remarks>Tokens contain the result, so the formula must not change.</remarks>
     public static long HistoryOf(Guid cluster)
@@ -80,6 +84,15 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
         long bytes = Interlocked.Add(ref _queuedBytes, changes.Bytes);
         // The addition is a memory barrier. Either this thread sees the waiting request, or the thread that adds the request sees the changes.
         if (Volatile.Read(ref _waiting) > 0 || bytes > _drainAt) Schedule();
+    }
+
+    /// <summary>
+    /// Shrinks the window in a tight heap. Changes cannot be read again, so the window keeps its size while the caches can still shrink.
+    /// </summary>
+    public void FitInto(HeapAllowance allowance)
+    {
+        long bytes = allowance.Shortage is null ? long.MaxValue : allowance.Bytes / 4;
+        if (Interlocked.Exchange(ref _allowedBytes, bytes) != bytes) Schedule();
     }
 
     /// <summary>Answers a client's request when there are changes, or after its wait time.</summary>
@@ -176,6 +189,7 @@ internal sealed class NodeWatches : IThreadPoolWorkItem, IDisposable
 
     private void Drain()
     {
+        _desk.LimitWindow(Volatile.Read(ref _allowedBytes));
         while (_queue.TryDequeue(out StoreChanges? changes))
         {
             Interlocked.Add(ref _queuedBytes, -changes.Bytes);

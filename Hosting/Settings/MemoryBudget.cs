@@ -1,4 +1,5 @@
 using Quorleans.Grains.Raft;
+using Quorleans.Providers.Storage;
 
 namespace Quorleans.Hosting;
 
@@ -26,6 +27,9 @@ internal readonly record struct MemoryBudget(long HeapBytes, bool HasApplication
 
         // A follower that installs a snapshot holds its data twice, and the garbage collector needs room.
         long bytes = configured ?? (HasApplication ? HeapBytes / 5 * 2 : HeapBytes / 2);
-        return node with { MemoryBudgetBytes = bytes / Nodes, HeapBytes = HeapBytes / Copies };
+        return node with
+        {
+            MemoryBudgetBytes = bytes / Nodes, HeapBytes = HeapBytes / Copies, AllowanceChanged = StateBases.Shared.FitInto,
+        };
     }
 }

@@ -39,6 +39,9 @@ internal sealed class StorageEngine(IDisk disk, RunOptions options, ulong seed) 
     /// <summary>The options for a node's memory budget, of which indexes, filters and cached blocks get a sixth.</summary>
     public static RunOptions OptionsFor(long budgetBytes) => new() { CacheBytes = Math.Min(budgetBytes / 6, MostIndexBytes) };
 
+    /// <summary>Limits indexes, filters and cached blocks to a quarter of the memory that the heap has for the node.</summary>
+    public void FitInto(long allowedBytes) => Runs.Cache.Capacity = Math.Min(Runs.Options.CacheBytes, allowedBytes / 4);
+
     /// <summary>Gives a new store its files.</summary>
     /// <returns>The store.</returns>
     public KeyValueStateMachine Attach(KeyValueStateMachine store)

@@ -38,7 +38,10 @@ public sealed partial class RaftCore
         _sequence = (long)(_random.Next() >> 24); // avoids the request numbers that were used before a restart
 
         SnapshotMetadata? snapshot = restore.Snapshot;
-        Log = new RaftLog(snapshot?.Index ?? LogIndex.Zero, snapshot?.Term ?? Term.Zero, snapshot?.Time ?? LogTime.Zero);
+        Log = new RaftLog(snapshot?.Index ?? LogIndex.Zero, snapshot?.Term ?? Term.Zero, snapshot?.Time ?? LogTime.Zero)
+        {
+            PinsPayloads = options.PinsPayloads,
+        };
         Snapshot = snapshot;
         _configurations.Add(snapshot?.Membership ?? restore.InitialMembership);
         foreach (LogEntry entry in restore.Entries) AppendToLog(entry);

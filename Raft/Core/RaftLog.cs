@@ -39,6 +39,9 @@ public sealed class RaftLog
     /// <summary>The last index.</summary>
     public LogIndex LastIndex => BaseIndex + _count;
 
+    /// <inheritdoc cref="RaftOptions.PinsPayloads"/>
+    internal bool PinsPayloads { get; init; } = true;
+
     /// <summary>The last entry's term.</summary>
     public Term LastTerm => _count == 0 ? BaseTerm : _entries[_head + _count - 1].Term;
 
@@ -159,7 +162,7 @@ public sealed class RaftLog
     /// Without the copy, the collector would move the messages in which they arrived twice, and all callers would wait.
     /// A short payload from a long message is copied, too. It would keep that message in memory, beside the copies of its long payloads.
     /// </summary>
-    private static ReadOnlyMemory<byte> Settle(ReadOnlyMemory<byte> payload)
+    private ReadOnlyMemory<byte> Settle(ReadOnlyMemory<byte> payload)
     {
         if (payload.Length >= LargeObject) return payload;
         if (payload.Length < LongPayload)
@@ -168,7 +171,7 @@ public sealed class RaftLog
             return isInLongMessage ? payload.ToArray() : payload;
         }
 
-        byte[] settled = GC.AllocateUninitializedArray<byte>(payload.Length, pinned: true);
+        byte[] settled = GC.AllocateUninitializedArray<byte>(payload.Length, pinned: PinsPayloads);
         payload.Span.CopyTo(settled);
         return settled;
     }

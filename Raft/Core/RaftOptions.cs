@@ -33,6 +33,9 @@ public sealed record RaftOptions
     /// <summary>The maximum bytes of entries in one AppendEntries; one entry always fits. Default: 1 MiB.</summary>
     public int MaxAppendBytes { get; init; } = 1 << 20;
 
+    /// <summary>Whether the log pins long payloads. That shortens collections, but the gaps between them are never compacted.</summary>
+    internal bool PinsPayloads { get; init; } = true;
+
     /// <summary>
     /// The maximum bytes of entries that a leader holds and has not applied. Above it, it refuses proposals as busy; urgent ones above twice as many. Default: 64 MiB.
     /// </summary>

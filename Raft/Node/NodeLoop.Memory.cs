@@ -2,10 +2,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorleans.Raft.Node;
 
-// Keeps the logs of all replicas within the memory budget, and warns when the data approaches its limit.
+// Follows the room in the heap, keeps the logs of all replicas within theirs, and warns when the data approaches its limit.
 internal sealed partial class NodeLoop
 {
     private const int WarnEveryMs = 600_000;
+    private const int ReportToHeapEveryMs = 100;
+    private long _nextHeapReport;
     private long _nextMemoryWarning;
     private bool _hasWarnedOfFullMemory;
 
@@ -14,6 +16,7 @@ internal sealed partial class NodeLoop
     private void WatchMemory()
     {
         if (!Memory.HasBudget) return;
+        FollowHeap();
         if (Memory.WantsShorterLogs) ShortenLogs();
         if (Memory.DataBytes < Memory.DataLimitBytes / 5 * 4) return;
         if (Ticks < _nextMemoryWarning && (_hasWarnedOfFullMemory || !Memory.IsFull)) return;
@@ -21,6 +24,20 @@ internal sealed partial class NodeLoop
         string use = Memory.Describe();
         if (Memory.IsFull) LogMemoryFull(_logger, use);
         else LogMemoryLow(_logger, use);
+    }
+
+    private void FollowHeap()
+    {
+        if (Options.Heap is not { } heap || Ticks < _nextHeapReport) return;
+        _nextHeapReport = Clock.TickAfter(ReportToHeapEveryMs);
+        HeapAllowance before = Memory.Allowance;
+        HeapAllowance next = heap.Report(Memory, Memory.UsedBytes - Memory.DataBytes, Memory.BudgetBytes - Memory.DataBytes);
+        if (next == before) return;
+
+        Memory.Allowance = next;
+        Options.AllowanceChanged?.Invoke(next);
+        if (before.Shortage is null && next.Shortage is { } shortage) LogHeapTight(_logger, Options.Node, shortage);
+        if (before.Shortage is not null && next.Shortage is null) LogHeapRelieved(_logger, Options.Node);
     }
 
     private void ShortenLogs()
@@ -40,4 +57,10 @@ internal sealed partial class NodeLoop
 
     [LoggerMessage(7, LogLevel.Error, "Memory is full: {Use}. Writes that add data fail. Delete keys, or give the node more memory.")]
     private static partial void LogMemoryFull(ILogger logger, string use);
+
+    [LoggerMessage(520, LogLevel.Warning, "Node {Node} is short of memory, which slows the store down: {Cause}. " + HeapShortage.Remedy)]
+    private static partial void LogHeapTight(ILogger logger, string node, HeapShortage cause);
+
+    [LoggerMessage(521, LogLevel.Information, "Node {Node} has enough memory again.")]
+    private static partial void LogHeapRelieved(ILogger logger, string node);
 }

@@ -425,6 +425,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         _inbox.TakeLogCompleted();
         _unfinished.Clear();
         _hasMoreToEvict = false;
+        Options.Heap?.Remove(Memory);
         foreach (Replica replica in _replicas)
         {
             replica.LastState ??= replica.Describe() with { Failure = replica.Failure ?? reason };

@@ -14,7 +14,7 @@ public sealed partial class NodeMemory
     /// short pins of checkpoints do not count, and an eighth always remains.
     /// </summary>
     internal long CacheLimit =>
-        _fixedCacheLimit ?? Math.Max(DataLimitBytes / 8, CacheRoom - _data - _indexes - Math.Max(0, _cachePinned - (BudgetBytes / 8)));
+        _fixedCacheLimit ?? Math.Max(LeastCacheBytes, CacheRoom - _indexes - Math.Max(0, _cachePinned - (BudgetBytes / 8)));
 
     /// <summary>The bytes to evict; negative if there is room.</summary>
     internal long CacheExcess => _cache - CacheLimit;
@@ -43,9 +43,11 @@ public sealed partial class NodeMemory
     // A cache is always full, so in a small heap it leaves a part of the budget unused.
     private long UnusedBudget => HasBudget ? Math.Max(0, LeastRestOfHeap - (HeapBytes - BudgetBytes)) : 0;
 
-    private long CacheRoom => DataLimitBytes - UnusedBudget;
+    private long CacheRoom => Math.Min(DataLimitBytes - UnusedBudget - _data, AllowedCacheBytes);
 
-    private long CacheSlack => _fixedCacheLimit is { } limit ? 4 * limit : BudgetBytes / 8;
+    private long LeastCacheBytes => Math.Min(DataLimitBytes / 8, AllowedCacheBytes / 2);
+
+    private long CacheSlack => _fixedCacheLimit is { } limit ? 4 * limit : Math.Min(BudgetBytes / 8, Allowance.Bytes / 4);
 
     /// <summary>Replaces a replica's part of the sums. Only the node's loop calls it.</summary>
     internal void ChangeCache(in DiskUse before, in DiskUse now)

@@ -62,8 +62,8 @@ public sealed partial class NodeMemory
     /// <summary>The part of the heap that the runtime and the garbage collector leave.</summary>
     internal long UsableHeapBytes { get; }
 
-    /// <summary>The room that logs have however large the data is. It shrinks only if the data nearly fills the heap.</summary>
-    internal long LeastLogBytes => Math.Clamp((UsableHeapBytes - _data - CacheBytes) / 2, BudgetBytes / 32, BudgetBytes / 4);
+    /// <summary>The room that logs have however large the data is. It shrinks only if the heap is nearly full.</summary>
+    internal long LeastLogBytes => Math.Min(AllowedLogBytes, Math.Max((UsableHeapBytes - _data - CacheBytes) / 2, BudgetBytes / 32));
 
     /// <summary>Whether snapshots are due to free memory. Writes can continue for a while in the remaining room.</summary>
     internal bool WantsShorterLogs => _logs > LogRoom - (LeastLogBytes / 2);
@@ -71,7 +71,9 @@ public sealed partial class NodeMemory
     /// <summary>The bytes by which logs and pinned values exceed their room; negative if they do not.</summary>
     internal long LogExcess => _logs + _pinned - LogRoom;
 
-    private long LogRoom => Math.Max(LeastLogBytes, BudgetBytes - _data - CacheBytes - _cachePinned - (_cache > 0 ? UnusedBudget : 0));
+    private long LogRoom => Math.Max(LeastLogBytes, RoomBesideData - CacheBytes - _cachePinned);
+
+    private long RoomBesideData => Math.Min(Allowance.Bytes, BudgetBytes - _data - (_cache > 0 ? UnusedBudget : 0));
 
     /// <summary>Whether the data may grow by this much without a closer look at the command.</summary>
     internal bool IsFarFromFull(long growth) => _data + _claimed + growth < DataLimitBytes / 4 * 3;

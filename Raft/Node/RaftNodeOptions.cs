@@ -65,6 +65,12 @@ public sealed record RaftNodeOptions
     /// </summary>
     public long HeapBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
+    /// <summary>Shrinks caches and logs while the rest of the process needs the heap; null if only the budget limits them.</summary>
+    internal HeapGovernor? Heap { get; init; }
+
+    /// <summary>Called on the node's loop, for the caches that the host keeps.</summary>
+    internal Action<HeapAllowance>? AllowanceChanged { get; init; }
+
     /// <summary>The memory for the items of state machines with files, in bytes; null for their part of the memory budget.</summary>
     internal long? CacheBytes { get; init; }
 

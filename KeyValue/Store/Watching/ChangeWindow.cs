@@ -13,6 +13,7 @@ internal sealed class ChangeWindow(int shardCount, long maxBytes)
     private StoreChanges?[] _entries = new StoreChanges?[64]; // by number, modulo the length, which is a power of two
     private long _first;
     private long _next;
+    private long _allowedBytes = long.MaxValue;
 
     /// <summary>The size in bytes.</summary>
     public long Bytes { get; private set; }
@@ -27,8 +28,16 @@ internal sealed class ChangeWindow(int shardCount, long maxBytes)
         if (_next - _first == _entries.Length) Grow();
         _entries[_next & (_entries.Length - 1)] = changes;
         Bytes += changes.Bytes;
-        while (Bytes > maxBytes && _first < _next) RemoveFirst();
-        return _next++;
+        long number = _next++;
+        Trim();
+        return number;
+    }
+
+    /// <summary>Keeps the window below a size until the next call. The maximum size applies in any case.</summary>
+    public void Limit(long bytes)
+    {
+        _allowedBytes = bytes;
+        Trim();
     }
 
     /// <summary>Adds a change to its shard's trail.</summary>
@@ -78,6 +87,11 @@ internal sealed class ChangeWindow(int shardCount, long maxBytes)
         foreach (ChangeTrail? trail in trails)
             if (trail is not null && (trail.IsServed || trail.First <= trail.Last)) return;
         _trails.Remove(group);
+    }
+
+    private void Trim()
+    {
+        while (Bytes > Math.Min(maxBytes, _allowedBytes) && _next - _first > 1) RemoveFirst();
     }
 
     private void RemoveFirst()

@@ -55,6 +55,9 @@ public sealed class WatchDesk
     /// <param name="shard">The shard.</param>
     public GroupRef OwnerOf(ShardId shard) => _owners[shard.Value];
 
+    /// <inheritdoc cref="ChangeWindow.Limit"/>
+    internal void LimitWindow(long bytes) => _window.Limit(bytes);
+
     /// <summary>Adds the changes of a replica. The entries of a replica must come in order.</summary>
     /// <param name="changes">The changes of one entry.</param>
     public void Take(StoreChanges changes)

@@ -2,6 +2,7 @@ using Company.App;
 #if (kubernetes)
 using OpenTelemetry.Metrics;
 #endif
+using Orleans.Configuration;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.UseOrleans(silo =>
@@ -11,6 +12,10 @@ builder.UseOrleans(silo =>
 
     // After a change of a class, only names and attributes decide where a stored value belongs. Tests/ClassTests.cs checks them.
     silo.UseQuorleansStrictClasses();
+
+    // Orleans would cache the addresses of a million grains, which alone can fill a small container. These take 5 % of the heap.
+    long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
 
     // Moves the grains of a frozen process within seconds. It would also end a process that waits at a breakpoint.
     if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();

@@ -20,6 +20,7 @@ internal sealed class StateBases(long mostBytes)
     private readonly Lock _lock = new();
     private readonly Dictionary<(long Owner, ReadOnlyMemory<byte> Key), LinkedListNode<Entry>> _entries = new(new NameComparer());
     private readonly LinkedList<Entry> _order = [];
+    private long _allowedBytes = long.MaxValue;
 
     /// <summary>The bases of all providers of the process.</summary>
     public static StateBases Shared { get; } = new(Math.Min(128 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32));
@@ -28,7 +29,9 @@ internal sealed class StateBases(long mostBytes)
     public long Bytes { get; private set; }
 
     /// <summary>The size above which a base is not kept.</summary>
-    public long MostBaseBytes => mostBytes / 2;
+    public long MostBaseBytes => Capacity / 2;
+
+    private long Capacity => Math.Min(mostBytes, Volatile.Read(ref _allowedBytes));
 
     public StateBase? Find(long owner, StateKey key)
     {
@@ -53,8 +56,24 @@ internal sealed class StateBases(long mostBytes)
             Remove(entry.Name);
             if (bytes > MostBaseBytes) return;
             _entries.Add(entry.Name, _order.AddLast(entry));
-            for (Bytes += entry.Bytes; Bytes > mostBytes;) Remove(_order.First!.Value.Name);
+            Bytes += entry.Bytes;
+            Trim();
         }
+    }
+
+    /// <summary>Drops bases in a tight heap. The next write of such a state sends all of it.</summary>
+    public void FitInto(HeapAllowance allowance)
+    {
+        lock (_lock)
+        {
+            _allowedBytes = allowance.Shortage is null ? long.MaxValue : allowance.Bytes / 8;
+            Trim();
+        }
+    }
+
+    private void Trim()
+    {
+        while (Bytes > Capacity) Remove(_order.First!.Value.Name);
     }
 
     private StateBase? Remove((long, ReadOnlyMemory<byte>) name)

@@ -9,6 +9,7 @@ internal sealed class MemoryMeter(RaftCore core, IStateMachine machine, ReplicaH
     private readonly Queue<(LogIndex Index, long Bytes)> _claims = new();
     private ReplicaMemory _use;
     private long _claimed;
+    private long _allowanceAtTrim;
     private LogIndex? _measuredAt;
     private LogIndex _recoveredTo, _trimmedAt;
 
@@ -67,7 +68,10 @@ internal sealed class MemoryMeter(RaftCore core, IStateMachine machine, ReplicaH
     /// <param name="keptBytes">The memory that they may keep.</param>
     internal void TrimLog(long keptBytes)
     {
-        if (health.Failure is not null || core.Snapshot is not { } snapshot || snapshot.Index == _trimmedAt) return;
+        if (health.Failure is not null || core.Snapshot is not { } snapshot) return;
+        // A smaller share of the heap is a reason to trim the same entries again.
+        if (snapshot.Index == _trimmedAt && memory.Allowance.Bytes >= _allowanceAtTrim) return;
+        _allowanceAtTrim = memory.Allowance.Bytes;
         LogIndex index = _trimmedAt = snapshot.Index;
         while (index > core.Log.BaseIndex && (keptBytes -= core.Log[index].Size + EntryBytes) >= 0) index = index.Previous;
         core.CompactLog(index);

@@ -17,8 +17,10 @@ internal sealed class MemoryQuota(
     /// <summary>Whether this follower has refused the leader's last entries, because they exceed its heap.</summary>
     internal bool WithholdsEntries { get; private set; }
 
-    private string WhyLogExceedsRoom => schedule.LastFailure is not null
-        ? schedule.WhyLogIsTooLong
+    private string WhyLogExceedsRoom => schedule.LastFailure is not null ? schedule.WhyLogIsTooLong : WhyMemoryIsUsedUp;
+
+    private string WhyMemoryIsUsedUp => memory.Allowance.Shortage is { } shortage
+        ? $"Node {memory.Node} is short of memory, so writes wait for its disk: {shortage}. {HeapShortage.Remedy}"
         : $"Recent writes fill the memory budget of node {memory.Node} until a snapshot or a backup in progress has ended.";
 
     /// <summary>Checks a write against the budget.</summary>

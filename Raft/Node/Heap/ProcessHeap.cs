@@ -1,0 +1,39 @@
+using System.Runtime;
+
+namespace Quorleans.Raft.Node;
+
+/// <summary>The heap of this process.</summary>
+internal sealed class ProcessHeap : IManagedHeap
+{
+    /// <inheritdoc/>
+    public long LimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    // In the other modes, a full collection would stop all threads and cause elections, or the application has asked for none.
+    private static bool CollectsInBackground => GCSettings.LatencyMode is GCLatencyMode.Interactive or GCLatencyMode.SustainedLowLatency;
+
+    /// <inheritdoc/>
+    public HeapReading Read()
+    {
+        GCMemoryInfo blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking);
+        GCMemoryInfo background = GC.GetGCMemoryInfo(GCKind.Background);
+        GCMemoryInfo full = background.Index > blocking.Index ? background : blocking;
+        GCMemoryInfo last = GC.GetGCMemoryInfo(GCKind.Any);
+
+        // The size after a background collection includes everything that was allocated while it ran.
+        long retained = last.Index == full.Index ? full.PromotedBytes : last.HeapSizeBytes - last.FragmentedBytes;
+        long occupied = GC.GetTotalMemory(forceFullCollection: false);
+        return new HeapReading(GC.CollectionCount(GC.MaxGeneration), full.Index, full.PromotedBytes, retained, occupied);
+    }
+
+    /// <inheritdoc/>
+    public void CollectYoung()
+    {
+        if (CollectsInBackground) GC.Collect(0, GCCollectionMode.Forced, blocking: false);
+    }
+
+    /// <inheritdoc/>
+    public void BeginFullCollection()
+    {
+        if (CollectsInBackground) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+    }
+}
