@@ -69,6 +69,7 @@ public sealed partial class JobCoordinatorGrain
     {
         if (!IsAtWork) return AgainLater();
         if (_core.Find(job, NowMs) is null) return _core.IsLoading(job) ? AgainLater() : Refuse($"There is no job {job}.");
+        if (task == JobTimeline.LogName) return new JobFrame(JobCodec.Encode(new JobAnswer { Timeline = _core.FindTimeline(job, NowMs) }));
         List<AttemptTranscript> logs = [];
         foreach (List<AttemptTranscript> part in await Task.WhenAll(_core.LiveTrackers().Select(tracker => ReadLogAsync(tracker, job, task)))) logs.AddRange(part);
         logs.Sort(static (one, other) => one.StartedMs.CompareTo(other.StartedMs));

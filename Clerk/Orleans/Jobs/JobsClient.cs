@@ -69,6 +69,13 @@ public sealed class JobsClient(IGrainFactory grains, TimeProvider time, INodeGat
         return text.ToString();
     }
 
+    /// <summary>Reads the attempts of a job; null if its coordinator has recorded none.</summary>
+    internal async Task<JobTimeline?> ReadTimelineAsync(string job, CancellationToken cancellationToken)
+    {
+        JobAnswer answer = await AskAsync(grain => grain.ReadLog(job, JobTimeline.LogName), cancellationToken).ConfigureAwait(false);
+        return answer.Timeline is { } encoded ? JobCodec.Decode<JobTimeline>(encoded) : null;
+    }
+
     private async Task<JobAnswer> AskAsync(Func<IJobCoordinatorGrain, Task<JobFrame>> call, CancellationToken cancellationToken)
     {
         long since = time.GetTimestamp();

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace Quorleans.MapReduce.Jobs;
 
@@ -17,4 +18,8 @@ public sealed record JobAnswer
 
     /// <summary>The attempts' logs that were asked for, oldest first.</summary>
     public IReadOnlyList<AttemptTranscript> Logs { get; init; } = [];
+
+    /// <summary>The encoded <see cref="JobTimeline"/> if it was asked for; null from coordinators before 0.9.</summary>
+    [JsonInclude]
+    internal byte[]? Timeline { get; init; }
 }

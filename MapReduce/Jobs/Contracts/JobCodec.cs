@@ -29,7 +29,14 @@ public static class JobCodec
     public static byte[] Encode<T>(T value)
     {
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(value, TypeInfo<T>());
-        if (json.Length < LongBytes) return json;
+        return json.Length < LongBytes ? json : Compress(json);
+    }
+
+    /// <summary>Writes a value that is kept for long, and compresses it even if it is short.</summary>
+    internal static byte[] EncodeCompressed<T>(T value) => Compress(JsonSerializer.SerializeToUtf8Bytes(value, TypeInfo<T>()));
+
+    private static byte[] Compress(byte[] json)
+    {
         byte[] buffer = new byte[CompressedHeader + BrotliEncoder.GetMaxCompressedLength(json.Length)];
         if (!BrotliEncoder.TryCompress(json, buffer.AsSpan(CompressedHeader), out int written, Quality, Window)) return json;
         buffer[0] = Compressed;
@@ -71,6 +78,7 @@ public static class JobCodec
 [JsonSerializable(typeof(List<AttemptTranscript>))]
 [JsonSerializable(typeof(JobEvent))]
 [JsonSerializable(typeof(List<JobEvent>))]
+[JsonSerializable(typeof(JobTimeline))]
 [JsonSerializable(typeof(JobOwner))]
 [JsonSerializable(typeof(JobIndexEntry))]
 internal sealed partial class JobJson : JsonSerializerContext;

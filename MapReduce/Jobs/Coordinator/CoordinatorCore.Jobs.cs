@@ -119,7 +119,7 @@ public sealed partial class CoordinatorCore
     private void End(JobState job, JobEvent e, long nowMs)
     {
         job.Queue.Clear();
-        _history[job.Spec.Id] = new JobIndexEntry { View = FinalView(job, e) };
+        _history[job.Spec.Id] = FinalEntry(job, e);
         Do(new ChangedEffect(job.Spec.Id));
         foreach (TrackerState tracker in _trackers.Values)
             if (tracker.IsAlive && job.StoppingOn.Contains(tracker.Name)) Poke(tracker);

@@ -51,7 +51,7 @@ public sealed partial class CoordinatorCore
         // Not even the failure can be stored. Only this coordinator knows it.
         JobEvent end = new() { Kind = JobEventKind.Failed, AtMs = nowMs, Error = Text.Cut(state.Failure!) };
         state.Apply(end);
-        StopAll(state);
+        StopAll(state, nowMs);
         End(state, end, nowMs);
     }
 
@@ -88,7 +88,7 @@ public sealed partial class CoordinatorCore
     private static JobIndexEntry? IndexAfter(JobState job, JobEvent e, long nowMs) => e.Kind switch
     {
         JobEventKind.Submitted => new JobIndexEntry { View = ViewOf(job, nowMs) },
-        JobEventKind.Published or JobEventKind.Failed or JobEventKind.Cancelled => new JobIndexEntry { View = FinalView(job, e) },
+        JobEventKind.Published or JobEventKind.Failed or JobEventKind.Cancelled => FinalEntry(job, e),
         _ => null,
     };
 
@@ -103,10 +103,10 @@ public sealed partial class CoordinatorCore
                 break;
             case JobEventKind.StepBegun or JobEventKind.Committing:
                 // Maps may still be running again although no reduce task needs their output.
-                StopAll(job);
+                StopAll(job, e.AtMs);
                 break;
             case JobEventKind.Published or JobEventKind.Failed or JobEventKind.Cancelled:
-                StopAll(job);
+                StopAll(job, e.AtMs);
                 End(job, e, nowMs);
                 break;
         }

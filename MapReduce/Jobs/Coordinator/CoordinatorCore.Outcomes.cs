@@ -24,7 +24,7 @@ public sealed partial class CoordinatorCore
         if (live.Tracker != tracker) return false;
         if (task.Won is not null)
         {
-            Drop(live, isLost: false);
+            Drop(live, isLost: false, nowMs);
             return false;
         }
 
@@ -46,7 +46,7 @@ public sealed partial class CoordinatorCore
         if (live is null ? !MayAdopt(job, key) : live.Tracker != tracker) return true;
         if (outcome.Failure is { Kind: TaskFailureKind.Stopped } || task.Won is not null)
         {
-            if (live is not null) Drop(live, isLost: task.Won is null);
+            if (live is not null) Drop(live, isLost: task.Won is null, nowMs);
             else job.Dead.Add(key);
             return true;
         }

@@ -21,7 +21,7 @@ public sealed partial class CoordinatorCore
 
         // The answer with the order was lost, or the attempt ended and the tracker does not remember it.
         foreach (LiveAttempt live in tracker.Attempts.ToArray())
-            if (!live.IsEnding && !said.Contains(live.Key)) Drop(live, isLost: true);
+            if (!live.IsEnding && !said.Contains(live.Key)) Drop(live, isLost: true, nowMs);
         NoteQuiet(tracker, report);
         List<string> forget = [];
         foreach (string job in report.Jobs)
@@ -72,7 +72,7 @@ public sealed partial class CoordinatorCore
             // The end of this attempt is in the journal, or is being written.
             if (live.IsEnding) continue;
             live.Job.NoteFailure($"{live.Key.Task}/{live.Key.Attempt} on {tracker.Name}: the node was not heard of for {_options.LeaseMs} ms, or began anew");
-            Drop(live, isLost: true);
+            Drop(live, isLost: true, nowMs);
         }
 
         foreach (JobState job in Snapshot())
@@ -120,6 +120,7 @@ public sealed partial class CoordinatorCore
         tracker.Attempts.Add(live);
         job.Running++;
         job.Attempts++;
+        job.History.Begin(live);
         if (isBackup) job.RunningBackups++;
         job.Step.Settle(task);
         return live;
@@ -135,20 +136,22 @@ public sealed partial class CoordinatorCore
     }
 
     // Stops the attempt, whatever its tracker still reports.
-    private static void Drop(LiveAttempt live, bool isLost)
+    private static void Drop(LiveAttempt live, bool isLost, long nowMs)
     {
+        live.Job.History.Abandon(live.Key, isLost ? AttemptState.Lost : AttemptState.Stopped, nowMs);
         Remove(live);
         if (isLost) live.Job.Retries++;
         live.Job.Dead.Add(live.Key);
     }
 
-    private void StopAll(JobState job)
+    private void StopAll(JobState job, long nowMs)
     {
         foreach (TrackerState tracker in _trackers.Values)
         {
             foreach (LiveAttempt live in tracker.Attempts.ToArray())
             {
                 if (live.Job != job) continue;
+                job.History.Abandon(live.Key, AttemptState.Stopped, nowMs);
                 Remove(live);
                 job.Dead.Add(live.Key);
                 if (tracker.IsAlive) job.StoppingOn.Add(tracker.Name);

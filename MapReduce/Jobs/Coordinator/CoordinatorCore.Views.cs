@@ -42,6 +42,16 @@ public sealed partial class CoordinatorCore
         return lines;
     }
 
+    /// <summary>The encoded <see cref="JobTimeline"/> of a job; null if there is none.</summary>
+    internal byte[]? FindTimeline(string id, long nowMs)
+    {
+        if (_history.TryGetValue(id, out JobIndexEntry? entry)) return entry.Timeline;
+        return _jobs.TryGetValue(id, out JobState? job) ? job.History.Encode(job.SubmittedMs, nowMs, AttemptState.Running) : null;
+    }
+
+    private static JobIndexEntry FinalEntry(JobState job, JobEvent end) =>
+        new() { View = FinalView(job, end), Timeline = job.History.Encode(job.SubmittedMs, end.AtMs, AttemptState.Stopped) };
+
     private static JobView FinalView(JobState job, JobEvent end) => ViewOf(job, end.AtMs) with
     {
         Phase = JobState.PhaseOf(end.Kind), Error = end.Error, EndedMs = end.AtMs, Running = 0, Slowest = [.. job.Slowest], Milliseconds = Math.Max(0, end.AtMs - job.SubmittedMs),

@@ -93,6 +93,8 @@ internal sealed class JobState(JobSpec spec)
 
     public List<string> Failures { get; } = [];
 
+    public AttemptHistory History { get; } = new();
+
     public int FailuresOn(string tracker) => _trackerFailures.GetValueOrDefault(tracker);
 
     /// <summary>The completed tasks that took longest, the slowest first.</summary>
@@ -129,6 +131,7 @@ internal sealed class JobState(JobSpec spec)
     /// <summary>Applies a journaled event, in the coordinator that wrote it and in one that reads the journal after a take-over.</summary>
     public void Apply(JobEvent e)
     {
+        if (e.Outcome is { } outcome) History.End(outcome, e.Tracker ?? "", e.AtMs);
         switch (e.Kind)
         {
             case JobEventKind.Submitted:
@@ -205,6 +208,7 @@ internal sealed class JobState(JobSpec spec)
         {
             if (Step.IsDone || Step.Find(new TaskId(Step.Number, TaskKind.Map, lost.Map)) is not { } map || !map.Is(lost.Attempt)) continue;
             string tracker = map.Output!.Tracker;
+            History.LoseOutput(map.Won!.Key);
             Step.Lose(map);
             if (e.Outcome is not null && ++map.Losses >= Spec.MaxAttempts)
                 Fail($"The output of task {map.Id} could not be read {map.Losses} times, last from node {tracker}: {e.Outcome.Failure?.Message}");

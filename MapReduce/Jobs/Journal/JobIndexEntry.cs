@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace Quorleans.MapReduce.Jobs;
 
@@ -11,4 +12,8 @@ public sealed record JobIndexEntry
 
     /// <summary>Whether its journal and its staging folder have been removed.</summary>
     public bool Swept { get; init; }
+
+    /// <summary>The encoded <see cref="JobTimeline"/> of an ended job; null from coordinators before 0.9.</summary>
+    [JsonInclude]
+    internal byte[]? Timeline { get; init; }
 }

@@ -18,6 +18,22 @@ internal static class Invariants
         foreach (((string job, TaskId task), int count) in world.Successes) Assert.True(count == 1, $"{job}/{task} was done {count} times");
     }
 
+    // Each journaled outcome is on the stored timeline, however often the coordinator has changed.
+    private static void CheckTimeline(JobIndexEntry entry, IReadOnlyList<JobEvent> history)
+    {
+        JobTimeline timeline = JobCodec.Decode<JobTimeline>(entry.Timeline);
+        if (timeline.Omitted > 0) return;
+        IEnumerable<string> journaled = history.Where(static e => e.Outcome is not null)
+            .Select(static e => $"{e.Outcome!.Key.Task} {e.Outcome.Key.Attempt} {e.Tracker} {e.Outcome.Failure is not null}");
+        IEnumerable<string> shown = timeline.Attempts.Where(static span => span.State is not (AttemptState.Lost or AttemptState.Stopped))
+            .Select(static span => $"{span.Task} {span.Attempt} {span.Node} {span.State == AttemptState.Failed}");
+        Assert.Equal(journaled.Distinct().Order(StringComparer.Ordinal), shown.Order(StringComparer.Ordinal));
+
+        // A tracker may report a success again after its output was given up. The job then counts that attempt twice.
+        int repeated = journaled.Count() - journaled.Distinct().Count();
+        Assert.Equal(entry.View.Attempts, timeline.Attempts.Count + repeated);
+    }
+
     private static void Check(World world, SimulatedJob job)
     {
         IReadOnlyList<JobEvent> history = world.Store.HistoryOf(job.Spec.Id);
@@ -52,6 +68,7 @@ internal static class Invariants
 
         Assert.NotNull(end);
         Assert.Equal(JobState.PhaseOf(end.Value), world.Store.IndexOf(job.Spec.Id)!.View.Phase);
+        CheckTimeline(world.Store.IndexOf(job.Spec.Id)!, history);
         var published = world.Files.Published.FindAll(one => one.Job == job.Spec.Id);
         Assert.Equal(end == JobEventKind.Published ? 1 : 0, published.Count);
         if (end != JobEventKind.Published) return;
