@@ -12,11 +12,12 @@ internal static class Banner
         (string title, string pages, string data, string hint) = nodes is NodeProcess { Node: var at } process
             ? ($"node {at.Name} is up", at.HttpUri.ToString(), DescribeData(at.Data, [process.Service]), Caution(process))
             : ($"is up: {nodes.Nodes.Count} nodes", $"http://127.0.0.1:{options.Http}/", DescribeData((EmbeddedCluster)nodes), FirstStep());
-        string browser = options.Browser ? $"\n  browser    {pages}browser" : "";
         return FormattableString.Invariant($"""
             Quorleans {title} in {took.TotalSeconds:F1} s.
               clients    {string.Join(", ", nodes.Nodes.Select(static node => node.Gateway))}
-              dashboard  {(options.Dashboard ? $"{pages}dashboard" : "off")}{browser}
+              status     {pages}
+              dashboard  {(options.Dashboard ? $"{pages}dashboard" : "off")}
+              browser    {(options.Browser ? $"{pages}browser" : "off; --browser shows the stored data")}
               health     {pages}readyz
               data       {data}{hint}
             Stop with Ctrl+C.

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry.Metrics;
 using Orleans.Dashboard;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Hosting.Browsing;
 
@@ -41,7 +42,7 @@ internal static class ServerWeb
         if (process?.Certificates is not null) app.Use(RequireCertificate);
         if (process?.Users is { } users) app.UseUsers(users);
         PageLink[] links = [.. ListPages(options)];
-        if (options.Dashboard) UseDashboard(app, process, links);
+        if (options.Dashboard) UseDashboard(app, nodes, links);
         app.UseRouting();
         MapChecks(app, "/healthz", tag: null);
         MapChecks(app, "/readyz", Ready);
@@ -55,8 +56,15 @@ internal static class ServerWeb
             Host = () => process?.Services ?? AnySilo(nodes),
         };
         ArchiveAccess archive = new(() => AnySilo(nodes), app.Lifetime.ApplicationStopped);
-        app.MapStatus(observer, archive, _ => [.. links, new("Metrics", "/metrics"), new("Health", "/readyz")]);
-        if (!options.Browser) return app;
+        PageJobs jobs = new(() => AnySilo(nodes)?.GetService<IJobs>(), hidesUserText: false);
+        app.MapStatus(observer, archive, jobs, _ => [.. links, new("Metrics", "/metrics"), new("Health", "/readyz")]);
+        if (!options.Dashboard) MapAbsent(app, DashboardPath, "Orleans' dashboard is off. Start the server without --no-dashboard.");
+        if (!options.Browser)
+        {
+            MapAbsent(app, BrowserPath, "The browser is off, because it shows all stored data. Start the server with --browser.");
+            return app;
+        }
+
         BrowserPage browser = new(() => AnySilo(nodes), archive, _ => links)
         {
             Assess = observer.LookAsync,
@@ -68,6 +76,9 @@ internal static class ServerWeb
         return app;
     }
 
+    private static void MapAbsent(WebApplication app, string path, string reason) =>
+        app.MapGet(path, Results.Text(reason + "\n", statusCode: StatusCodes.Status404NotFound).ExecuteAsync);
+
     private static IEnumerable<PageLink> ListPages(ServerOptions options)
     {
         yield return new(PageLink.Status, "/");
@@ -75,8 +86,9 @@ internal static class ServerWeb
         if (options.Dashboard) yield return new(PageLink.Dashboard, DashboardPath);
     }
 
-    private static void UseDashboard(WebApplication app, NodeProcess? process, PageLink[] links)
+    private static void UseDashboard(WebApplication app, INodeControl nodes, PageLink[] links)
     {
+        NodeProcess? process = nodes as NodeProcess;
         if (process is not null)
         {
             // The dashboard's services are the silo's, which has a host of its own.
@@ -89,9 +101,24 @@ internal static class ServerWeb
                 return http.Response.WriteAsync($"The silo of node {process.Node.Name} is not up ({process.Status.State}); see /readyz.");
             });
         }
+        else
+        {
+            // An embedded cluster's dashboard runs in a client, whose own log says nothing about the nodes.
+            app.Use((http, next) =>
+            {
+                bool isLog = http.Request.Path == DashboardPath + DashboardLogStream.Route;
+                if (isLog && AnySilo(nodes) is { } silo) http.RequestServices = silo;
+                return next(http);
+            });
+        }
 
-        app.UseLazyRoutes(DashboardPath, routes => PageLink.AddTo(
-            (process is null ? routes : new ServicesOf(routes, process.Services)).MapOrleansDashboard(DashboardPath), _ => _ => links));
+        app.UseLazyRoutes(DashboardPath, routes =>
+        {
+            IEndpointRouteBuilder host = process is null ? routes : new ServicesOf(routes, process.Services);
+            RouteGroupBuilder dashboard = host.MapOrleansDashboard(DashboardPath);
+            PageLink.AddTo(dashboard, _ => _ => links);
+            DashboardLogStream.Adapt(dashboard);
+        });
     }
 
     // Probes of Kubernetes and load balancers have no certificate. The handshake has already checked each certificate that was sent.

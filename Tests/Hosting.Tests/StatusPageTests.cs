@@ -21,6 +21,9 @@ public sealed class StatusPageTests(WebSilo silo) : IClassFixture<WebSilo>
     [InlineData("/quorleans/status.json")]
     [InlineData("/quorleans/grains.json")]
     [InlineData("/quorleans/streams.json")]
+    [InlineData("/quorleans/events.json")]
+    [InlineData("/quorleans/history.json")]
+    [InlineData("/quorleans/job.json")]
     [InlineData("/public/store")]
     [InlineData("/public/store/status.json")]
     public async Task Page_IsRefused_OutsideDevelopmentWithoutAPolicy(string path)

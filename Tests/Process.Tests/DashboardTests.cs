@@ -31,6 +31,42 @@ public sealed class DashboardTests
         Assert.Contains("\"hosts\"", pages[1], StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.NotFound, (await Assert.ThrowsAsync<HttpRequestException>(() => Read("/dashboard/missing"))).StatusCode);
         Assert.Contains("Healthy", await Read("/healthz"), StringComparison.Ordinal);
+        using HttpResponseMessage absent = await web.GetAsync(new Uri("/browser", UriKind.Relative));
+        Assert.Contains("--browser", await absent.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+
+        // These are the types and keys of docs/dashboard.md.
+        foreach ((string type, string key, string member) in ((string, string, string)[])
+        [
+            ("Raft.RaftReplicaGrain", "g1/n1", "MatchIndex"), ("Sharding.ShardControllerGrain", "ctl", "64 shards"),
+            ("MapReduce.JobCoordinatorGrain", "jobs", "Trackers"), ("MapReduce.TaskTrackerGrain", "n1", "Slots"),
+        ])
+        {
+            string state = await Read($"/dashboard/GrainState?grainType=Quorleans.Grains.{type}&grainId={key}");
+            Assert.Contains(member, state, StringComparison.Ordinal);
+        }
+
+        using Stream log = await web.GetStreamAsync(new Uri("/dashboard/Trace", UriKind.Relative));
+        await cluster.StopAsync("n1");
+    }
+
+    [SlowFact]
+    public async Task LogStream_OfTheLocalServer_ShowsANodesLog_AndEndsWithTheStop()
+    {
+        using TestDirectory data = TestDirectory.OnDisk();
+        await using SiloProcess silo = await SiloProcess.StartAsync(new SiloSetup(data.Path) { Nodes = 1, Dashboard = true });
+        using HttpClient web = new(new SocketsHttpHandler { UseProxy = false });
+        using HttpResponseMessage log =
+            await web.GetAsync(new Uri(silo.Setup.Http, "/dashboard/Trace"), HttpCompletionOption.ResponseHeadersRead);
+        Assert.Equal(["nosniff"], log.Headers.GetValues("X-Content-Type-Options"));
+        using StreamReader lines = new(await log.Content.ReadAsStreamAsync());
+        await ClientProcess.RunAsync(silo.Setup, "join", "2", "n1", "--no-wait");
+        await Eventually.Holds("the stream has the new group's election", async () =>
+            (await lines.ReadLineAsync().WaitAsync(Eventually.Timeout))!.Contains("g2", StringComparison.Ordinal));
+
+        await silo.StopAsync();
+        // This throws if the server has cut the connection instead of ending the response.
+        await lines.ReadToEndAsync();
+        Assert.Contains($"status     {silo.Setup.Http}", silo.Output, StringComparison.Ordinal);
     }
 
     [SlowFact]

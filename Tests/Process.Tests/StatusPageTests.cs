@@ -4,48 +4,12 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Processes.Tests;
 
-/// <summary>The status page in a browser, while the cluster changes. With <c>QUORLEANS_PICTURES=FOLDER</c> it is also photographed.</summary>
-public sealed class StatusPageTests(ITestOutputHelper output) : IDisposable
+/// <summary>The status page's layout in a browser. With <c>QUORLEANS_PICTURES=FOLDER</c> it is also photographed.</summary>
+public sealed class StatusPageTests : IDisposable
 {
     private readonly TestDirectory _data = TestDirectory.OnDisk();
 
     public void Dispose() => _data.Dispose();
-
-    [SlowFact]
-    public async Task LeaderChangesAndMoves_AreShown_WhileTheyHappen()
-    {
-        await using HostedCluster cluster = new(_data.Path);
-        await cluster.StartAsync("n1", "n2", "n3");
-        await SucceedsAsync(cluster, "workload", "--clients", "8", "--keys", "3000", "--seconds", "2", "--history", Path.Combine(_data.Path, "history.jsonl"));
-        await SucceedsAsync(cluster, "put", "<img src=x onerror=\"document.title='hacked'\">", "<script>document.title='hacked'</script>");
-        await using Browser page = await Browser.OpenAsync(cluster.Http("n1"), Path.Combine(_data.Path, "browser"));
-        const string leader = "document.querySelector('#groups tr[data-key=g1] td:nth-child(2)')?.textContent";
-        await page.EvaluateAsync(Until($"{leader} && {leader} !== 'none'"));
-        await page.EvaluateAsync(Until("['All is well', 'Serves, with warnings'].includes(document.getElementById('summary').textContent)"));
-
-        string next = await page.EvaluateAsync(leader) == "n2" ? "n3" : "n2";
-        // An election may take the leadership away again before the page has looked.
-        TimeSpan took = await Eventually.Holds($"the page shows that {next} leads g1", async () =>
-            (await cluster.ClientAsync("transfer-leader", "g1", next)).Status == 0 && await page.EvaluateAsync(leader) == next);
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"the page shows the new leader after {took.TotalSeconds:F1} s"));
-
-        // Shards move to a new group in fractions of a second each. The page keeps what it showed meanwhile.
-        await page.EvaluateAsync("window.moves = 0; new MutationObserver(() => window.moves = Math.max(window.moves, document.querySelectorAll('#moves tr').length)).observe(document.getElementById('moves'), { childList: true }); 1");
-        await SucceedsAsync(cluster, "join", "2", "n1,n2,n3");
-        await page.EvaluateAsync(Until("document.querySelector('#groups tr[data-key=g2]') && document.getElementById('shards').textContent.includes('none on its way')"));
-        int moves = int.Parse(await page.EvaluateAsync("window.moves"), CultureInfo.InvariantCulture);
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"the page showed up to {moves} moves at a time"));
-        Assert.True(moves > 0, "The page showed no move.");
-
-        await cluster.KillAsync("n3");
-        await page.EvaluateAsync(Until("!document.getElementById('alarms').hidden && document.getElementById('alarms').textContent.includes('n3')"));
-        Assert.DoesNotContain("hacked", await page.EvaluateAsync("document.title"), StringComparison.Ordinal);
-        Assert.Equal("0", await page.EvaluateAsync("[...document.querySelectorAll('[src],link[href^=http]')].length"));
-        await page.SavePictureAsync(Picture("phone"), width: 390, isDark: false);
-        Assert.Equal("true", await page.EvaluateAsync("document.documentElement.scrollWidth <= innerWidth"));
-        await page.SavePictureAsync(Picture("light"), width: 1200, isDark: false);
-        await page.SavePictureAsync(Picture("dark"), width: 1200, isDark: true);
-    }
 
     [SlowFact]
     public async Task Columns_KeepTheirWords_WhenAJobsErrorsAreOpened()

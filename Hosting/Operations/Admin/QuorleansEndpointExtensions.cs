@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Hosting.Browsing;
 
@@ -30,7 +31,8 @@ public static class QuorleansEndpointExtensions
         ApplicationObserver.RequireStore(endpoints.ServiceProvider, nameof(MapQuorleans));
         RouteGroupBuilder page = endpoints.MapGroup(prefix);
         IServiceProvider host = endpoints.ServiceProvider;
-        page.MapStatus(ApplicationObserver.Of(host), ArchiveOf(host), PageLink.Find(host));
+        PageJobs jobs = new(() => ApplicationObserver.HasJobs(host) ? host.GetService<IJobs>() : null, hidesUserText: true);
+        page.MapStatus(ApplicationObserver.Of(host), ArchiveOf(host), jobs, PageLink.Find(host));
         PageGuard guard = ActivatorUtilities.CreateInstance<PageGuard>(endpoints.ServiceProvider);
         ((IEndpointConventionBuilder)page).Finally(endpoint => endpoint.RequestDelegate = guard.Protect(endpoint.RequestDelegate!));
         return page;
@@ -68,12 +70,14 @@ public static class QuorleansEndpointExtensions
     }
 
     /// <summary>Adds links to the status page and the browser to Orleans' dashboard. Those two find the dashboard by themselves.</summary>
+    /// <remarks>It also ends the dashboard's open log streams when the application stops, which they would delay.</remarks>
     /// <param name="dashboard">The result of <c>MapOrleansDashboard</c>.</param>
     /// <returns>The same routes.</returns>
     public static RouteGroupBuilder WithQuorleansLinks(this RouteGroupBuilder dashboard)
     {
         ArgumentNullException.ThrowIfNull(dashboard);
         PageLink.AddTo(dashboard, PageLink.Find);
+        DashboardLogStream.Adapt(dashboard);
         return dashboard;
     }
 

@@ -1,23 +1,28 @@
 using System.ComponentModel;
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
 namespace Quorleans.Hosting;
 
-/// <summary>The page at <c>/</c>: the whole cluster, live. It is one file, and reads <c>/status.json</c> (a <see cref="ClusterOverview"/>) once a second.</summary>
+/// <summary>The page at <c>/</c>, and its data. See docs/internals/decisions/0060-status-page.md.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StatusPage
 {
     /// <summary>The path of the overview.</summary>
     public const string OverviewPath = "/status.json";
 
-    private static readonly JsonSerializerOptions Json = new(OwnJson.Web) { Converters = { new JsonStringEnumConverter() } };
+    private static readonly JsonSerializerOptions Json = new(OwnJson.Web)
+    {
+        Converters = { new JsonStringEnumConverter() },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { PageJobs.AddTitle } },
+    };
+
     private static readonly Lazy<(byte[] Bytes, string Policy)> Page = new(Load);
 
     /// <summary>Adds the page to a web application.</summary>
@@ -28,12 +33,14 @@ public static class StatusPage
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(observer);
-        return endpoints.MapStatus(observer, new ArchiveAccess(static () => null, default), static _ => []);
+        PageJobs jobs = new(static () => null, hidesUserText: false);
+        return endpoints.MapStatus(observer, new ArchiveAccess(static () => null, default), jobs, static _ => []);
     }
 
     /// <summary>Adds the page, with the archive's times and the links to other pages.</summary>
     internal static IEndpointRouteBuilder MapStatus(
-        this IEndpointRouteBuilder endpoints, ClusterObserver observer, ArchiveAccess archive, Func<HttpContext, PageLink[]> links)
+        this IEndpointRouteBuilder endpoints, ClusterObserver observer, ArchiveAccess archive, PageJobs jobs,
+        Func<HttpContext, PageLink[]> links)
     {
         endpoints.MapGet("/", static http =>
         {
@@ -47,7 +54,7 @@ public static class StatusPage
         {
             http.Response.Headers.CacheControl = "no-store";
             int seconds = int.TryParse(http.Request.Query["wait"], CultureInfo.InvariantCulture, out int asked) ? asked : 1;
-            await http.Response.WriteAsJsonAsync(await observer.LookAsync(seconds), Json, http.RequestAborted);
+            await http.Response.WriteAsJsonAsync(jobs.Filter(await observer.LookAsync(seconds)), Json, http.RequestAborted);
         });
         endpoints.MapJournal(observer);
         // Not a part of the overview, whose other readers must not cause a count.
@@ -72,6 +79,7 @@ public static class StatusPage
             PageLink[] others = [.. links(http).Where(static link => link.Title != PageLink.Status)];
             return http.Response.WriteAsJsonAsync(others, Json, http.RequestAborted);
         });
+        endpoints.MapGet("/job.json", http => jobs.ServeAsync(http, Json));
         return endpoints;
     }
 
@@ -82,12 +90,9 @@ public static class StatusPage
     // The policy allows only this page's own script, so that text from the store cannot run as one.
     private static (byte[] Bytes, string Policy) Load()
     {
-        using Stream source = typeof(StatusPage).Assembly.GetManifestResourceStream("StatusPage.html")!;
-        using StreamReader reader = new(source, Encoding.UTF8);
-        string page = reader.ReadToEnd().ReplaceLineEndings("\n");
-        const string begin = "<script>", end = "</script>";
-        int from = page.IndexOf(begin, StringComparison.Ordinal) + begin.Length;
-        string hash = Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(page[from..page.IndexOf(end, from, StringComparison.Ordinal)])));
-        return (Encoding.UTF8.GetBytes(page), $"default-src 'none'; script-src 'sha256-{hash}'; style-src 'unsafe-inline'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+        string script = PageFiles.Hash(PageFiles.Read("main.js"));
+        string policy = $"default-src 'none'; script-src {script}; style-src 'unsafe-inline'; connect-src 'self'; img-src data:; "
+            + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+        return (Encoding.UTF8.GetBytes(PageFiles.Read("index.html")), policy);
     }
 }

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Quorleans.Archive;
 using Quorleans.Clerk;
@@ -7,8 +5,8 @@ using Quorleans.Clerk;
 namespace Quorleans.Hosting.Browsing;
 
 /// <summary>
-/// The page that shows the store's data. The server renders each view for one GET request, so an open page asks for nothing. The caller
-/// decides who may see it. See docs/internals/decisions/0044-browser.md.
+/// The page that shows the store's data. The server renders each view for one GET request. The caller decides who may see it.
+/// See docs/internals/decisions/0044-browser.md.
 /// </summary>
 /// <param name="silo">Returns the services of a silo or a client; null while there are none.</param>
 /// <param name="archive">The archive.</param>
@@ -34,7 +32,7 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
     private static readonly (string Title, string[] Views)[] Tabs =
     [
         ("Grains", ["grains", "type", "grain", "history", "download"]), ("Reminders", ["reminders"]), ("Streams", ["streams", "aside"]),
-        ("Keys", ["keys", "key"]), ("Jobs", ["jobs", "job"]),
+        ("Keys", ["keys", "key"]), ("Jobs", ["jobs", "job", "log"]),
     ];
 
     /// <summary>Whether the process runs MapReduce jobs. Default: it does.</summary>
@@ -55,22 +53,27 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
         string name = http.Request.Query["view"] is [{ } asked, ..] ? asked : "grains";
         if (await TryCreateAsync(http, name) is not { } view || http.Response.HasStarted) return;
         (http.Response.StatusCode, http.Response.ContentType) = (view.Status, "text/html; charset=utf-8");
-        await http.Response.WriteAsync(Frame(http, name, view).ToString(), http.RequestAborted);
+        await http.Response.WriteAsync(Frame(http, view.Tab ?? name, view).ToString(), http.RequestAborted);
     }
 
     private static View Problem(int status, string title, string text) => new(title, Show.Warning(text)) { Status = status };
 
+    // A store that is only used through a Clerk has no grain states, so its first view is that of its keys.
+    private static async Task<View> StartAsync(Visit visit)
+    {
+        bool hasGrains = await visit.Catalog.ScopesAsync(default, visit.Stop).AnyAsync(visit.Stop);
+        if (hasGrains || !await KeyViews.AnyAsync(visit)) return await TypeViews.ListTypesAsync(visit);
+        return await KeyViews.ListAsync(visit) with { Tab = "keys" };
+    }
+
     // The policy allows only the page's own style and script, by their hashes.
     private static (Html Style, Html Script, string Policy) Load()
     {
-        using StreamReader reader = new(typeof(BrowserPage).Assembly.GetManifestResourceStream("BrowserPage.css")!);
-        (Html style, Html script) = (new(0, 0), new(0, 0));
-        style.AppendLiteral(reader.ReadToEnd().ReplaceLineEndings("\n"));
+        Html style = new(0, 0), script = new(0, 0);
+        style.AppendLiteral(PageFiles.Read("BrowserPage.css"));
         script.AppendLiteral(Script.ReplaceLineEndings("\n"));
-        return (style, script, $"default-src 'none'; style-src '{Hash(style)}'; script-src '{Hash(script)}'; img-src data:; "
-            + "form-action 'self'; base-uri 'none'; frame-ancestors 'none'");
-
-        static string Hash(Html file) => "sha256-" + Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(file.ToString())));
+        string sources = $"style-src {PageFiles.Hash(style.ToString())}; script-src {PageFiles.Hash(script.ToString())}; img-src data:";
+        return (style, script, $"default-src 'none'; {sources}; form-action 'self'; base-uri 'none'; frame-ancestors 'none'");
     }
 
     // Returns null if the response is complete, or the visitor has left.
@@ -112,6 +115,7 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
 
     private Task<View> CreateAsync(Visit visit, string name) => name switch
     {
+        "grains" when visit.Text("view") is null => StartAsync(visit),
         "grains" => TypeViews.ListTypesAsync(visit),
         "type" => TypeViews.ShowTypeAsync(visit),
         "grain" => GrainViews.ShowAsync(visit),
@@ -121,9 +125,10 @@ internal sealed class BrowserPage(Func<IServiceProvider?> silo, ArchiveAccess ar
         "aside" => StreamViews.ListAsideAsync(visit),
         "keys" => KeyViews.ListAsync(visit),
         "key" => KeyViews.ShowAsync(visit),
-        "jobs" or "job" when !HasJobs() => Task.FromResult(JobViews.None),
+        "jobs" or "job" or "log" when !HasJobs() => Task.FromResult(JobViews.None),
         "jobs" => JobViews.ListAsync(visit),
-        "job" => JobViews.ShowAsync(visit),
+        "job" => JobViews.ShowAsync(visit, Array.Find(links(visit.Http), static link => link.Title == PageLink.Status)),
+        "log" => JobViews.ShowLogAsync(visit),
         _ => Task.FromResult(Problem(StatusCodes.Status404NotFound, "Not found", "There is no such view.")),
     };
 

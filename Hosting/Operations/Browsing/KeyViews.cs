@@ -10,6 +10,8 @@ internal static class KeyViews
 {
     private const int PreviewBytes = 140;
 
+    public static ValueTask<bool> AnyAsync(Visit visit) => ScanAsync(visit.Store, [], default, visit.Stop).AnyAsync(visit.Stop);
+
     public static async Task<View> ListAsync(Visit visit)
     {
         string? prefix = visit.Text("prefix");
@@ -50,6 +52,7 @@ internal static class KeyViews
                 : "";
         View view = found.Found
             ? new(Show.Name(key), $"<section><p class=\"soft\">{Show.Size(found.Value.Length)} · version {found.Version}{end} · "
+                + $"shard {visit.Store.Shards.Of(key).Value} · "
                 + $"{Show.Link(To(key).With("download", 1), "Download")}</p>{new ValueTree(To(key)).OfValue(visit, found.Value)}</section>")
             : new(Show.Name(key), Show.Note("The key is missing, or reserved.")) { Status = StatusCodes.Status404NotFound };
         return view with { Trail = Show.Link(new Address("keys"), "Keys") };

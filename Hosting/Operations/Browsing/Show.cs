@@ -93,7 +93,8 @@ internal static partial class Show
     /// <inheritdoc cref="Cell(string)"/>
     public static Html Cell(long number) => Cell(number.ToString(CultureInfo.InvariantCulture));
 
-    private static Html Lines(ReadOnlySpan<byte> text, int most) =>
+    /// <summary>The beginning of a text with several lines.</summary>
+    public static Html Lines(ReadOnlySpan<byte> text, int most) =>
         $"<pre>{TextEscaper.Escape(Beginning(text, most), keepLines: true)}{(text.Length > most ? "…" : "")}</pre>";
 
     /// <summary>The first bytes. They do not end within a character of UTF-8.</summary>

@@ -15,6 +15,9 @@ internal sealed record View(string Title, Html Body)
     /// <summary>Links to the views above it.</summary>
     public Html? Trail { get; init; }
 
+    /// <summary>The view whose tab is selected; null for the view in the address.</summary>
+    public string? Tab { get; init; }
+
     public int Status { get; init; } = StatusCodes.Status200OK;
 }
 

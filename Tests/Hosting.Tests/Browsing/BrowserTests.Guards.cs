@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
 using Quorleans.Hosting.Browsing;
+using Quorleans.MapReduce.Jobs;
 using Quorleans.Processes.Tests.Processes;
 using Quorleans.Providers.Storage;
 using Quorleans.Tests.Shared;
@@ -130,6 +131,45 @@ public sealed partial class BrowserTests
             showArchive({ times: [{ fromMs: 0, toMs: 10000 }, { fromMs: 30000, toMs: 40000 }] });
             [...byId('times').children].map(i => Math.round(100 * i.offsetWidth / byId('times').offsetWidth))
                 + ' ' + byId('gaps').textContent
+            """));
+    }
+
+    [Fact]
+    public async Task ErrorOfATask_IsOnlyInTheBrowser_WhichLinksToTheTimeline()
+    {
+        const string error = "card 4711";
+        string input = Path.Combine(silo.Folder, "cards.txt");
+        await File.WriteAllTextAsync(input, error);
+        await silo.App.Services.GetRequiredService<IJobs>().SubmitAsync(new JobSpec
+        {
+            Id = "failing", Application = "program:", Arguments = [new("program.mapper", "cat >&2; exit 1")],
+            Inputs = [input], Output = input + "-out", MaxAttempts = 1,
+        });
+        Seen job = (await (await silo.GetAsync("?view=job&id=failing")).AwaitAsync("State Failed")).Shows("map-0 g1a1 n1 Failed", error);
+        (await job.FollowAsync("map-0")).Shows(error);
+
+        await using Browser page =
+            await Browser.OpenAsync((await job.FollowAsync("Timeline")).Address, Path.Combine(silo.Folder, "chromium-job"));
+        await Eventually.Holds("the failed attempt links back", async () =>
+            await page.EvaluateAsync("document.querySelector('#attempts td:last-child a')?.href") == job.Address.AbsoluteUri);
+        foreach (string route in (string[])["status.json", "job.json?id=failing"])
+        {
+            Seen data = await (await silo.GetAsync($"/base/quorleans/{route}")).AwaitAsync("may contain stored data");
+            Assert.DoesNotContain(error, data.Html, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(HttpStatusCode.NotFound, (await silo.GetAsync("/base/quorleans/job.json")).Status);
+
+        // Behind a load balancer, a process of version 0.8 may answer the page. The script removes what that version lacks.
+        Assert.Equal("Leader", await page.EvaluateAsync("""
+            const added = ['verdict', 'shardMap', 'downLinks', 'raft', 'matchIndex', 'downSinceMs', 'title'];
+            feeds.status.data = JSON.parse(JSON.stringify(feeds.status.data), (name, value) => added.includes(name) ? undefined : value);
+            onStatus(feeds.status.data);
+            for (const name of [...views.keys(), 'group']) {
+              route = { name, parameters: [] };
+              render();
+            }
+            document.querySelector('#replicas [data-label=Role]').textContent
             """));
     }
 

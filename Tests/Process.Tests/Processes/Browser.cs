@@ -96,12 +96,22 @@ internal sealed class Browser : IAsyncDisposable
         return answer["result"]!["value"]?.ToString() ?? "";
     }
 
-    /// <summary>Takes a picture of the whole page.</summary>
-    public async Task SavePictureAsync(string path, int width, bool isDark)
+    /// <summary>Sets the window's width and colours.</summary>
+    public async Task EmulateAsync(int width, bool isDark)
     {
         await SendAsync("Emulation.setEmulatedMedia", new JsonObject { ["features"] = new JsonArray(new JsonObject { ["name"] = "prefers-color-scheme", ["value"] = isDark ? "dark" : "light" }) });
         await SendAsync("Emulation.setDeviceMetricsOverride", new JsonObject { ["width"] = width, ["height"] = 900, ["deviceScaleFactor"] = 1, ["mobile"] = width < 600 });
-        JsonNode answer = await SendAsync("Page.captureScreenshot", new JsonObject { ["captureBeyondViewport"] = true });
+        // Charts adapt to the new size and colours in the next frame.
+        await EvaluateAsync("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))");
+    }
+
+    /// <summary>Takes a picture of the whole page, or down to the element with a selector.</summary>
+    public async Task SavePictureAsync(string path, int width, bool isDark, string downTo = "body")
+    {
+        await EmulateAsync(width, isDark);
+        string height = await EvaluateAsync($"Math.round(document.querySelector('{downTo}').getBoundingClientRect().bottom + scrollY + 9)");
+        JsonObject clip = new() { ["x"] = 0, ["y"] = 0, ["width"] = width, ["height"] = JsonNode.Parse(height), ["scale"] = 1 };
+        JsonNode answer = await SendAsync("Page.captureScreenshot", new JsonObject { ["captureBeyondViewport"] = true, ["clip"] = clip });
         await File.WriteAllBytesAsync(path, Convert.FromBase64String(answer["data"]!.GetValue<string>()));
     }
 
