@@ -103,7 +103,7 @@ internal static class Server
         MapReduce = options.MapReduce,
         Backup = options.Backup, Archive = options.ReadArchive(),
         ConfigureNode = options.Configure,
-        ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
+        ConfigureLogging = NodeLogging(builder, options),
         ConfigureSilo = (_, silo) =>
         {
             if (options.Dashboard) silo.AddDashboard();
@@ -121,13 +121,26 @@ internal static class Server
             Backup = options.Backup, Archive = options.ReadArchive(),
             AllowsInsecure = options.Insecure, StopWait = options.StopWait,
             ConfigureNode = options.Configure,
-            ConfigureLogging = logging => ServerLogging.Configure(logging, builder.Configuration, options.Verbose),
+            ConfigureLogging = NodeLogging(builder, options),
             ConfigureSilo = silo =>
             {
                 // An idle node would spend more time on these statistics than on its own work.
                 if (options.Dashboard) silo.AddDashboard(static dashboard => dashboard.CounterUpdateIntervalMs = 5000);
+                // This silo hosts the dashboard, which would otherwise get each of its messages twice.
+                silo.ConfigureLogging(static logging => logging.AddFilter<DashboardLogRelay>(category: null, LogLevel.None));
             },
         });
+
+    private static Action<ILoggingBuilder> NodeLogging(WebApplicationBuilder builder, ServerOptions options)
+    {
+        DashboardLogRelay relay = new();
+        builder.Services.AddSingleton(relay);
+        return logging =>
+        {
+            ServerLogging.Configure(logging, builder.Configuration, options.Verbose);
+            logging.AddProvider(relay);
+        };
+    }
 
     /// <summary>Prints the last message.</summary>
     public static async Task<int> StoppedAsync()

@@ -42,7 +42,7 @@ internal static class ServerWeb
         if (process?.Certificates is not null) app.Use(RequireCertificate);
         if (process?.Users is { } users) app.UseUsers(users);
         PageLink[] links = [.. ListPages(options)];
-        if (options.Dashboard) UseDashboard(app, nodes, links);
+        if (options.Dashboard) UseDashboard(app, process, links);
         app.UseRouting();
         MapChecks(app, "/healthz", tag: null);
         MapChecks(app, "/readyz", Ready);
@@ -50,6 +50,13 @@ internal static class ServerWeb
         app.MapPrometheusScrapingEndpoint("/metrics");
         app.MapNodes(nodes);
         if (process?.Users is not null) app.MapQuorleansUsers(process.UserAdministration);
+        MapPages(app, options, nodes, links);
+        return app;
+    }
+
+    private static void MapPages(WebApplication app, ServerOptions options, INodeControl nodes, PageLink[] links)
+    {
+        NodeProcess? process = nodes as NodeProcess;
         ClusterObserver observer = new(
             () => AnySilo(nodes), () => ListExpected(nodes), () => NameOf(nodes), process?.Cluster.Cluster, TimeProvider.System)
         {
@@ -62,7 +69,7 @@ internal static class ServerWeb
         if (!options.Browser)
         {
             MapAbsent(app, BrowserPath, "The browser is off, because it shows all stored data. Start the server with --browser.");
-            return app;
+            return;
         }
 
         BrowserPage browser = new(() => AnySilo(nodes), archive, _ => links)
@@ -73,7 +80,6 @@ internal static class ServerWeb
                 process?.Users?.RefuseAsync(ClusterCredentials.ReadHeader(http.Request.Headers.Authorization), UserRole.Operate) ?? default,
         };
         app.MapGet(BrowserPath, browser.ServeAsync);
-        return app;
     }
 
     private static void MapAbsent(WebApplication app, string path, string reason) =>
@@ -86,9 +92,8 @@ internal static class ServerWeb
         if (options.Dashboard) yield return new(PageLink.Dashboard, DashboardPath);
     }
 
-    private static void UseDashboard(WebApplication app, INodeControl nodes, PageLink[] links)
+    private static void UseDashboard(WebApplication app, NodeProcess? process, PageLink[] links)
     {
-        NodeProcess? process = nodes as NodeProcess;
         if (process is not null)
         {
             // The dashboard's services are the silo's, which has a host of its own.
@@ -101,24 +106,30 @@ internal static class ServerWeb
                 return http.Response.WriteAsync($"The silo of node {process.Node.Name} is not up ({process.Status.State}); see /readyz.");
             });
         }
-        else
-        {
-            // An embedded cluster's dashboard runs in a client, whose own log says nothing about the nodes.
-            app.Use((http, next) =>
-            {
-                bool isLog = http.Request.Path == DashboardPath + DashboardLogStream.Route;
-                if (isLog && AnySilo(nodes) is { } silo) http.RequestServices = silo;
-                return next(http);
-            });
-        }
 
+        app.Use(static (http, next) => http.Request.Path.StartsWithSegments(DashboardPath) ? ServeDashboardAsync(http, next) : next(http));
         app.UseLazyRoutes(DashboardPath, routes =>
         {
             IEndpointRouteBuilder host = process is null ? routes : new ServicesOf(routes, process.Services);
             RouteGroupBuilder dashboard = host.MapOrleansDashboard(DashboardPath);
             PageLink.AddTo(dashboard, _ => _ => links);
             DashboardLogStream.Adapt(dashboard);
+            app.Services.GetService<DashboardLogRelay>()?.Connect(host.ServiceProvider);
         });
+    }
+
+    // An open dashboard keeps asking while a node is down. Each failed request would log a stack trace.
+    private static async Task ServeDashboardAsync(HttpContext http, RequestDelegate next)
+    {
+        try
+        {
+            await next(http);
+        }
+        catch (Exception e) when (e is OrleansException or TimeoutException && !http.Response.HasStarted)
+        {
+            http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+            await http.Response.WriteAsync("The dashboard's grains do not answer. The status page shows which nodes are down.");
+        }
     }
 
     // Probes of Kubernetes and load balancers have no certificate. The handshake has already checked each certificate that was sent.

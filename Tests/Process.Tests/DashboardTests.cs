@@ -50,18 +50,18 @@ public sealed class DashboardTests
     }
 
     [SlowFact]
-    public async Task LogStream_OfTheLocalServer_ShowsANodesLog_AndEndsWithTheStop()
+    public async Task LogStream_OfTheLocalServer_ShowsTheNodesLog_AndEndsWithTheStop()
     {
         using TestDirectory data = TestDirectory.OnDisk();
-        await using SiloProcess silo = await SiloProcess.StartAsync(new SiloSetup(data.Path) { Nodes = 1, Dashboard = true });
+        await using SiloProcess silo = await SiloProcess.StartAsync(new SiloSetup(data.Path) { Dashboard = true });
         using HttpClient web = new(new SocketsHttpHandler { UseProxy = false });
         using HttpResponseMessage log =
             await web.GetAsync(new Uri(silo.Setup.Http, "/dashboard/Trace"), HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal(["nosniff"], log.Headers.GetValues("X-Content-Type-Options"));
         using StreamReader lines = new(await log.Content.ReadAsStreamAsync());
-        await ClientProcess.RunAsync(silo.Setup, "join", "2", "n1", "--no-wait");
-        await Eventually.Holds("the stream has the new group's election", async () =>
-            (await lines.ReadLineAsync().WaitAsync(Eventually.Timeout))!.Contains("g2", StringComparison.Ordinal));
+        await ClientProcess.RunAsync(silo.Setup, "node", "stop", "n3", "--abrupt");
+        await Eventually.Holds("the stream names the stopped node", async () =>
+            (await lines.ReadLineAsync().WaitAsync(Eventually.Timeout))!.Contains("n3", StringComparison.Ordinal));
 
         await silo.StopAsync();
         // This throws if the server has cut the connection instead of ending the response.

@@ -9,8 +9,7 @@ namespace Quorleans.Hosting;
 /// <summary>Makes the Log Stream of Orleans' dashboard appear at once, and end when its host stops.</summary>
 internal static class DashboardLogStream
 {
-    /// <summary>The stream's path below the dashboard's.</summary>
-    public const string Route = "/Trace";
+    private const string Route = "/Trace";
 
     /// <summary>Wraps the stream's endpoint.</summary>
     public static void Adapt(IEndpointConventionBuilder dashboard) => dashboard.Finally(static endpoint =>

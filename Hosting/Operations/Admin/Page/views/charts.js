@@ -3,10 +3,11 @@ const darkMode = matchMedia('(prefers-color-scheme: dark)');
 const chartKinds = {
   operations: { title: 'Operations per second', format: count, series: { readsPerSecond: 'reads', writesPerSecond: 'writes' } },
   latency: { title: 'Latency', format: micros, series: { latencyP99Us: '99th percentile', syncUs: 'disk sync' } },
-  nodes: { title: 'Nodes up', format: count, series: { nodesUp: 'nodes' }, steps: [1, 2, 5, 10, 20, 50, 100], isStepped: true },
+  nodes: { title: 'Nodes up', format: count, series: { nodesUp: 'nodes' }, isStepped: true },
   memory: { title: 'Memory', format: bytes, series: { memoryBytes: 'process' }, steps: powersOfTwo() },
   disk: { title: 'Disk space', format: bytes, series: { diskFreeBytes: 'free' }, steps: powersOfTwo() },
 };
+const decimalSteps = Array.from({ length: 30 }, (_, index) => [1, 2, 5][index % 3] * 10 ** Math.floor(index / 3));
 const chartRanges = [[10, '10 min'], [60, '1 h'], [360, '6 h']];
 const plots = new Map();
 const colour = name => getComputedStyle(document.documentElement).getPropertyValue('--' + name);
@@ -75,8 +76,8 @@ function createPlot(element, kind) {
   const plot = new uPlot({
     width: element.clientWidth, height: element.clientHeight, ms: 1, padding: [10, 20, 0, 0], legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
-    scales: { x: { range: timeRange }, y: { range: (_, __, most) => [0, most * 1.12 || 1] } },
-    axes: [{ ...axis, size: 22, space: 75, values: times }, { ...axis, size: 56, space: 22, values, incrs: kind.steps }],
+    scales: { x: { range: timeRange }, y: { range: (_, __, most) => [0, 1.12 * Math.max(1, most)] } },
+    axes: [{ ...axis, size: 22, space: 75, values: times }, { ...axis, size: 56, space: 22, values, incrs: kind.steps ?? decimalSteps }],
     series: [{}, ...Object.keys(kind.series).map((_, index) => seriesLook(kind, index))],
     hooks: { drawAxes: [drawTroubles], draw: [drawMarks], setCursor: [self => showTip(self, kind, tip)] },
   }, undefined, element);
