@@ -60,7 +60,7 @@ function completeEarlierStatus(cluster) {
   for (const group of cluster.groups.filter(one => !one.downLinks)) {
     group.downLinks = [];
     for (const replica of group.replicas) {
-      replica.raft = cluster.nodes.find(node => node.name === replica.node)?.details?.replicas.find(one => one.group === group.name);
+      replica.raft = replica.state === 'Running' ? { term: group.term, leader: group.leader } : null;
     }
   }
 }

@@ -5,7 +5,7 @@ const leaderOf = group => group.leader ? linkTo('node', group.leader) : state('b
 const isLinkDown = (group, node) => group.downLinks.some(link => link.to === node);
 
 function commitOf(group) {
-  const known = group.replicas.filter(replica => replica.raft).map(replica => replica.raft.commitIndex);
+  const known = group.replicas.map(replica => replica.raft?.commitIndex).filter(index => !isAbsent(index));
   return known.length ? Math.max(...known) : null;
 }
 

@@ -34,7 +34,7 @@ function diagramReplica({ replica, x, y }) {
 }
 
 function entryLook({ raft, logEnd }, index) {
-  if (!raft) return index <= logEnd ? 'matched' : 'unknown';
+  if (isAbsent(raft?.lastIndex)) return index <= logEnd ? 'matched' : 'unknown';
   if (index <= raft.snapshotIndex) return 'snapshot';
   if (index <= raft.commitIndex) return 'committed';
   return index <= raft.lastIndex ? 'appended' : 'absent';
