@@ -43,10 +43,9 @@ public sealed class StatusPagePictures : IDisposable
         await screen.FollowAsync(job.Spec.Id);
         await screen.ShowsAsync(".facts", "Done");
         await screen.LookAsync("timeline");
-        await Task.Delay(TimeSpan.FromSeconds(30));
         await screen.FollowAsync("Overview");
-        await screen.ShowsAsync(".shard.hot", "hot");
-        await screen.ShowsAsync(".charts", "reads");
+        await Task.Delay(TimeSpan.FromSeconds(50));
+        await screen.ShowsAsync(".legend", "hot: shard");
         await page.SavePictureAsync(Path.Combine(Folder, "overview.png"), 1280, isDark: false, downTo: "[data-key=Shards]");
         await page.SavePictureAsync(Path.Combine(Folder, "overview-dark.png"), 1280, isDark: true);
         pace.Dispose();
