@@ -20,7 +20,7 @@ const byName = (one, other) => one.localeCompare(other, 'en', { numeric: true })
 const sum = numbers => numbers.some(isAbsent) ? null : numbers.reduce((total, number) => total + number, 0);
 
 const duration = orDash(ms => {
-  const seconds = Math.round(ms / 1000), minutes = Math.floor(seconds / 60), hours = Math.floor(minutes / 60);
+  const seconds = Math.floor(ms / 1000), minutes = Math.floor(seconds / 60), hours = Math.floor(minutes / 60);
   if (ms < 1000) return Math.max(0, Math.round(ms)) + ' ms';
   if (ms < 10000) return Number((ms / 1000).toFixed(1)) + ' s';
   if (seconds < 120) return seconds + ' s';
