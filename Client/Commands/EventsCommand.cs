@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 

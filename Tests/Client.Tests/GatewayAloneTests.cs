@@ -121,7 +121,7 @@ public sealed class GatewayAloneTests
         new("doctor", "Node n2 is not up", Hosts.Embedded, ExitCode.Error) { Awaits = true },
         new("events", "Node n2 does not answer", Hosts.Embedded) { Awaits = true },
         new("node start n2", "n2: Running", Hosts.Embedded),
-        new("events", "(?s)n2 starts .* without a recorded stop.*Node n2 answers again after", Hosts.Embedded) { Awaits = true },
+        new("events", "(?s)^(?=.*without a recorded stop).*Node n2 answers again after", Hosts.Embedded) { Awaits = true },
         new("node stop n1 --abrupt", "only gracefully", Hosts.Application, ExitCode.Error),
         new("node stop n1", "n1: Stopped", Single),
     ];

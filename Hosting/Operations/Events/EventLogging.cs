@@ -12,7 +12,7 @@ internal sealed partial class EventLogging(ILogger logger, string node, long joi
     public const string Category = "Quorleans.Events";
 
     private const long RelatedMs = 5000;
-    private readonly Dictionary<string, ClusterEvent> _earlyElections = [];
+    private readonly List<ClusterEvent> _earlyElections = [];
     private long _startEndsMs = joinedMs + ProblemWatch.StartGraceMs;
 
     /// <summary>Logs an event that the node has seen. Not thread-safe.</summary>
@@ -22,7 +22,7 @@ internal sealed partial class EventLogging(ILogger logger, string node, long joi
         bool isEarly = change.TimeMs < _startEndsMs;
         if (isEarly && change.Kind is EventKinds.Leader or EventKinds.Flapping)
         {
-            _earlyElections[change.Subject] = change;
+            _earlyElections.Add(change);
             return;
         }
 
@@ -32,7 +32,7 @@ internal sealed partial class EventLogging(ILogger logger, string node, long joi
 
     private void LogElectionsAround(ClusterEvent loss)
     {
-        foreach (ClusterEvent election in _earlyElections.Values.Where(one => loss.TimeMs - one.TimeMs <= RelatedMs)) Log(election);
+        foreach (ClusterEvent election in _earlyElections.Where(one => loss.TimeMs - one.TimeMs <= RelatedMs)) Log(election);
         _earlyElections.Clear();
         _startEndsMs = 0;
     }

@@ -13,13 +13,17 @@ internal static class JournalRoutes
     /// <summary>Adds both routes.</summary>
     public static void MapJournal(this IEndpointRouteBuilder endpoints, ClusterObserver observer)
     {
-        endpoints.MapGet(EventList.Path, http => RespondAsync(http, () => observer.ReadEventsAsync(
-            NumberOf(http, "since") ?? 0, CountOf(http, "limit", EventList.DefaultLimit), CountOf(http, "wait", 1))));
-        endpoints.MapGet(ClusterHistory.Path, http => RespondAsync(http, () => observer.ReadHistoryAsync(
-            CountOf(http, "minutes", ClusterHistory.DefaultMinutes), TextOf(http, "node"))));
+        endpoints.MapGet(EventList.Path, http => RespondAsync(http, ReadEventsAsync));
+        endpoints.MapGet(ClusterHistory.Path, http => RespondAsync(http, ReadHistoryAsync));
+
+        Task<EventList> ReadEventsAsync(HttpContext http) => observer.ReadEventsAsync(
+            NumberOf(http, "since") ?? 0, CountOf(http, "limit", EventList.DefaultLimit), CountOf(http, "wait", 1));
+
+        Task<ClusterHistory> ReadHistoryAsync(HttpContext http) =>
+            observer.ReadHistoryAsync(CountOf(http, "minutes", ClusterHistory.DefaultMinutes), TextOf(http, "node"));
     }
 
-    private static async Task RespondAsync<T>(HttpContext http, Func<Task<T>> read)
+    private static async Task RespondAsync<T>(HttpContext http, Func<HttpContext, Task<T>> read)
     {
         http.Response.Headers.CacheControl = "no-store";
         if (Array.Find(Numbers, name => TextOf(http, name) is not null && NumberOf(http, name) is null) is { } wrong)
@@ -30,7 +34,7 @@ internal static class JournalRoutes
             return;
         }
 
-        await http.Response.WriteAsJsonAsync(await read(), OwnJson.Web, http.RequestAborted);
+        await http.Response.WriteAsJsonAsync(await read(http), OwnJson.Web, http.RequestAborted);
     }
 
     private static string? TextOf(HttpContext http, string name) => http.Request.Query[name].ToString() is [_, ..] text ? text : null;

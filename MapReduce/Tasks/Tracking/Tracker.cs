@@ -218,8 +218,8 @@ public sealed partial class Tracker : IAsyncDisposable
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            // A heartbeat or two without an answer are usual while nodes start or stop.
-            if (++_missed == MissedBeforeWarning) LogNoCoordinator(_logger, _options.Node, e.Message);
+            // A heartbeat or two without an answer are usual while nodes start or stop. A message may end with a stack trace.
+            if (++_missed == MissedBeforeWarning) LogNoCoordinator(_logger, _options.Node, e.Message.Split('\r', '\n')[0]);
             _problem = $"the coordinator of jobs does not answer: {e.Message}";
             return null;
         }
