@@ -77,7 +77,10 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
         ClusterOverview overview = ClusterAssessment.Of(await SurveyAsync(cluster, cancellationToken));
         EventList events = await cluster.OpenJournals(overview).ReadEventsAsync(sinceMs, limit: 0).WaitAsync(cancellationToken);
         if (events.Missing.Count < overview.Nodes.Count) return events;
-        throw new ClientException("no node answers with its events; nodes keep them from version 0.9 on. See: status");
+        bool hasEarlier = overview.Nodes.Any(static node => node.IsRunning && node.Details?.Recent is null);
+        throw new ClientException(hasEarlier
+            ? "nodes before 0.9 neither keep nor forward events; name an upgraded node with --gateway"
+            : "no node answers; see: status");
     }
 
     /// <summary>Lets a running node change the nodes or users.</summary>

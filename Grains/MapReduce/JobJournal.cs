@@ -162,8 +162,8 @@ public sealed partial class JobJournal(IClerk clerk, string writer, TimeProvider
             catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy or ClerkError.DiskFull
                 or ClerkError.MemoryFull)
             {
+                if (Problem is null) LogStoreFails(logger, e.Message);
                 Problem = $"The journal of jobs cannot be written or read: {e.Message}";
-                LogStoreFails(logger, e);
                 await Task.Delay(pause, time, cancellation);
             }
         }
@@ -171,8 +171,8 @@ public sealed partial class JobJournal(IClerk clerk, string writer, TimeProvider
 
     private static byte[] Key(string key) => Encoding.UTF8.GetBytes(key);
 
-    [LoggerMessage(30, LogLevel.Warning, "The journal of jobs cannot be written or read. The coordinator tries again.")]
-    private static partial void LogStoreFails(ILogger logger, Exception reason);
+    [LoggerMessage(30, LogLevel.Warning, "The journal of jobs cannot be written or read. The coordinator tries again. {Reason}")]
+    private static partial void LogStoreFails(ILogger logger, string reason);
 }
 
 /// <summary>The result of an attempt to take a job over.</summary>

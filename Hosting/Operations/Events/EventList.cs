@@ -1,3 +1,5 @@
+using Quorleans.GrainInterfaces;
+
 namespace Quorleans.Hosting;
 
 /// <summary>The merged events of all nodes that answer.</summary>

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Hosting;
 

@@ -1,3 +1,4 @@
+using Quorleans.GrainInterfaces;
 using static System.FormattableString;
 
 namespace Quorleans.Hosting;

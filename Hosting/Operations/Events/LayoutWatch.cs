@@ -1,3 +1,4 @@
+using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;

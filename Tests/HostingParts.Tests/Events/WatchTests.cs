@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.HostingParts.Tests.Assessment;
 

@@ -1,4 +1,4 @@
-namespace Quorleans.Hosting;
+namespace Quorleans.GrainInterfaces;
 
 /// <summary>A change of the cluster, as one node saw it. Its JSON is a stored format: see docs/internals/on-disk.md.</summary>
 [GenerateSerializer, Immutable, Alias("Quorleans.ClusterEvent")]
@@ -31,7 +31,7 @@ internal sealed record ClusterEvent
     /// <summary>The shard that it is about, or null.</summary>
     [Id(8)] public int? Shard { get; init; }
 
-    /// <summary>The <see cref="ClusterAlarm.Kind"/> of an alarm that begins or ends, or null.</summary>
+    /// <summary>The kind of an alarm that begins or ends, or null.</summary>
     [Id(9)] public string? Alarm { get; init; }
 
     /// <summary>The length of the problem that ends with this event; null if there was none, or if it is unknown.</summary>
