@@ -75,8 +75,8 @@ public sealed class NodeService : IAsyncDisposable
         _nodeReports = new NodeReports(_replicas, _replicaReports, Submissions.Activity);
     }
 
-    /// <summary>Raised on the node's loop when a replica has another role or leader. Handlers must be quick.</summary>
-    internal event Action? RoleChanged;
+    /// <summary>Raised on the node's loop when a replica has another role, leader or configuration. Handlers must be quick.</summary>
+    internal event Action<ReplicaState>? ReplicaChanged;
 
     private event Action? ClusterChanged;
 
@@ -379,6 +379,7 @@ public sealed class NodeService : IAsyncDisposable
     {
         _watches.Raft = Raft;
         Raft?.ClusterChanged += () => ClusterChanged?.Invoke();
-        Raft?.RoleChanged += _ => RoleChanged?.Invoke();
+        Raft?.RoleChanged += state => ReplicaChanged?.Invoke(state);
+        Raft?.MembersChanged += state => ReplicaChanged?.Invoke(state);
     }
 }

@@ -68,6 +68,9 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     /// <summary>Called when a replica's role, term or leader has changed.</summary>
     internal Action<ReplicaState>? RoleChanged { get; set; }
 
+    /// <summary>Raises <see cref="RaftNode.MembersChanged"/>.</summary>
+    internal Action<ReplicaState>? MembersChanged { get; set; }
+
     /// <summary>Raises <see cref="RaftNode.ClusterChanged"/>.</summary>
     internal Action? ClusterChanged { get; set; }
 

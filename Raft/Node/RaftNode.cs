@@ -37,6 +37,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         (Memory, _queryAtOnce) = (loop.Memory, loop.TryQueryAtOnce);
         _portsByName = ports.GetAlternateLookup<ReadOnlySpan<char>>();
         loop.RoleChanged = state => _roleChanged?.Invoke(state);
+        loop.MembersChanged = state => MembersChanged?.Invoke(state);
         loop.ClusterChanged = () => ClusterChanged?.Invoke();
     }
 
@@ -45,6 +46,9 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// Handlers must be quick.
     /// </summary>
     internal event Action? ClusterChanged;
+
+    /// <summary>Raised on the node's loop when a replica has applied a configuration. Handlers must be quick.</summary>
+    internal event Action<ReplicaState>? MembersChanged;
 
     /// <summary>The options that the node was started with.</summary>
     public RaftNodeOptions Options { get; }

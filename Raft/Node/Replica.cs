@@ -345,6 +345,7 @@ internal sealed partial class Replica : ReplicaPort
             throw;
         }
 
+        if (entry.Kind == EntryKind.Configuration) _node.MembersChanged?.Invoke(Describe());
         if (entry.Kind == EntryKind.Configuration || Group.Name == "members") _node.ClusterChanged?.Invoke();
         waiting?.SetResult(isOurs ? Answer(OutcomeStatus.Ok, result) : Answer(OutcomeStatus.Unknown));
     }

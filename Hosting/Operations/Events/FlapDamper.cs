@@ -40,7 +40,7 @@ internal sealed class FlapDamper
         return change with
         {
             Kind = EventKinds.Flapping, Level = EventLevels.Warning, State = null, DurationMs = null,
-            Text = $"{change.Text} This keeps changing; the next entry follows when it is stable.",
+            Text = $"{DescribeFlapping(change)}; only states that last are listed for now.",
         };
     }
 
@@ -57,6 +57,15 @@ internal sealed class FlapDamper
 
         return released;
     }
+
+    private static string DescribeFlapping(ClusterEvent change) => change.Kind switch
+    {
+        EventKinds.Leader or EventKinds.NoLeader => $"The leader of {change.Group} keeps changing",
+        EventKinds.NodeDown or EventKinds.NodeUp => $"Node {change.Node} keeps going and returning",
+        EventKinds.NodeStart => $"Node {change.Node} keeps restarting",
+        EventKinds.Alarm or EventKinds.AlarmEnd => $"The alarm {change.Alarm} keeps coming and going",
+        _ => $"{change.Text} This keeps happening",
+    };
 
     private static ClusterEvent Release(Series series, ClusterEvent held)
     {

@@ -10,26 +10,23 @@ namespace Quorleans.Hosting;
 /// <remarks>The first value of each is no change. A subject names one change, so that a node may learn of it at any later time.</remarks>
 internal sealed class LayoutWatch
 {
-    private Dictionary<GroupId, Membership> _members = [];
+    private readonly Dictionary<GroupId, Membership> _members = [];
     private ShardMap? _map;
     private int? _version;
 
-    /// <summary>Takes the states of all working replicas.</summary>
-    public List<ClusterEvent> ObserveMembers(IEnumerable<ReplicaState> replicas, long nowMs)
+    /// <summary>Takes the states through which the replicas have passed, and then their current ones.</summary>
+    public List<ClusterEvent> ObserveMembers(IReadOnlyList<ReplicaState> replicas, long nowMs)
     {
         List<ClusterEvent> changes = [];
-        Dictionary<GroupId, Membership> members = [];
-        foreach (ReplicaState replica in replicas)
+        foreach (ReplicaState replica in replicas.Where(IsSettled))
         {
             Membership? known = _members.GetValueOrDefault(replica.Group);
-            bool isSettled = !replica.Membership.IsJoint && replica.Membership.Index <= replica.Commit;
-            if (isSettled && known is not null && replica.Membership.Index > known.Index)
-                changes.Add(DescribeMembers(replica, known, nowMs));
-            if (isSettled) known = replica.Membership;
-            if (known is not null) members[replica.Group] = known;
+            if (known is not null && replica.Membership.Index <= known.Index) continue;
+            if (known is not null) changes.Add(DescribeMembers(replica, known, nowMs));
+            _members[replica.Group] = replica.Membership;
         }
 
-        _members = members;
+        foreach (GroupId gone in _members.Keys.Except(replicas.Select(static replica => replica.Group)).ToArray()) _members.Remove(gone);
         return changes;
     }
 
@@ -63,6 +60,10 @@ internal sealed class LayoutWatch
         string text = Invariant($"The cluster version has risen from {before} to {version}.");
         return [new ClusterEvent { TimeMs = nowMs, Kind = EventKinds.Version, Subject = Invariant($"version/{version}"), Text = text }];
     }
+
+    // A new learner has no configuration until its leader sends one.
+    private static bool IsSettled(ReplicaState replica) =>
+        replica.Membership.Voters is [_, ..] && !replica.Membership.IsJoint && replica.Membership.Index <= replica.Commit;
 
     private static ClusterEvent DescribeMembers(ReplicaState replica, Membership before, long nowMs) => new()
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
@@ -12,7 +13,7 @@ namespace Quorleans.Hosting;
 /// <summary>
 /// Records a node's events and history from the moment its log is open. It uses neither Raft nor the store, so it works in an outage.
 /// <code>
-/// local replicas, every 2 s and after an election   LeaderWatch, LayoutWatch, NodeSampler
+/// local replicas, every 2 s and after each change   LeaderWatch, LayoutWatch, NodeSampler
 /// all nodes, now and then and at signs of trouble   ProblemSurvey, ProblemWatch
 /// their events                                      FlapDamper, then NodeJournal and EventLogging
 /// readers                                           JournalReader, EventMerger, HistoryMerger
@@ -22,11 +23,13 @@ internal sealed class NodeRecorder
 {
     // Timers may fire a little early, and the tick must come after the end of a step.
     private const long TickMs = 2000, TickMarginMs = 20;
+    private const int MostPassedStates = 1000;
     private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(2);
     private readonly Lock _lock = new();
     private readonly SteadyClock _clock = new(TimeProvider.System);
     private readonly FlapDamper _damper = new();
     private readonly LayoutWatch _layout = new();
+    private readonly ConcurrentQueue<ReplicaState> _passedStates = new();
     private readonly NodeHost _host;
     private readonly NodeService _node;
     private readonly ILogger _logger;
@@ -61,11 +64,18 @@ internal sealed class NodeRecorder
     public async Task RunAsync(CancellationToken stopping)
     {
         BackgroundLoop loop = new("the recording of events", TickAsync, TimeProvider.System, _logger);
-        _node.RoleChanged += loop.Wake;
+        _node.ReplicaChanged += OnChange;
         await loop.RunAsync(_host.Loops, stopping).ConfigureAwait(false);
-        _node.RoleChanged -= loop.Wake;
+        _node.ReplicaChanged -= OnChange;
         RecordStop();
         await SaveAfterAsync(_saving).WaitAsync(SaveTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A group may pass through several configurations before the loop runs, and a removed replica is gone by then.
+        void OnChange(ReplicaState replica)
+        {
+            if (_passedStates.Count < MostPassedStates) _passedStates.Enqueue(replica);
+            loop.Wake();
+        }
     }
 
     /// <summary>Watches the other nodes from a silo that has joined, until it stops.</summary>
@@ -148,7 +158,9 @@ internal sealed class NodeRecorder
     private List<ClusterEvent> FindChanges(ReplicaState[] replicas, long nowMs)
     {
         List<ClusterEvent> changes = _leaders.Observe([.. replicas.Select(ViewOf)], nowMs);
-        changes.AddRange(_layout.ObserveMembers(replicas, nowMs));
+        List<ReplicaState> passed = [];
+        while (_passedStates.TryDequeue(out ReplicaState? state)) passed.Add(state);
+        changes.AddRange(_layout.ObserveMembers([.. passed, .. replicas], nowMs));
         if (_silo?.Sharding.Map is { } map) changes.AddRange(_layout.ObserveShards(map, nowMs));
         if (!Array.Exists(replicas, KnowsVersion)) return changes;
         // A new cluster begins at the version in its description, which its first entries only confirm.

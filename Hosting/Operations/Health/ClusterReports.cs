@@ -1,4 +1,4 @@
-using Orleans.Runtime.Messaging;
+using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 
@@ -43,26 +43,14 @@ internal sealed record FailedCall(string Node, string? Group, string Error)
     /// <summary>The error for a node that has not answered in time.</summary>
     public const string TooLate = "no answer in time";
 
-    /// <summary>The error for a node that Orleans still lists, but cannot connect to.</summary>
-    public const string NoConnection = "no connection to its silo";
-
-    private const int LongestError = 300;
-
     /// <summary>Describes an exception.</summary>
     public static FailedCall Of(string node, string? group, Exception error) => new(node, group, error switch
     {
         NodeUnavailableException => NotInCluster,
         TimeoutException => TooLate,
-        SiloUnavailableException or ConnectionFailedException => NoConnection,
-        // A rejection has its cause only as text.
-        _ when error.Message.Contains(nameof(ConnectionFailedException), StringComparison.Ordinal) => NoConnection,
-        _ => Shorten(error.Message),
+        _ => CallFailure.Describe(error),
     });
 
     /// <summary>The first line of an error message. Orleans puts whole stack traces into the messages of its rejections.</summary>
-    public static string Shorten(string error)
-    {
-        string line = ErrorText.WithoutTrace(error.Split('\r', '\n')[0]).TrimEnd('.', ' ');
-        return line.Length <= LongestError ? line : $"{line[..LongestError]}…";
-    }
+    public static string Shorten(string error) => CallFailure.Describe(error);
 }
