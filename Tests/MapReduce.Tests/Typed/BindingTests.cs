@@ -90,6 +90,38 @@ public sealed class BindingTests
         Assert.Equal(warnings, _counters.Count);
     }
 
+    [Theory]
+    [InlineData("March 3", 1)]
+    [InlineData("1.5", 1)]
+    [InlineData("10:30:00.12345 +0100", 1)]
+    [InlineData("01/31/55", 1)]
+    [InlineData("Sun, 01 Mar 2026 02:00:00 GMT", 0)]
+    [InlineData("2026-03-01T02:00:00.1234-0100", 0)]
+    public void DateWhoseYearIsAssumed_HasAWarning(string date, int warnings)
+    {
+        Read<DateTimeOffset>(date, "lines");
+        Assert.Equal(warnings, _counters.Count);
+    }
+
+    [Theory]
+    [InlineData("23:00:00", "23:00:00")]
+    [InlineData("24:00:00", "1.00:00:00")]
+    [InlineData("-25:01:02.5", "-1.01:01:02.5000000")]
+    [InlineData("-00:01:02", "-00:01:02")]
+    [InlineData("25.01:02:03", "25.01:02:03")]
+    [InlineData("25:01:02:03", "25.01:02:03")]
+    public void HoursOfADuration_NeverBecomeDays(string text, string expected) =>
+        Assert.Equal(expected, $"{Read<TimeSpan>(text, "lines"):c}");
+
+    [Fact]
+    public void ConverterThatATableDoesNotUse_HasAWarning()
+    {
+        Assert.Equal(2026, Read<Stamped>("At\n2026-01-02\n", "csv").At.Year);
+        Assert.Matches("^warning: .*At of Stamped .*JsonConverter", Assert.Single(_counters).Key);
+        Read<Stamped>("""{"at":60}""");
+        Assert.Empty(_counters);
+    }
+
     [Fact]
     public void TimeWithAZone_IsUtc_AtEveryDepth()
     {
@@ -155,6 +187,8 @@ public sealed class BindingTests
         [JsonIgnore]
         public int Scratch { get; set; }
     }
+
+    private sealed record Stamped([property: JsonConverter(typeof(UnixTime))] DateTime At);
 
     private sealed record Annotated(
         [property: JsonConverter(typeof(UnixTime))] DateTime? At, JsonElement Any, Shape Shape, byte[] Data,

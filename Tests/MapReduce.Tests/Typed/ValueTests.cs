@@ -28,6 +28,7 @@ public sealed class ValueTests
         cycle.Next = cycle;
         Assert.Throws<NotSupportedException>(() => Copy(cycle));
         Assert.Throws<NotSupportedException>(() => Copy<Node>(new Leaf()));
+        Assert.Throws<NotSupportedException>(() => Copy<List<int>>(new Page()));
         Assert.Throws<NotSupportedException>(() => Copy(new HashSet<string>(StringComparer.InvariantCultureIgnoreCase)));
         Assert.Throws<NotSupportedException>(Codecs.For<(int, object)>);
         Assert.Throws<NotSupportedException>(Codecs.For<List<Func<int>>>);
@@ -100,6 +101,8 @@ public sealed class ValueTests
     }
 
     private sealed class Leaf : Node;
+
+    private sealed class Page : List<int>;
 
     private sealed class Hidden(int number)
     {

@@ -5,6 +5,7 @@ using System.Net;
 using System.Numerics;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace Quorleans.MapReduce;
 
@@ -12,10 +13,11 @@ namespace Quorleans.MapReduce;
 internal delegate object? FieldParser(ReadOnlySpan<byte> text, ITaskContext task);
 
 /// <summary>Reads single values from text, with the same result in every culture and time zone.</summary>
-internal static class FieldParsers
+internal static partial class FieldParsers
 {
     private const int MostQuotedBytes = 100;
     private const string MonthFirst = "warning: dates such as 01/02/2026 that were read with the month first, and could begin with the day";
+    private const string NoYear = "warning: dates without a four-digit year, whose year or century was assumed";
 
     // A time with a zone becomes UTC, and not the worker's time. A time without a date does not get the worker's date.
     private const DateTimeStyles NeverLocal = DateTimeStyles.AdjustToUniversal | DateTimeStyles.NoCurrentDateDefault;
@@ -37,6 +39,7 @@ internal static class FieldParsers
         if (type == typeof(DateTime)) return static (text, task) => DateTime.Parse(Date(text, task), Invariant, NeverLocal);
         if (type == typeof(DateTimeOffset))
             return static (text, task) => DateTimeOffset.Parse(Date(text, task), Invariant, DateTimeStyles.AssumeUniversal);
+        if (type == typeof(TimeSpan)) return static (text, _) => Duration(text);
         return ForRareType(type);
     }
 
@@ -86,6 +89,19 @@ internal static class FieldParsers
     private static object? Convert(TypeConverter converter, ReadOnlySpan<byte> text) =>
         converter.ConvertFromString(null, Invariant, Encoding.UTF8.GetString(text));
 
+    // .NET would read 23:00:00 as hours, but 25:00:00 as days.
+    private static TimeSpan Duration(ReadOnlySpan<byte> text)
+    {
+        string duration = Encoding.UTF8.GetString(text).Trim();
+        if (duration.Split(':') is [string first, string minutes, string seconds] && long.TryParse(first, Invariant, out long hours))
+        {
+            string sign = first.StartsWith('-') ? "-" : "";
+            return TimeSpan.FromHours(hours) + TimeSpan.Parse($"{sign}0:{minutes}:{seconds}", Invariant);
+        }
+
+        return TimeSpan.Parse(duration, Invariant);
+    }
+
     // .NET would read 01.02.2026 as 2 January.
     private static string Date(ReadOnlySpan<byte> text, ITaskContext task)
     {
@@ -93,8 +109,13 @@ internal static class FieldParsers
         if (date.IndexOf('.', StringComparison.Ordinal) is 1 or 2 && date.Split('.') is [_, { Length: 1 or 2 }, _, ..])
             throw new FormatException("the date may begin with the day; read it as a string");
         if (MayBeginWithDay(date)) task.Count(MonthFirst);
+        if (!FullYear().IsMatch(date)) task.Count(NoYear);
         return date;
     }
+
+    // Four digits, unless they are the fraction or the offset of a time. Without a year, .NET takes that of the worker's clock.
+    [GeneratedRegex(@"(?<![0-9]|:[0-9]+[.,]|:.*[+-])[0-9]{4}")]
+    private static partial Regex FullYear();
 
     private static bool MayBeginWithDay(ReadOnlySpan<char> date)
     {

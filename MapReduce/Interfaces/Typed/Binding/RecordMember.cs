@@ -51,6 +51,8 @@ internal abstract class RecordMember
 
     private string GotMetadata => field ??= $"warning: records in which {this} got $name or $type; name its field with [JsonPropertyName]";
 
+    private string UnusedConverter => field ??= $"warning: records in which {this} was not JSON, so its [JsonConverter] was not used";
+
     public override string ToString() => $"{Name} of {TypeFacts.Name(_owner)}";
 
     /// <summary>Whether a row lacks a column. A row that is shorter than its header ends with empty fields.</summary>
@@ -68,6 +70,7 @@ internal abstract class RecordMember
         bool isJson = _parse is null || (_withOwnConverter is not null && kind != FieldKind.Text);
         bool keepsEmptyText = kind == FieldKind.JsonString && isJson && JsonFields.TakesAnyString(Type);
         if (kind == FieldKind.JsonNull || (FieldParsers.IsEmpty(text, Type) && !keepsEmptyText)) return false;
+        if (_withOwnConverter is not null && !isJson) context.Count(UnusedConverter);
         try
         {
             if (isJson) value = JsonFields.ReadField(text, kind, _declaredType, _withOwnConverter ?? JsonFields.Options, context);

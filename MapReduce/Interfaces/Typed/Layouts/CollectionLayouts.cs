@@ -21,6 +21,7 @@ internal abstract class CollectionLayouts
         protected override Layout? Create(Type type, Layout item)
         {
             ListLayout<T> list = new(item);
+            if (type == typeof(List<T>)) return As(static items => items);
             if (type.IsAssignableFrom(typeof(List<T>))) return list;
             if (type == typeof(T[])) return As(static items => items.ToArray());
             if (type == typeof(Queue<T>)) return As(static items => new Queue<T>(items));
@@ -30,7 +31,15 @@ internal abstract class CollectionLayouts
             return Array.Exists(keyed, type.IsAssignableFrom) ? new KeyedLayout<T>(keyed, list) : null;
 
             Layout As(Func<IEnumerable<T>, IEnumerable<T>> restore) =>
-                new MappedLayout<IEnumerable<T>, IEnumerable<T>>(list, static items => items, restore);
+                new MappedLayout<IEnumerable<T>, IEnumerable<T>>(list, items => RefuseDerived(items, type), restore);
+        }
+
+        // Only the items are written, so a class that derives from a list would lose its own fields.
+        private static IEnumerable<T> RefuseDerived(IEnumerable<T> items, Type declared)
+        {
+            if (!items.GetType().IsSubclassOf(declared)) return items;
+            string emitted = $"a {TypeFacts.Name(items.GetType())} was emitted as a {TypeFacts.Name(declared)}";
+            throw new NotSupportedException($"{emitted}, and would lose its type; copy its items, or give the job a ValueCodec");
         }
 
         private static Type[] Dictionaries()
