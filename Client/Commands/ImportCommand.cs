@@ -72,7 +72,10 @@ internal sealed class ImportCommand : ClusterCommand
             JsonElement root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Object) throw new JsonException("it is not an object");
             if (root.TryGetProperty("continuation", out _) && !root.TryGetProperty("key", out _)) return null;
-            return (Bytes(root, "key"), Bytes(root, "value"), TimeToLiveMs(root));
+            byte[] key = Bytes(root, "key");
+            // The store refuses it too, but cannot name the line, and later lines are written by then.
+            if (key.Length == 0) throw new ClientException($"{where}: the key is empty");
+            return (key, Bytes(root, "value"), TimeToLiveMs(root));
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
         {

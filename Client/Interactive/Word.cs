@@ -16,6 +16,9 @@ internal sealed record Word(string Text, int Start, string Typed)
     public bool IsAmbiguous { get; init; }
 
     /// <summary>The warning for an ambiguous word.</summary>
-    public string Warning => $"the word at column {Start + 1} is read as {Usage.Spelling.Show(Text)}. "
-        + "To keep its quotes or backslashes, quote the whole word.";
+    public string Warning => $"the word at column {Start + 1} is read as {Usage.Spelling.Show(Text)}{ControlNote}. "
+        + "To keep its quotes or backslashes, put the whole word in single quotes.";
+
+    // Control characters are shown as escapes, so "C:\temp" would look unchanged.
+    private string ControlNote => Text.Any(char.IsControl) ? ", where escapes such as \\t are control characters" : "";
 }

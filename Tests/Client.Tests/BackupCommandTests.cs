@@ -376,6 +376,20 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Import_StopsAtAnEmptyKey_AndNamesItsLine()
+    {
+        string lines = Path.Combine(_folder, "lines.jsonl");
+        await File.WriteAllTextAsync(lines, """
+            {"key":"before","value":"1"}
+            {"key":"","value":"2"}
+            {"key":"after","value":"3"}
+            """);
+        Assert.Equal(1, await _client.RunAsync("import", lines));
+        Assert.Contains("line 2: the key is empty. Keys written: 1.", _client.Error, StringComparison.Ordinal);
+        Assert.Null(_client.Store["after"]);
+    }
+
+    [Fact]
     public async Task Values_ComeFromFilesAndStandardInput_AndGoToFiles()
     {
         byte[] picture = [0, 0xFF, 0x0A, 0x0D, 0];

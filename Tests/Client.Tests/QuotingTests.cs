@@ -81,7 +81,8 @@ public sealed class QuotingTests : IDisposable
     {
         Assert.Equal(ExitCode.Ok, await _client.ScriptAsync(Encoding.UTF8.GetBytes(line)));
         Assert.Equal(stored, _client.Store["k"]);
-        Assert.Matches(warns ? "^warning: line 1: " : "^$", _client.Error);
+        Assert.Matches(warns ? "^warning: line 1: .*in single quotes" : "^$", _client.Error);
+        Assert.Equal(stored.Any(char.IsControl), _client.Error.Contains("control characters", StringComparison.Ordinal));
     }
 
     [Theory]
