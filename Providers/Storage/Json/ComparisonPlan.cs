@@ -70,7 +70,14 @@ internal sealed record ComparisonPlan(ComparedBy Method, MemberInfo[] Fields, bo
         if (hasConverter || contract is not JsonObjectContract) return new(kept.Length > 0 ? ComparedBy.Fields : ComparedBy.None, kept);
         bool isOpaque = StateModel.IsFramework(type) || (!OrleansMembers.HasSerializer(type)
             && Array.TrueForAll(model.MembersOf(type), static member => member.Role == MemberRole.Derived));
-        return isOpaque ? new(ComparedBy.Fields, MemberReflection.Fields(type)) : new(ComparedBy.Members, model.UnstoredFieldsOf(type));
+        if (!isOpaque) return new(ComparedBy.Members, model.UnstoredFieldsOf(type));
+        return new(ComparedBy.Fields, [.. MemberReflection.Fields(type).Where(field => MayHoldData(field, model))]);
+    }
+
+    private static bool MayHoldData(FieldInfo field, StateModel model)
+    {
+        if (StateModel.IsFramework(field.DeclaringType!)) return true;
+        return !TransientFields.Contains(field) && !model.IsExcluded(MemberReflection.OwnerOf(field));
     }
 
     // The order of these collections depends on hash codes, or is unknown.

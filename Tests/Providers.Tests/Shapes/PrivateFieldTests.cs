@@ -40,6 +40,19 @@ public sealed class PrivateFieldTests(OneNode node) : IDisposable
         await Assert.ThrowsAsync<QuorleansStorageException>(() => build.RunAsync());
     }
 
+    [Theory]
+    [InlineData("[Newtonsoft.Json.JsonIgnore]", true)]
+    [InlineData("[NonSerialized]", true)]
+    [InlineData("[System.Text.Json.Serialization.JsonIgnore]", true)]
+    [InlineData("", false)]
+    public async Task ClassWithoutStoredMembers_IsWrittenIfItsFieldIsMarked(string attribute, bool isWritten)
+    {
+        Build build = await _builds.DeployAsync($"class S {{ {attribute} int _f; public void Use() => _f++; }}", "s.Use()");
+
+        if (isWritten) await build.RunAsync();
+        else await Assert.ThrowsAsync<QuorleansStorageException>(() => build.RunAsync());
+    }
+
     private Task<Build> DeployAsync(string field, string use) =>
         _builds.DeployAsync($"class S {{ public int A; {field} public void Use() {{ A++; {use}; }} }}", "s.Use()");
 }
