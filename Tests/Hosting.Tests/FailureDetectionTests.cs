@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
-using Quorleans.Clerk;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
