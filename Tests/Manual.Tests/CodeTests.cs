@@ -68,12 +68,13 @@ public sealed class CodeTests
         Assert.Equal("7", await clerk.GetStringAsync("{reports}latest", Cancel));
     }
 
-    [Fact]
-    public async Task FailoverExample_Runs()
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("Packages/Testing/README.md")]
+    public async Task FailoverExample_Runs(string page)
     {
-        const string page = "Packages/Testing/README.md";
         using MemoryStream image = new();
-        Assert.True(Compile(page, Page.Examples(page, "csharp").Single()).Emit(image, cancellationToken: Cancel).Success);
+        Assert.True(Compile(page, Page.Examples(page, "csharp").First()).Emit(image, cancellationToken: Cancel).Success);
         MethodInfo main = Assembly.Load(image.ToArray()).EntryPoint!;
         await Task.Run(() => main.Invoke(null, [Array.Empty<string>()]), Cancel).WaitAsync(Eventually.Timeout, Cancel);
     }

@@ -23,6 +23,8 @@ internal sealed record NotRun(string Pattern, string Reason, string? Test)
         new(@"docker |kubectl |helm |(store|roll)\b|mv new.secret|quorleans --gateway localhost:30000 ", "needs a Kubernetes cluster",
             "Tests/Kubernetes/guide.sh"),
         new(@"ask\b|for n in .*RaftCluster|kill .*%[1-4]", "needs the Raft sample's processes", "Tests/Process.Tests/RaftSampleTests.cs"),
+        new("dotnet run .*--project Client$|(put|locate|get) name|node st", "is the README's session with a server",
+            "Tests/Process.Tests/ReadmeTests.cs"),
         new("dotnet test", "is this test", ".ci/run"),
         new("(dotnet run .* --|quorleans) demo", "takes half a minute", "Tests/Client.Tests/DemoTests.cs"),
         new(@"dotnet publish|/opt/quorleans/|dotnet run .*--project Silo", "starts a server", "Tests/Process.Tests"),
