@@ -11,6 +11,8 @@ internal sealed class Account(Contender contender)
 
     public double[] Rates => [.. _slices.Select(static slice => slice.Rate)];
 
+    public double[] P99Milliseconds => [.. _slices.Select(static slice => slice.P99Milliseconds)];
+
     /// <summary>For each slice, the microseconds of CPU time for an operation.</summary>
     public double[] Cpu => [.. _cpu];
 
@@ -35,7 +37,7 @@ internal sealed class Account(Contender contender)
     /// <inheritdoc/>
     public override string ToString()
     {
-        string p99 = Mark.Text(Percentiles.Of(_slices.Select(static slice => slice.P99Milliseconds), 50), "ms");
+        string p99 = Mark.Text(Percentiles.Of(P99Milliseconds, 50), "ms");
         string relay = contender.Relay is null ? "" : $" and {Microseconds(_relaySeconds)} in the relay";
         long? compiled = _slices.Sum(static slice => slice.Compiled);
         string jit = compiled > 0 ? $"; {compiled} methods compiled" : "";

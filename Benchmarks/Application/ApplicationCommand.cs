@@ -14,6 +14,8 @@ internal sealed class ApplicationCommand : Command
     private readonly Option<int> _warmUp = Number("--warm-up", "The most seconds of a store's warm-up. Each row adds a tenth.", 180, 1);
     private readonly Option<int> _seconds = Number("--seconds", "Seconds of one slice.", 3, 1);
     private readonly Option<int> _cold = Number("--cold", "Thousands of cold grains.", 100, 1);
+    private readonly Option<int> _grains = Number("--grains", "Thousands of stored grains in the group growth.", 1000, 1);
+    private readonly Option<bool> _readyToRun = new("--ready-to-run") { Description = "Publish as the template's Dockerfile does." };
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
     private readonly Option<string[]> _only = Names("--only", "The groups of rows.", Group.Standard);
     private readonly Option<string[]> _rows = Names("--rows", "Only the rows of these groups whose titles contain one of these texts.");
@@ -39,7 +41,7 @@ internal sealed class ApplicationCommand : Command
         _chart.HelpName = "FILE";
         Option[] options =
             [_only, _rows, _rounds, _seconds, _warmUp, _cold, _stores, _redis, _chart, _packages, _baseline, _program, _silo, _folder];
-        foreach (Option option in options.Append(_defaults)) Add(option);
+        foreach (Option option in options.Concat([_defaults, _readyToRun, _grains])) Add(option);
         SetAction(RunAsync);
     }
 
@@ -81,6 +83,8 @@ internal sealed class ApplicationCommand : Command
         await RunAsync(carts.MeasureClusterAsync, Group.Cluster, Group.Cold);
         await RunAsync(carts.MeasureSingleAsync, Group.Single);
         await RunAsync(carts.MeasureLeasesAsync, Group.Leases);
+        await RunAsync(new GrowthRows(setup, turns, cancellationToken).MeasureAsync, Group.Growth, Group.Cache);
+        await RunAsync(new SettingRows(setup, turns, cancellationToken).MeasureAsync, Group.Settings);
 
         Task RunAsync(Func<Task> measure, params string[] groups) =>
             setup.Wants(groups) ? turns.TryAsync(string.Join(", ", groups.Intersect(setup.Groups)), measure) : Task.CompletedTask;
@@ -122,7 +126,9 @@ internal sealed class ApplicationCommand : Command
             Stores = [.. Stores.Intersect(parsed.GetValue(_stores)!, StringComparer.OrdinalIgnoreCase).Where(IsInstalled)],
             ColdGrains = 1000 * parsed.GetValue(_cold), Redis = redis, Silo = parsed.GetValue(_silo)?.FullName,
             Program = parsed.GetValue(_program)?.FullName, Packages = parsed.GetValue(_packages)?.FullName,
-            Baseline = parsed.GetValue(_baseline)?.FullName, HasRuntimeSettings = !parsed.GetValue(_defaults),
+            Baseline = parsed.GetValue(_baseline)?.FullName, StoredGrains = 1000 * parsed.GetValue(_grains),
+            RuntimeSettings = parsed.GetValue(_defaults) ? RuntimeSettings.None : RuntimeSettings.Template,
+            IsReadyToRun = parsed.GetValue(_readyToRun),
         };
 
         bool IsInstalled(string store)

@@ -29,8 +29,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     /// <summary>Further variables of the processes.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Whether the processes have the settings of <c>QuorleansRuntimeSettings</c>, instead of .NET's defaults.</summary>
-    public bool HasRuntimeSettings { get; init; }
+    /// <summary>The settings in which the processes differ from .NET's defaults.</summary>
+    public RuntimeSettings RuntimeSettings { get; init; }
 
     public ChildProcess this[int process] => _processes[process];
 
@@ -48,12 +48,11 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         {
             ["DOTNET_TieredPGO"] = "1", ["DOTNET_EnableWriteXorExecute"] = "1", ["DOTNET_TC_CallCountingDelayMs"] = "64",
         };
-        if (HasRuntimeSettings)
-        {
-            // With variables, one build serves both kinds of rows, and earlier versions get the settings, too. 3E8 is 1,000.
-            environment["DOTNET_TieredPGO"] = environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-            environment["DOTNET_TC_CallCountThreshold"] = "3E8";
-        }
+
+        // With variables, one build serves all rows, and earlier versions get the settings, too. 3E8 is 1,000.
+        if (RuntimeSettings.HasFlag(RuntimeSettings.NoProfiles)) environment["DOTNET_TieredPGO"] = "0";
+        if (RuntimeSettings.HasFlag(RuntimeSettings.LateRecompilation)) environment["DOTNET_TC_CallCountThreshold"] = "3E8";
+        if (RuntimeSettings.HasFlag(RuntimeSettings.NoSpinning)) environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
 
         // perf cannot name the methods in doubly mapped code.
         if (Environment.GetEnvironmentVariable("DOTNET_PerfMapEnabled") is not null) environment["DOTNET_EnableWriteXorExecute"] = "0";

@@ -14,6 +14,8 @@ internal sealed record Deployment(
 {
     public const int Callers = 64;
 
+    public int[] ProcessIds => [.. Carts.ProcessIds, .. Database?.ProcessIds ?? []];
+
     /// <summary>The contender with a load, whose time is that of each slice.</summary>
     public Contender With(Load load) => With(time => load switch
     {
@@ -26,7 +28,7 @@ internal sealed record Deployment(
     public Contender With(Work work, int callers = Callers) => With(new Load(work, callers));
 
     public Contender With(Func<TimeSpan, Task<Latencies>> run) =>
-        new(Name, [.. Carts.ProcessIds, .. Database?.ProcessIds ?? []], async time => ToSlice(await run(time)), Relay);
+        new(Name, ProcessIds, async time => ToSlice(await run(time)), Relay);
 
     private static Slice ToSlice(Latencies calls) => new(calls.Calls(), calls.Seconds, calls.P99Milliseconds(), calls.Compiled);
 }

@@ -23,6 +23,9 @@ internal sealed record Figure(string Name, double? Target = null, string Peer = 
 
     /// <summary>The targets for the kilobytes of one of our operations, if there are any.</summary>
     public (double Network, double? Disks)? Kilobytes { get; init; }
+
+    /// <summary>Whether a second row compares the 99th percentiles.</summary>
+    public bool HasLatencyRow { get; init; }
 }
 
 /// <summary>Collects the rows of the table, and prints each at once.</summary>

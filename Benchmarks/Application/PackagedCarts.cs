@@ -8,10 +8,11 @@ internal static class PackagedCarts
     /// <summary>Publishes the application.</summary>
     /// <param name="folder">An empty folder.</param>
     /// <param name="packages">A folder with the packages; null to make them.</param>
+    /// <param name="readyToRun">Whether to compile it ahead of time.</param>
     /// <param name="cancellationToken">Gives up.</param>
     /// <returns>The executable.</returns>
     /// <exception cref="InvalidOperationException">It does not build.</exception>
-    public static async Task<string> MakeAsync(string folder, string? packages, CancellationToken cancellationToken)
+    public static async Task<string> MakeAsync(string folder, string? packages, bool readyToRun, CancellationToken cancellationToken)
     {
         string output = Path.Combine(folder, "out");
         if (packages is null) await RunAsync("pack", "-c", "Release", "-o", packages = Path.Combine(folder, "packages"));
@@ -21,7 +22,7 @@ internal static class PackagedCarts
             "publish", Path.Combine("Benchmarks", "Carts"), "-c", "Release", "-o", output, "--artifacts-path", Path.Combine(folder, "obj"),
             $"-p:QuorleansPackage={VersionIn(packages)}", $"-p:RestorePackagesPath={Path.Combine(folder, "cache")}",
             $"-p:RestoreAdditionalProjectSources={packages}", $"-p:RestoreAdditionalProjectFallbackFolders={cache}",
-            "-p:RunAnalyzers=false", "-p:NuGetAudit=false");
+            "-p:RunAnalyzers=false", "-p:NuGetAudit=false", $"-p:PublishReadyToRun={readyToRun}");
         return Path.Combine(output, Name);
 
         Task<string> RunAsync(params string[] arguments) => Repository.RunAsync(["dotnet", .. arguments], cancellationToken);

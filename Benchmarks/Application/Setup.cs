@@ -18,8 +18,12 @@ internal sealed class Setup(DirectoryInfo folder, CancellationToken cancellation
 
     public required int ColdGrains { get; init; }
 
-    /// <inheritdoc cref="CartProcesses.HasRuntimeSettings"/>
-    public bool HasRuntimeSettings { get; init; }
+    public int StoredGrains { get; init; }
+
+    public bool IsReadyToRun { get; init; }
+
+    /// <inheritdoc cref="CartProcesses.RuntimeSettings"/>
+    public RuntimeSettings RuntimeSettings { get; init; }
 
     public string? Redis { get; init; }
 
@@ -48,7 +52,7 @@ internal sealed class Setup(DirectoryInfo folder, CancellationToken cancellation
     private Task<string> BuildAsync(string name, string? packages)
     {
         Turns.Say($"Building the application against {packages ?? "new packages. That takes some minutes"}.");
-        return PackagedCarts.MakeAsync(Subfolder(name), packages, cancellationToken);
+        return PackagedCarts.MakeAsync(Subfolder(name), packages, IsReadyToRun, cancellationToken);
     }
 
     private string Subfolder(string name) => folder.CreateSubdirectory(name).FullName;

@@ -19,8 +19,11 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
     /// <summary>The number of PostgreSQL's standbys.</summary>
     public int Standbys { get; init; }
 
-    /// <inheritdoc cref="CartProcesses.HasRuntimeSettings"/>
-    public bool HasRuntimeSettings { get; init; } = setup.HasRuntimeSettings;
+    /// <inheritdoc cref="CartProcesses.RuntimeSettings"/>
+    public RuntimeSettings RuntimeSettings { get; init; } = setup.RuntimeSettings;
+
+    /// <summary>Gives each process of the application the heap of such a container. A database has no limit.</summary>
+    public int? ContainerMebibytes { get; init; }
 
     /// <summary>Can slow the stores; null leaves them as they are.</summary>
     public Conditions? Conditions { get; init; }
@@ -63,7 +66,8 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
             _ => null,
         };
         if (store == Store.PostgreSQL) await PostgresStreams.CreateAsync(database!.Endpoints);
-        CartProcesses carts = Keep(new CartProcesses(Processes) { Variables = variables, HasRuntimeSettings = HasRuntimeSettings });
+        if (ContainerMebibytes is { } mebibytes) variables["DOTNET_GCHeapHardLimit"] = $"{((long)mebibytes << 20) / 4 * 3:x}";
+        CartProcesses carts = Keep(new CartProcesses(Processes) { Variables = variables, RuntimeSettings = RuntimeSettings });
         string? setting = database is null ? null : $"--{store}={database.Endpoints}";
         await carts.StartAsync(program, NewFolder(), setting, features ?? [], cancellationToken);
         return new Deployment(store, carts, database, _relay, cancellationToken);

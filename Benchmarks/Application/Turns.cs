@@ -58,9 +58,10 @@ internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[
 
     /// <summary>Measures a row, after a short warm-up with its own load.</summary>
     public Task CompareAsync(Figure figure, params IEnumerable<Contender> contenders) =>
-        rows.Length > 0 && !rows.Any(text => figure.Name.Contains(text, StringComparison.OrdinalIgnoreCase))
-            ? Task.CompletedTask
-            : TryAsync(figure.Name, () => MeasureAsync(figure, [.. contenders]));
+        Wants(figure.Name) ? TryAsync(figure.Name, () => MeasureAsync(figure, [.. contenders])) : Task.CompletedTask;
+
+    /// <summary>Whether <c>--rows</c> selects a title.</summary>
+    public bool Wants(string title) => rows.Length == 0 || rows.Any(text => title.Contains(text, StringComparison.OrdinalIgnoreCase));
 
     private async Task MeasureAsync(Figure figure, Contender[] contenders)
     {
@@ -69,6 +70,8 @@ internal sealed class Turns(int rounds, TimeSpan slice, TimeSpan warmUp, string[
         for (int round = 0; round < rounds; round++)
             foreach (Account account in round % 2 == 0 ? accounts : accounts.Reverse()) await account.RunAsync(slice);
         Figures.Add(figure, accounts.Select(account => (account.Name, figure.Unit == Figure.Cpu ? account.Cpu : account.Rates)));
+        if (figure.HasLatencyRow)
+            Figures.Add(new Figure($"{figure.Name}, p99", Unit: "ms"), accounts.Select(static one => (one.Name, one.P99Milliseconds)));
         foreach (Account account in accounts)
         {
             Say($"  {account}");

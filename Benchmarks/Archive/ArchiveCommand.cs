@@ -38,7 +38,8 @@ internal sealed class ArchiveCommand : Command
             if (parsed.GetValue(_only) is null or Load)
             {
                 string program = parsed.GetValue(_program)?.FullName
-                    ?? await PackagedCarts.MakeAsync(folder.CreateSubdirectory("build").FullName, null, interruption.Token);
+                    ?? await PackagedCarts.MakeAsync(
+                        folder.CreateSubdirectory("build").FullName, null, readyToRun: false, interruption.Token);
                 LoadPart part = new(program, folder, TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), parsed.GetValue(_rounds));
                 marks.AddRange(await part.MeasureAsync(interruption.Token));
             }

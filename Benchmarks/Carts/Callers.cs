@@ -13,7 +13,43 @@ internal sealed class Callers(IGrainFactory grains, IServiceProvider services)
     private readonly Guid _owner = Guid.NewGuid();
     private long _compiled;
 
-    public async Task<Latencies> RunAsync(Load load)
+    public Task<Latencies> RunAsync(Load load) => load.Visits is null ? CallListedAsync(load) : VisitAsync(load);
+
+    private async Task<Latencies> VisitAsync(Load load)
+    {
+        int[] histogram = new int[Latencies.Buckets];
+        long start = Stopwatch.GetTimestamp();
+        await Task.WhenAll(Enumerable.Range(0, load.Callers).Select(CallAsync));
+        return Summarize(start, histogram);
+
+        bool GoesOn(int next) => load.Visits == Visits.Each ? next < load.ColdCarts : Stopwatch.GetElapsedTime(start) < load.Time;
+
+        async Task CallAsync(int caller)
+        {
+            for (int next = caller; GoesOn(next); next += load.Callers)
+            {
+                long sent = Stopwatch.GetTimestamp();
+                await grains.GetGrain<ICartGrain>(GrainId.Create("localcart", KeyOf(load, next))).RunAsync(load.Work, load.Lines);
+                Interlocked.Increment(ref histogram[Latencies.BucketOf(Stopwatch.GetElapsedTime(sent))]);
+            }
+        }
+    }
+
+    private string KeyOf(Load load, int next) => load.Visits switch
+    {
+        Visits.Each => $"{next}-{_owner:N}",
+        Visits.Random => $"{Random.Shared.Next(load.ColdCarts)}-{_owner:N}",
+        _ => Guid.NewGuid().ToString("N"),
+    };
+
+    private Latencies Summarize(long start, int[] histogram)
+    {
+        long before = _compiled;
+        _compiled = JitInfo.GetCompiledMethodCount();
+        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram, _compiled - before);
+    }
+
+    private async Task<Latencies> CallListedAsync(Load load)
     {
         int count = load.ColdCarts > 0 ? load.ColdCarts : load.Callers == 1 ? CartsOfSingleCaller : load.Callers;
         string type = (load.IsOrdinary ? typeof(OrderGrain) : load.IsBesideLeader ? typeof(LeaderCartGrain) : typeof(LocalCartGrain))
@@ -34,8 +70,7 @@ internal sealed class Callers(IGrainFactory grains, IServiceProvider services)
         int[] histogram = new int[Latencies.Buckets];
         long start = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, Math.Min(load.Callers, carts.Count)).Select(CallAsync));
-        (long before, _compiled) = (_compiled, JitInfo.GetCompiledMethodCount());
-        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram, _compiled - before);
+        return Summarize(start, histogram);
 
         bool GoesOn(int next) => load.ColdCarts > 0 ? next < carts.Count : Stopwatch.GetElapsedTime(start) < load.Time;
 

@@ -40,6 +40,13 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
 
     public async Task RunAsync(Work work, int lines)
     {
+        if (work == Work.ActivateAndLeave)
+        {
+            if (!cart.RecordExists) throw new InvalidOperationException("The cart has no state.");
+            DeactivateOnIdle();
+            return;
+        }
+
         if (work == Work.Read) await cart.ReadStateAsync();
         if (work == Work.WriteWithOutbox) cart.AddToOutbox(Stream, NextEvent());
         if (work == Work.Activate && (_isUsed || !cart.RecordExists)) throw new InvalidOperationException("The cart was not cold.");

@@ -38,6 +38,22 @@ public enum Work
 
     /// <summary>No cart is called. The caller moves an amount between two keys of different shards, in a transaction.</summary>
     Transfer,
+
+    /// <summary>It checks that its activation has read a state, and deactivates.</summary>
+    ActivateAndLeave,
+}
+
+/// <summary>The choice of the next cart, in a load with too many carts to keep their references.</summary>
+internal enum Visits
+{
+    /// <summary>A cart that has no state yet.</summary>
+    New,
+
+    /// <summary>Each of the <see cref="Load.ColdCarts"/> once, however long that takes.</summary>
+    Each,
+
+    /// <summary>Any of the <see cref="Load.ColdCarts"/>, for the load's duration.</summary>
+    Random,
 }
 
 /// <summary>The calls that one process makes.</summary>
@@ -51,6 +67,9 @@ internal sealed record Load(Work Work, int Callers, TimeSpan Time = default, boo
 {
     /// <summary>Whether the states are orders, which have the member types of ordinary applications.</summary>
     public bool IsOrdinary { get; init; }
+
+    /// <summary>Null if the callers keep a list of their carts.</summary>
+    public Visits? Visits { get; init; }
 }
 
 /// <summary>The result of a <see cref="Load"/>.</summary>

@@ -35,6 +35,13 @@ builder.UseOrleans(silo =>
         if (hasStreams) silo.AddQuorleansStreams(Events.Durable).AddMemoryStreams(Events.Memory);
     }
 
+    if (settings.GetValue<bool>("SizedDirectory"))
+    {
+        // As in the template.
+        long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
+    }
+
     if (settings["PrimarySilo"] is { } primary) silo.UseDevelopmentClustering(IPEndPoint.Parse(primary));
     // The mere presence of this class lets the autopilot create further groups.
     if (!settings.GetValue<bool>("Placement"))

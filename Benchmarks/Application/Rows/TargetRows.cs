@@ -46,7 +46,7 @@ internal sealed class TargetRows(Setup setup, Turns turns, CancellationToken can
 
     private async Task MeasureDefaultsAsync(Deployment tuned, Figure first)
     {
-        await using Stage stage = new(setup, cancellationToken) { HasRuntimeSettings = false };
+        await using Stage stage = new(setup, cancellationToken) { RuntimeSettings = RuntimeSettings.None };
         Deployment[] both = [tuned, (await StartAsync(stage, first))[0] with { Name = ".NET's defaults" }];
         await turns.CompareAsync(new Figure("warm writes, 64 callers"), both.Select(static one => one.With(Work.Write)));
         await turns.CompareAsync(new Figure("warm writes, one caller"), both.Select(static one => one.With(Work.Write, 1)));
