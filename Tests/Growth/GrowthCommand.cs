@@ -1,0 +1,54 @@
+using System.CommandLine;
+
+namespace Quorleans.Growth;
+
+/// <summary>The command line.</summary>
+internal sealed class GrowthCommand : RootCommand
+{
+    private readonly Option<int?> _memory = Number("--memory", "The MiB of each container. Default: 512.", least: 128);
+    private readonly Option<int?> _orders = Number("--orders", "The orders of 1 kB. Default: ten times the memory budget.", least: 1);
+    private readonly Option<int?> _kept = Number("--keep", "The MiB of own objects that each process gathers meanwhile.", least: 0);
+
+    public GrowthCommand()
+        : base("Grows an application in three small containers, under faults. Exit status 1: data was lost, or memory ran out.")
+    {
+        Add(_memory);
+        Add(_orders);
+        Add(_kept);
+        SetAction(RunAsync);
+    }
+
+    private static Option<int?> Number(string name, string description, int least)
+    {
+        Option<int?> option = new(name) { Description = description, HelpName = "N" };
+        option.Validators.Add(result =>
+        {
+            if (result.Tokens is [var token] && int.TryParse(token.Value, out int value) && value < least)
+                result.AddError($"{name} must be at least {least}.");
+        });
+        return option;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed)
+    {
+        Container container = await Container.CreateAsync(parsed.GetValue(_memory) ?? 512);
+        long budgetBytes = container.HeapBytes / 5 * 2;
+        int orders = parsed.GetValue(_orders) ?? (int)(10 * budgetBytes / Order.TextLength);
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-growth-");
+        Console.WriteLine($"{orders} orders in {container}. Data and logs are in {folder}, and stay there after a failure.");
+        try
+        {
+            await using ShopCluster cluster = new(folder.FullName, container);
+            await new GrowthRun(cluster, orders, parsed.GetValue(_kept) ?? 0).RunAsync();
+        }
+        catch (Exception e) when (e is InvalidOperationException or TimeoutException)
+        {
+            await Console.Error.WriteLineAsync($"FAILED: {e.Message}");
+            return 1;
+        }
+
+        folder.Delete(recursive: true);
+        Console.WriteLine($"Passed in {container}: nothing was lost, and no process ran out of memory.");
+        return 0;
+    }
+}

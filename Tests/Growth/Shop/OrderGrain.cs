@@ -1,0 +1,51 @@
+using Orleans.Placement;
+
+namespace Quorleans.Growth;
+
+/// <summary>An order, whose content follows from its number.</summary>
+[GenerateSerializer]
+public sealed record Order
+{
+    public const int TextLength = 1000;
+    public const int Customers = 1000;
+
+    [Id(0)]
+    public string Customer { get; set; } = "";
+
+    [Id(1)]
+    public string Text { get; set; } = "";
+
+    public static string CustomerOf(int number) => $"c{number % Customers}";
+
+    public static Order Of(int number) => new() { Customer = CustomerOf(number), Text = new Random(number).GetHexString(TextLength) };
+}
+
+public interface IOrderGrain : IGrainWithIntegerKey
+{
+    Task PlaceAsync();
+
+    Task<bool> IsStoredAsync();
+}
+
+/// <summary>Deactivates after each call, so that the orders of a year fit into minutes.</summary>
+[PreferLocalPlacement]
+public sealed class OrderGrain([PersistentState("order")] IPersistentState<Order> order) : Grain, IOrderGrain
+{
+    private int Number => (int)this.GetPrimaryKeyLong();
+
+    public async Task PlaceAsync()
+    {
+        DeactivateOnIdle();
+        order.State = Order.Of(Number);
+        await order.WriteStateAsync();
+        if (!AuditGrain.IsAudited(Number)) return;
+        StreamId stream = StreamId.Create(AuditGrain.Streams, AuditGrain.KeyOf(Number));
+        await this.GetStreamProvider(AuditGrain.Streams).GetStream<int>(stream).OnNextAsync(Number);
+    }
+
+    public Task<bool> IsStoredAsync()
+    {
+        DeactivateOnIdle();
+        return Task.FromResult(order.State == Order.Of(Number));
+    }
+}

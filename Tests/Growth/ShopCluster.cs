@@ -1,0 +1,129 @@
+using Quorleans.Tests.Shared;
+using Quorleans.Tests.Shared.Capacity;
+using Quorleans.Tests.Shared.Processes;
+
+namespace Quorleans.Growth;
+
+/// <summary>Three processes of the application, with a secret and an archive.</summary>
+internal sealed class ShopCluster : IAsyncDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private readonly string _folder;
+    private readonly NodePlace[] _places;
+    private readonly ClusterProcesses _processes;
+
+    public ShopCluster(string folder, Container container)
+    {
+        _folder = folder;
+        _places = [.. NodePlace.OnLoopback(3).Select(place => place with { Wrapper = container.Wrapper, Log = LogOf(place.Name) })];
+        Dictionary<string, string> variables = new(container.Variables);
+        _processes = new ClusterProcesses(folder, _places) { Timeout = Timeout, Command = CommandOf, Environment = _ => variables };
+        _processes.UseSecret();
+        variables["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));
+        // The secret does not cover the application's own pages.
+        _processes.HasTls = false;
+    }
+
+    public IReadOnlyList<string> Nodes => _processes.Nodes;
+
+    public Task StartAsync() => _processes.StartAsync([.. Nodes]);
+
+    /// <summary>Kills a process and starts it again. Before and after that, every group has three current replicas.</summary>
+    public async Task RestartAsync(string node, bool losesDisk)
+    {
+        await AwaitReplicasAsync();
+        RequireEnoughMemory();
+        await _processes.KillAsync(node);
+        if (losesDisk) Directory.Delete(Path.Combine(_folder, node), recursive: true);
+        await _processes.StartAsync(node);
+        await AwaitReplicasAsync();
+    }
+
+    /// <summary>Repeats an idempotent request until it succeeds, and returns the response.</summary>
+    public Task<string> RequestAsync(string node, string path) => RepeatAsync($"{path} at {node}", async () =>
+    {
+        try
+        {
+            using HttpResponseMessage response = await _http.PostAsync(new Uri(_processes.Http(node), path), content: null);
+            return new Attempt(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        {
+            return new Attempt(false, e.Message);
+        }
+    });
+
+    /// <summary>Moves the leadership of the data. The command fails while the node lags behind.</summary>
+    public Task MoveLeaderAsync(string node) => RepeatAsync($"The transfer to {node}", () => RunCliAsync("transfer-leader", "g1", node));
+
+    /// <summary>Runs a command of the CLI once, which must succeed.</summary>
+    public async Task VerifyAsync(params string[] command)
+    {
+        Attempt attempt = await RunCliAsync(command);
+        if (!attempt.Succeeded) throw new InvalidOperationException($"{string.Join(' ', command)} failed: {attempt.Text}");
+    }
+
+    /// <summary>Fails if a process has ended, or has survived a failed allocation.</summary>
+    public void RequireEnoughMemory()
+    {
+        foreach (string node in Nodes)
+        {
+            if (_processes[node].HasExited) throw new InvalidOperationException($"{node} has ended; see {LogOf(node)}.");
+            if (_processes[node].Error.Contains(ShopHost.OutOfMemory, StringComparison.Ordinal))
+                throw new InvalidOperationException($"{node} ran out of memory; see {LogOf(node)}.");
+        }
+    }
+
+    public long PeakResidentBytes() => Nodes.Max(node => ProcessUse.Of(_processes[node].Id).PeakResidentBytes);
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _processes.DisposeAsync();
+        _http.Dispose();
+    }
+
+    private static async Task<string> RepeatAsync(string what, Func<Task<Attempt>> attempt)
+    {
+        Attempt last = default;
+        bool succeeded = await Poll.UntilAsync(SucceedsAsync, RetryInterval, Timeout);
+        return succeeded ? last.Text : throw new TimeoutException($"{what} has failed for {Timeout.TotalMinutes} minutes: {last.Text}");
+
+        async Task<bool> SucceedsAsync()
+        {
+            last = await attempt();
+            return last.Succeeded;
+        }
+    }
+
+    private async Task AwaitReplicasAsync()
+    {
+        foreach (string node in Nodes) await RequestAsync(node, "/may-stop");
+    }
+
+    private async Task<Attempt> RunCliAsync(params string[] command)
+    {
+        await using ChildProcess cli = await ChildProcess.StartAsync(Programs.Client, [.. command, "--config", _processes.Config]);
+        return new Attempt(await cli.WaitAsync(Timeout) == 0, cli.ToString());
+    }
+
+    private string LogOf(string node) => Path.Combine(_folder, $"{node}.log");
+
+    private string[] CommandOf(NodePlace own) =>
+    [
+        ShopHost.Program, ShopHost.Command, "--contentRoot", AppContext.BaseDirectory,
+        "--Orleans:ServiceId=test",
+        .. _places.Select(static (place, i) => $"--Orleans:Quorleans:Nodes:{i}={place.Address}:{place.FirstPort + 3}"),
+        $"--Orleans:Quorleans:Node={own.Name}",
+        $"--Orleans:Quorleans:DataDirectory={Path.Combine(_folder, own.Name)}",
+        $"--Orleans:Quorleans:Archive={Path.Combine(_folder, "archive")}",
+        $"--Orleans:Endpoints:AdvertisedIPAddress={own.Address}",
+        $"--Orleans:Endpoints:SiloPort={own.FirstPort}",
+        $"--Orleans:Endpoints:GatewayPort={own.FirstPort + 1}",
+        $"--urls=http://{own.Address}:{own.FirstPort + 2}",
+    ];
+
+    private readonly record struct Attempt(bool Succeeded, string Text);
+}
