@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Serialization;
+using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
 using Quorleans.Tests.Shared;
 

@@ -56,7 +56,7 @@ internal static class Misdeeds
                 Thread.Sleep(Timeout.Infinite);
                 break;
             case "threads":
-                for (int i = 0; i < 40; i++) new Thread(static () => Thread.Sleep(Timeout.Infinite)).Start();
+                StartIdleThreads();
                 break;
             case "busy":
                 new Thread(static () => Do("loop")) { IsBackground = true }.Start();
@@ -91,5 +91,10 @@ internal static class Misdeeds
     private static void Fill(nint memory, int bytes)
     {
         for (int i = 0; i < bytes; i += 4096) Marshal.WriteByte(memory, i, 1);
+    }
+
+    private static void StartIdleThreads()
+    {
+        for (int i = 0; i < 40; i++) new Thread(static () => Thread.Sleep(Timeout.Infinite)).Start();
     }
 }
