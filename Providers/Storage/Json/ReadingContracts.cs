@@ -28,7 +28,12 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
     private void AdaptCollection(JsonContract contract)
     {
         CollectionShape? shape = model.CollectionOf(contract.UnderlyingType);
-        if (shape is { IsKnown: true } or { IsPlainSubclass: true }) contract.Converter = new CollectionReader(model, mayFill: true);
+        if (shape is { IsKnown: true } or { IsPlainSubclass: true })
+        {
+            contract.Converter = new CollectionReader(model, mayFill: true);
+            if (shape.HasUniqueKeys) RefuseMergedItems(contract, shape);
+        }
+
         if (shape?.StackCreator is { } create && contract is JsonArrayContract stack)
             (stack.OverrideCreator, stack.HasParameterizedCreator) = (arguments => create(arguments[0]!), true);
 
@@ -39,6 +44,36 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
             else if (collection is IList { IsFixedSize: false, Count: > 0 } list) list.Clear();
             else if (collection is IDictionary { IsFixedSize: false, Count: > 0 } dictionary) dictionary.Clear();
         });
+    }
+
+    // Json.NET calls no converter for a type that only $type names, as in an object member. It then fills the collection itself.
+    private static void RefuseMergedItems(JsonContract contract, CollectionShape shape)
+    {
+        contract.OnDeserializingCallbacks.Add(static (collection, _) => StateJsonReader.CurrentItems?.Begin(collection));
+        contract.OnDeserializedCallbacks.Add(
+            (collection, _) => shape.RequireCount(collection, StateJsonReader.CurrentItems?.End(collection) ?? 0));
+
+        // For a read-only collection, the callbacks see only a temporary one.
+        if (shape.IsFilledLater || shape.IsPlainSubclass || contract.UnderlyingType.IsAbstract) return;
+        if (contract is JsonArrayContract set)
+        {
+            set.OverrideCreator = arguments => CreateReadOnly(shape, (ICollection)arguments[0]!);
+            set.HasParameterizedCreator = true;
+        }
+        else if (contract is JsonDictionaryContract dictionary)
+        {
+            dictionary.OverrideCreator = arguments => CreateReadOnly(shape, (ICollection)arguments[0]!);
+            dictionary.HasParameterizedCreator = true;
+        }
+    }
+
+    private static object CreateReadOnly(CollectionShape shape, ICollection items)
+    {
+        object list = shape.Begin(comparer: null);
+        foreach (object? item in items) shape.Add(list, item);
+        object collection = shape.Finish(list, comparer: null);
+        shape.RequireCount(collection, items.Count);
+        return collection;
     }
 
     private void AdaptMembers(JsonObjectContract contract)
