@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
+using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Providers.Shapes;
@@ -124,8 +125,8 @@ internal sealed partial class ShapeRecorder(
             }
             catch (ClerkException e)
             {
-                throw new QuorleansStorageException(e.Error, OperationOutcome.DidNotHappen,
-                    $"Cannot record {ClassChange.NameOf(type)} in the catalog of classes: {e.Message} The state was not written.");
+                throw WriteFailure.Create(e.Error, OperationOutcome.DidNotHappen,
+                    $"Cannot record {ClassChange.NameOf(type)} in the catalog of classes: {e.Message}");
             }
             finally
             {

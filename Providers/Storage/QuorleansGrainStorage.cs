@@ -239,7 +239,7 @@ internal sealed class QuorleansGrainStorage(
         {
             throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen, $"Cannot write {key}. {e.Message} "
                 + "The state was not written. Change the member, exclude it with [Newtonsoft.Json.JsonIgnore] (the attribute of "
-                + "System.Text.Json has no effect here), or set the option GrainStorageSerializer.");
+                + "System.Text.Json works only on private fields), or set the option GrainStorageSerializer.");
         }
     }
 }

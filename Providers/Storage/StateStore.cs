@@ -236,8 +236,7 @@ internal sealed class StateStore
         }
         catch (ClerkException e)
         {
-            throw new QuorleansStorageException(
-                e.Error, OperationOutcome.DidNotHappen, $"Cannot write {key}: {e.Message} The state was not written.");
+            throw WriteFailure.Create(e.Error, OperationOutcome.DidNotHappen, $"Cannot write {key}: {e.Message}");
         }
     }
 
@@ -424,10 +423,8 @@ internal sealed class StateStore
     private QuorleansStorageException Failed(StateKey key, object holder, StateChange change, bool isOpen, ClerkError error, string problem)
     {
         if (isOpen) Remember(holder, change);
-        (OperationOutcome outcome, string effect) = isOpen
-            ? (OperationOutcome.Unknown, "The state may have been written nevertheless.")
-            : (OperationOutcome.DidNotHappen, "The state was not written.");
-        return new QuorleansStorageException(error, outcome, $"Cannot write {key}: {problem} {effect}");
+        OperationOutcome outcome = isOpen ? OperationOutcome.Unknown : OperationOutcome.DidNotHappen;
+        return WriteFailure.Create(error, outcome, $"Cannot write {key}: {problem}");
     }
 
     // The attempt without a response may still arrive after the owner has released the value.
