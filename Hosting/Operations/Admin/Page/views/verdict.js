@@ -47,8 +47,9 @@ function keyFigures(cluster) {
 
 function lastContact(cluster) {
   const others = cluster.nodes.filter(node => node.name !== cluster.node && pageOf(node));
+  const outlook = cluster.verdict.level === 'down' ? 'Its last answer reported an outage.' : 'The store may still work.';
   return [
-    `The grey figures are ${duration(feeds.status.ageMs)} old. The store may still work. `,
+    `The grey figures are ${duration(feeds.status.ageMs)} old. ${outlook} `,
     others.length ? 'Ask another node:' : 'Open this page in another process, if there is one.',
     others.map(node => [' ', h('a.pill', { href: pageOf(node) + location.hash }, node.name)]),
   ];
