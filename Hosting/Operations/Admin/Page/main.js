@@ -87,10 +87,10 @@ function render() {
   update(byId('links'), feeds.links.data?.map(link => h('a', { href: link.url }, link.title)));
   update(byId('verdict'), verdictCard(cluster, verdict));
   document.title = [verdict.title, cluster?.cluster, 'Quorleans'].filter(Boolean).join(' · ');
-  if (!cluster) return;
-  byId('data').classList.toggle('stale', feeds.status.isStale);
   byId('archive').hidden = route.name !== '' || !feeds.archive.data?.times;
   byId('archive').classList.toggle('stale', feeds.archive.isStale);
+  if (!cluster) return;
+  byId('data').classList.toggle('stale', feeds.status.isStale);
   update(byId('view'), view.draw(cluster, ...route.parameters));
   drawCharts();
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
