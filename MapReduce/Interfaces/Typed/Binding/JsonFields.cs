@@ -2,6 +2,7 @@ using System.Collections;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Quorleans.MapReduce;
 
@@ -15,7 +16,10 @@ internal static class JsonFields
     [field: ThreadStatic]
     public static ITaskContext? Context { get; private set; }
 
-    public static JsonSerializerOptions Options => field ??= new JsonSerializerOptions
+    /// <summary>.NET's defaults, also in an application that has turned off serialization by reflection.</summary>
+    public static JsonSerializerOptions Plain => field ??= new() { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
+
+    public static JsonSerializerOptions Options => field ??= new JsonSerializerOptions(Plain)
     {
         PropertyNameCaseInsensitive = true,
         RespectNullableAnnotations = true,
@@ -50,7 +54,7 @@ internal static class JsonFields
     {
         bool isEmbedded = kind == FieldKind.Text && text.TrimStart((byte)' ') is [(byte)'[' or (byte)'{', ..];
         if (kind == FieldKind.Json || isEmbedded) return Read(text, type, options, context);
-        return Read(JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString(text)), type, options, context);
+        return Read(JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString(text), Plain), type, options, context);
     }
 
     public static object? Read(ReadOnlySpan<byte> json, Type type, JsonSerializerOptions options, ITaskContext context)

@@ -57,7 +57,9 @@ internal sealed class LayoutBuilder(Type root, bool isKey)
             return new MappedLayout<BigInteger, byte[]>(new BytesLayout(), static n => n.ToByteArray(), static n => new(n));
         if (type != typeof(Uri) && type != typeof(Version) && type != typeof(JsonElement)) return null;
         return new MappedLayout<object, string>(
-            text, value => JsonSerializer.Serialize(value, type), json => JsonSerializer.Deserialize(json, type)!);
+            text,
+            value => JsonSerializer.Serialize(value, type, JsonFields.Plain),
+            json => JsonSerializer.Deserialize(json, type, JsonFields.Plain)!);
     }
 
     // The fields of .NET's own classes hold handles and hash codes of one process. A fixed buffer declares only its first item.
