@@ -46,7 +46,8 @@ internal sealed partial class TestSilo(IServiceProvider services, ILogger<TestSi
     {
         if (!AppDomain.CurrentDomain.GetAssemblies().Any(static one => one.GetName().Name == OrleansPrivates.TestingHost)) return;
         services.AddSingleton<TestSilo>();
-        services.AddSingleton<IHostedService>(static provider => provider.GetRequiredService<TestSilo>());
+        // A request for a single hosted service gets the last one, which must stay that of the application.
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static provider => provider.GetRequiredService<TestSilo>()));
         Type.GetType("Quorleans.Testing.SiloFaults, Quorleans.Testing")?.GetMethod(nameof(AddTo))!.Invoke(null, [services]);
     }
 
