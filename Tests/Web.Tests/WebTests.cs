@@ -28,7 +28,7 @@ public sealed class WebTests : IDisposable
     [Fact]
     public void ExampleOfTheManual_IsTheTestedOne()
     {
-        string[] example = [.. Read("hosting.md").SkipWhile(static line => !line.Contains("<Program> factory", StringComparison.Ordinal))
+        string[] example = [.. Read("testing.md").SkipWhile(static line => !line.Contains("<Program> factory", StringComparison.Ordinal))
             .TakeWhile(static line => line != "```")];
         Assert.NotEmpty(example);
         Assert.Contains(string.Join('\n', ["{", .. example, "}"]), string.Join('\n', Read("WebTests.cs")), StringComparison.Ordinal);
