@@ -169,7 +169,9 @@ internal sealed partial class FileComparison
 
     private void CheckStillStored(FileLine line, FileLine heir, FileBlock now)
     {
-        if (line.IsIgnored || !heir.IsIgnored || now.Lines.Exists(one => one.IsRetired && one.Name == line.Name)) return;
+        bool isNewlyIgnored = heir.IsIgnored && !line.IsIgnored;
+        bool isRetired = now.Lines.Exists(one => one.IsRetired && one.Name == line.Name);
+        if (!isNewlyIgnored || isRetired) return;
         Errors.Add($"{now.Name}.{line.Name} {ClassChange.IgnoredAdvice(line.Name)} If no state has this class, {ByHand}: write '{heir}'.");
     }
 
