@@ -30,7 +30,7 @@ internal sealed class CheckHistoryCommand : ClientCommand
     /// <inheritdoc/>
     protected override Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string path = parsed.GetRequiredValue(_file);
+        string path = CommandFiles.RequireName(parsed.GetRequiredValue(_file));
         long budget = parsed.GetRequiredValue(_budget);
         long start = Context.Time.GetTimestamp();
         IReadOnlyList<Operation> history = Read(path);

@@ -10,6 +10,7 @@ internal static class CommandFiles
     /// <exception cref="ClientException">It cannot be read, or standard input is the script that runs.</exception>
     public static Stream OpenRead(ClientContext context, string path)
     {
+        RequireName(path);
         if (path == "-") return context.OpenInput();
         FileStream Open() => Explain(path, "read", () => File.OpenRead(path));
         return RealPath.IsPipeOrDevice(path) ? context.OpenInput(Open, isTerminal: path.StartsWith("/dev/", StringComparison.Ordinal)) : Open();
@@ -38,6 +39,7 @@ internal static class CommandFiles
     public static async Task WriteAsync(
         ClientContext context, string path, bool overwrite, Func<Stream, Task> write, string folderAdvice = "")
     {
+        RequireName(path);
         if (path == "-")
         {
             await write(context.Output.Raw);
@@ -60,6 +62,12 @@ internal static class CommandFiles
             throw new ClientException($"{path} cannot be written: {e.Message}", e);
         }
     }
+
+    /// <summary>Refuses an empty path, which usually comes from a shell variable that is not set.</summary>
+    /// <returns>The path.</returns>
+    /// <exception cref="ClientException">It is empty.</exception>
+    public static string RequireName(string path) =>
+        path.Length > 0 ? path : throw ClientException.Usage("the path is empty; if it comes from a variable, check that this is set");
 
     private static T Explain<T>(string path, string what, Func<T> open)
     {

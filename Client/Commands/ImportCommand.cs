@@ -40,12 +40,14 @@ internal sealed class ImportCommand : ClusterCommand
                     {
                         number++;
                         if (line.AsSpan().Trim(" \t"u8).IsEmpty) continue;
-                        if (Read(line, $"{name}, line {number}") is not { } item)
+                        string where = $"{name}, line {number}";
+                        if (Read(line, where) is not { } item)
                         {
                             continuationLine = number;
                             continue;
                         }
 
+                        CheckSizes(item.Key.Length, item.Value.Length, cluster.MaxValueBytes, where);
                         await store.AddAsync(item.Key, item.Value, item.TimeToLiveMs, cancellationToken);
                         progress.Report(++keys, bytes += item.Key.Length + item.Value.Length, 0);
                     }
@@ -63,6 +65,16 @@ internal sealed class ImportCommand : ClusterCommand
         return ExitCode.Ok;
     }
 
+    // The Clerk refuses such an item too. But its error cannot name the line, and arrives after later lines have been sent.
+    private static void CheckSizes(int keyBytes, int valueBytes, int maxValueBytes, string where)
+    {
+        int maxKeyBytes = KeyValueLimits.Default.MaxKeyBytes;
+        if (keyBytes == 0) throw new ClientException($"{where}: the key is empty");
+        if (keyBytes > maxKeyBytes) throw new ClientException($"{where}: the key has {keyBytes} bytes; the limit is {maxKeyBytes}");
+        if (valueBytes > maxValueBytes)
+            throw new ClientException($"{where}: the value has {valueBytes} bytes; the limit is {maxValueBytes}");
+    }
+
     // Null for the last line of a scan, which only has the continuation token.
     private static (byte[] Key, byte[] Value, long? TimeToLiveMs)? Read(byte[] line, string where)
     {
@@ -72,10 +84,7 @@ internal sealed class ImportCommand : ClusterCommand
             JsonElement root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Object) throw new JsonException("it is not an object");
             if (root.TryGetProperty("continuation", out _) && !root.TryGetProperty("key", out _)) return null;
-            byte[] key = Bytes(root, "key");
-            // The store refuses it too, but cannot name the line, and later lines are written by then.
-            if (key.Length == 0) throw new ClientException($"{where}: the key is empty");
-            return (key, Bytes(root, "value"), TimeToLiveMs(root));
+            return (Bytes(root, "key"), Bytes(root, "value"), TimeToLiveMs(root));
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
         {

@@ -59,7 +59,7 @@ internal sealed class SecretNewCommand : ClientCommand
     {
         string secret = ClusterSecret.Create();
         string? file = parsed.GetValue(_file);
-        if (file is not null) SecretCommand.CreateFile(file, Encoding.ASCII.GetBytes(secret + "\n"));
+        if (file is not null) SecretCommand.CreateFile(CommandFiles.RequireName(file), Encoding.ASCII.GetBytes(secret + "\n"));
         if (Json(parsed)) Output.WriteJson(line => line.WriteString(file is null ? "secret" : "file", file ?? secret));
         else Output.Out.WriteLine(file is null ? secret : $"ok, the secret is in {file}");
         return Task.FromResult(ExitCode.Ok);

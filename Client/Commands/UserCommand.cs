@@ -156,6 +156,7 @@ internal sealed class UserAddCommand : UserAdminCommand
 
     private static StreamReader Open(ClientContext context, string file)
     {
+        CommandFiles.RequireName(file);
         try
         {
             return RealPath.IsPipeOrDevice(file) ? new StreamReader(CommandFiles.OpenRead(context, file)) : new StreamReader(file);

@@ -91,7 +91,7 @@ internal sealed class WorkloadCommand : ClusterCommand
             ValueBytes = parsed.GetRequiredValue(_valueBytes),
             Seed = Random.Shared.Next(),
         };
-        string path = parsed.GetRequiredValue(_history);
+        string path = CommandFiles.RequireName(parsed.GetRequiredValue(_history));
         await using HistoryWriter history = HistoryWriter.Create(path);
         WorkloadRun run = new(cluster.Clerk, history, new MonotonicClock(Context.Time), options);
         WorkloadSummary summary = await run.RunAsync(cancellationToken);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 
 namespace Quorleans.Client.Usage;
 
@@ -18,16 +19,31 @@ internal static class UsageErrors
     {
         if (parsed.Errors.Count == 0) return null;
         Command command = parsed.CommandResult.Command;
-        if (parsed.UnmatchedTokens is not [var extra, ..]) return $"{parsed.Errors[0].Message.TrimEnd('.')} {SeeHelp(command)}";
+        if (parsed.UnmatchedTokens is not [var extra, ..]) return ExplainFirstError(parsed);
         if (command.Subcommands.Count > 0) return UnknownCommand(command, extra);
         string problem = $"{command.FullName()} does not expect {Spelling.Show(extra)}";
-        bool hasValue = parsed.Tokens.Count(static token => token.Type == System.CommandLine.Parsing.TokenType.Argument)
+        bool hasValue = parsed.Tokens.Count(static token => token.Type == TokenType.Argument)
             > parsed.UnmatchedTokens.Count;
         return hasValue ? $"{problem}. Put a value with blanks in quotes." : $"{problem} {SeeHelp(command)}";
     }
 
     /// <summary>The pointer to a command's help, in parentheses.</summary>
     public static string SeeHelp(Command command) => command is RootCommand ? "(see: --help)" : $"(see: {command.FullName()} --help)";
+
+    // A switch takes a following true or false as its own value, so `put --json true k` lacks an argument. The line is not
+    // reinterpreted, because the user may equally have forgotten the value of k.
+    private static string ExplainFirstError(ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        string problem = parsed.Errors[0].Message.TrimEnd('.');
+        bool lacksArgument = command.Arguments.Any(argument => parsed.GetResult(argument) is not { Tokens.Count: > 0 });
+        OptionResult? taker = command.AllOptions().OfType<Option<bool>>()
+            .Select(option => parsed.GetResult(option))
+            .FirstOrDefault(static result => result is { Tokens.Count: > 0 });
+        if (!lacksArgument || taker is null) return $"{problem} {SeeHelp(command)}";
+        string name = taker.Option.Name;
+        return $"{problem}. {name} has taken '{taker.Tokens[0].Value}' as its value; if that word is an argument, write {name} last.";
+    }
 
     private static string UnknownCommand(Command parent, string word)
     {

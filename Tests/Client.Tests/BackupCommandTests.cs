@@ -375,17 +375,20 @@ public sealed class BackupCommandTests : IDisposable
         Assert.Contains("line 1: \"keyBase64\" is not Base64", other.Error, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Import_StopsAtAnEmptyKey_AndNamesItsLine()
+    [Theory]
+    [InlineData(0, 1, "the key is empty")]
+    [InlineData(4097, 1, "the key has 4097 bytes; the limit is 4096")]
+    [InlineData(4096, 1048577, "the value has 1048577 bytes; the limit is 1048576")]
+    public async Task Import_StopsAtAnItemOfAWrongSize_AndNamesItsLine(int keyBytes, int valueBytes, string problem)
     {
         string lines = Path.Combine(_folder, "lines.jsonl");
-        await File.WriteAllTextAsync(lines, """
-            {"key":"before","value":"1"}
-            {"key":"","value":"2"}
+        await File.WriteAllTextAsync(lines, $$"""
+            {"key":"before","value":"{{new string('v', 1 << 20)}}"}
+            {"key":"{{new string('k', keyBytes)}}","value":"{{new string('v', valueBytes)}}"}
             {"key":"after","value":"3"}
             """);
         Assert.Equal(1, await _client.RunAsync("import", lines));
-        Assert.Contains("line 2: the key is empty. Keys written: 1.", _client.Error, StringComparison.Ordinal);
+        Assert.Contains($"line 2: {problem}. Keys written: 1.", _client.Error, StringComparison.Ordinal);
         Assert.Null(_client.Store["after"]);
     }
 

@@ -92,7 +92,7 @@ public sealed class GatewayAloneTests
         new("members g1", "n1"),
         new("groups", "g1"),
         new("shards"),
-        new("query", "g1  n1  shards 0-63\n"),
+        new("query", "g1 on n1: shards 0 1 2 "),
         new("locate k", @"^shard \d+  group g1 on n1  leader n1\n"),
         new("members 1", "n1"),
         new("members 2", "There is no group 'g2'", Status: ExitCode.Error),

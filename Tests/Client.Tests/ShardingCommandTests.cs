@@ -81,6 +81,18 @@ public sealed class ShardingCommandTests : IDisposable
         Assert.Empty(Controller.Commands);
     }
 
+    [Theory]
+    [InlineData(true, "g1  n1,n2  shards 0-2, 4\ng2  n3  shards 3\n")]
+    [InlineData(false, "g1 on n1, n2: shards 0 1 2 4\ng2 on n3: shards 3\n")]
+    public async Task Query_ShowsRangesOnATerminal_AndEachShardToAScript(bool isTerminal, string groups)
+    {
+        using ClientHarness client = new(isTerminal);
+        ShardConfiguration configuration = new(2, [1, 1, 1, 2, 1], [new(1, 1, ["n1", "n2"]), new(2, 2, ["n3"])]);
+        client.Cluster.Controller.Configuration = new ConfigurationAnswer(1, configuration);
+        Assert.Equal(ExitCode.Ok, await client.RunAsync("query"));
+        Assert.Equal($"configuration 2\n{groups}", client.Out);
+    }
+
     [Fact]
     public async Task Query_OfACompactedConfiguration_IsNotMet()
     {

@@ -65,6 +65,8 @@ public sealed class UsageTests : IDisposable
     [InlineData("put k -file=x", "Did you mean --file?")]
     [InlineData("put k —json", "Did you mean --json?")]
     [InlineData("put k --json=yes", "--json takes no value.")]
+    [InlineData("put --json true k", "--json has taken 'true' as its value; if that word is an argument, write --json last.")]
+    [InlineData("get --json false", "--json has taken 'false'")]
     [InlineData("put k --json --abrupt", "write -- before it")]
     [InlineData("append k --file=x", "append has no option '--file'")]
     [InlineData("--gatway 127.0.0.1:1 get k", "Did you mean --gateway?")]
@@ -88,6 +90,34 @@ public sealed class UsageTests : IDisposable
                 Assert.Contains("has no option '--unknown'", _client.Error.Split('\n')[^2], StringComparison.Ordinal);
             }
         }
+    }
+
+    [Theory]
+    [InlineData("put true v --json", "true")]
+    [InlineData("put --json true k v", "k")]
+    public async Task True_IsAnArgument_UnlessItFollowsASwitch(string line, string key)
+    {
+        Assert.Equal(ExitCode.Ok, await _client.RunAsync(line.Split(' ')));
+        Assert.Equal("v", _client.Store[key]);
+    }
+
+    [Theory]
+    [InlineData("import")]
+    [InlineData("export")]
+    [InlineData("restore")]
+    [InlineData("backup")]
+    [InlineData("put k --file")]
+    [InlineData("get k --output")]
+    [InlineData("txn --file")]
+    [InlineData("secret new")]
+    [InlineData("check-history")]
+    [InlineData("workload --history")]
+    public async Task EmptyPath_IsAUsageError(string line)
+    {
+        _client.Store["k"] = "v";
+        int status = await _client.RunAsync([.. line.Split(' '), ""]);
+        Assert.StartsWith("error: the path is empty", _client.Error, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Usage, status);
     }
 
     [Fact]

@@ -30,10 +30,18 @@ internal sealed class QueryCommand : ClusterCommand
         foreach (ConfigurationGroup group in configuration.Groups)
         {
             IEnumerable<int> shards = configuration.Shards.Index().Where(shard => shard.Item == group.Gid).Select(static shard => shard.Index);
-            string label = $"{GroupNames.Of(group.Gid)}  {string.Join(',', group.Nodes)}  shards ";
-            string ranges = string.Join(", ", NumberRanges.Of(shards, "-").DefaultIfEmpty("none"));
-            Output.Out.WriteLine(WordWrap.After(label, ranges, Output.IsTerminal ? Output.Ansi.Profile.Width : int.MaxValue));
+            Output.Out.WriteLine(Describe(group, shards));
         }
+    }
+
+    private string Describe(ConfigurationGroup group, IEnumerable<int> shards)
+    {
+        string name = GroupNames.Of(group.Gid);
+
+        // Scripts parse this line, so a pipe gets each shard's number.
+        if (!Output.IsTerminal) return $"{name} on {string.Join(", ", group.Nodes)}: shards {string.Join(' ', shards)}";
+        string ranges = string.Join(", ", NumberRanges.Of(shards, "-").DefaultIfEmpty("none"));
+        return WordWrap.After($"{name}  {string.Join(',', group.Nodes)}  shards ", ranges, Output.Ansi.Profile.Width);
     }
 
     private void WriteJson(ShardConfiguration configuration) => Output.WriteJson(line =>
