@@ -132,7 +132,7 @@ internal sealed partial class BackupSchedule
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            string error = e is OperationCanceledException ? "another node has taken over" : FailedCall.Shorten(e.Message);
+            string error = e is OperationCanceledException ? "another node has taken over" : CallFailure.Describe(e.Message);
             Interlocked.Increment(ref _failures);
             LogFailed(Node, path, error);
             await UpdateAsync(

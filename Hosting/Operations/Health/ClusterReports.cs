@@ -43,14 +43,11 @@ internal sealed record FailedCall(string Node, string? Group, string Error)
     /// <summary>The error for a node that has not answered in time.</summary>
     public const string TooLate = "no answer in time";
 
-    /// <summary>Describes an exception.</summary>
+    /// <summary>Describes an exception as <see cref="CallFailure"/> does, except for the two errors that callers compare.</summary>
     public static FailedCall Of(string node, string? group, Exception error) => new(node, group, error switch
     {
         NodeUnavailableException => NotInCluster,
         TimeoutException => TooLate,
         _ => CallFailure.Describe(error),
     });
-
-    /// <summary>The first line of an error message. Orleans puts whole stack traces into the messages of its rejections.</summary>
-    public static string Shorten(string error) => CallFailure.Describe(error);
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Quorleans.Clerk;
 using Quorleans.Grains;
 using Quorleans.Grains.Raft;
 
@@ -75,7 +76,7 @@ internal sealed class ReadinessMonitor(
         }
         catch (Exception e) when (!stopping.IsCancellationRequested)
         {
-            return new Readiness([], [$"the check itself fails: {FailedCall.Shorten(e.Message)}"]);
+            return new Readiness([], [$"the check itself fails: {CallFailure.Describe(e.Message)}"]);
         }
     }
 }

@@ -122,7 +122,7 @@ internal sealed class ReadinessSurvey
         {
             if (await AskAsync(group, other).ConfigureAwait(false) is not { } status) continue;
             if (status.Leader is not null && status.Condition is not (ReplicaCondition.Failed or ReplicaCondition.NotMember)) return;
-            if (status.Members.Count > 0) _errors.TryAdd((other, group), FailedCall.Shorten(status.Detail ?? "it knows no leader"));
+            if (status.Members.Count > 0) _errors.TryAdd((other, group), CallFailure.Describe(status.Detail ?? "it knows no leader"));
         }
     }
 
@@ -144,6 +144,6 @@ internal sealed class ReadinessSurvey
     private void Record(string node, string group, string? error)
     {
         if (error is null) _errors.TryRemove((node, group), out _);
-        else _errors[(node, group)] = FailedCall.Shorten(error);
+        else _errors[(node, group)] = CallFailure.Describe(error);
     }
 }
