@@ -124,10 +124,7 @@ internal sealed class SiloControl(ClusterAdapter cluster, TestNodes nodes)
 
         // The host would take the end of its node for a failed disk, and set the exit code of the test's process.
         silo.Host.Ended = null;
-        silo.Host.Kill();
-
-        // The silo would otherwise gossip a status that the table has never stored, under the version of the table's next change.
-        handle.ServiceProvider.GetRequiredService<RaftMembershipTable>().Fence();
+        new KillSwitch(handle.ServiceProvider).Kill();
 
         // Orleans still runs the silo's stop. Its writes must fail at once, and not after their timeouts.
         handle.ServiceProvider.GetRequiredService<OrleansClerk>().Dispose();

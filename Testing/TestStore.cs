@@ -51,14 +51,17 @@ public sealed class TestStore
         ? Clerks.GetValue(client, OpenClerk)
         : throw new InvalidOperationException("The test cluster has no client. Call its InitializeClientAsync first.");
 
-    /// <summary>The longest time of each wait, above zero and up to a day. Default: one minute.</summary>
+    /// <summary>
+    /// The longest time of each wait: above zero and up to a day, or <see cref="System.Threading.Timeout.InfiniteTimeSpan"/>.
+    /// Default: one minute.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is outside of that range.</exception>
     public TimeSpan Timeout
     {
         get;
         set
         {
-            ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(value, TimeSpan.Zero);
+            if (value != System.Threading.Timeout.InfiniteTimeSpan) ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(value, TimeSpan.Zero);
             ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromDays(1));
             field = value;
         }

@@ -78,6 +78,15 @@ public sealed class DeploymentTests
     }
 
     [Fact]
+    public async Task WithoutTheAutopilot_TheFirstSiloSurvivesKillsOfBothOthers()
+    {
+        await using InProcessTestCluster cluster = await Clusters.DeployAsync(
+            3, static silo => silo.Configure<QuorleansOptions>(static store => store.Autopilot.Enabled = false));
+        foreach (InProcessSiloHandle silo in cluster.Silos.Skip(1)) await cluster.KillSiloAsync(silo);
+        await cluster.Silos[0].Clerk().PutAsync("k", "a");
+    }
+
+    [Fact]
     public async Task NextCluster_InTheSameFolder_HasWhatTheLastSiloSaved()
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-");

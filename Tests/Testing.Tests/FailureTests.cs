@@ -106,10 +106,13 @@ public abstract class FailureTests(SharedCluster cluster)
         _store.Timeout = TimeSpan.FromMilliseconds(50);
         TimeoutException timeout = await Assert.ThrowsAsync<TimeoutException>(() => _store.WaitUntilHealthyAsync());
         await Assert.ThrowsAsync<TimeoutException>(() => _store.GetLeaderAsync(_key));
-        _store.Timeout = usual;
+        _store.Timeout = Timeout.InfiniteTimeSpan;
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _store.WaitUntilHealthyAsync(new CancellationToken(canceled: true)));
+        Task healthy = _store.WaitUntilHealthyAsync();
+        _store.Timeout = usual;
         _store.Heal();
         await _store.WaitUntilHealthyAsync();
+        await healthy;
 
         string[] parts = ["has no majority", "n1 (silo 0): isolated", "n2 (silo 1): running", "g1: voters n1, n2, n3", ", term "];
         Assert.All(parts, part => Assert.Contains(part, timeout.Message, StringComparison.Ordinal));

@@ -35,7 +35,9 @@ public sealed class FeatureTests
     [Fact]
     public async Task LargeState_WithAnUnknownOutcome_SurvivesTheRestartOfASingleSilo()
     {
-        await using InProcessTestCluster cluster = await Clusters.DeployAsync(1);
+        // The crash must also end the silo's task tracker, whose folder the new silo takes over.
+        await using InProcessTestCluster cluster = await Clusters.DeployAsync(
+            1, static silo => silo.Configure<QuorleansOptions>(static options => options.MapReduce = new()));
         TestStore store = cluster.GetStore();
         IAccount account = cluster.Client.GetGrain<IAccount>("ann");
         WriteFault fault = store.FailNextWrite(account, WriteFailure.AfterCommit);
@@ -90,6 +92,9 @@ public sealed class FeatureTests
         Task<string?> read = leader.Clerk().GetStringAsync("k");
         store.Heal();
         Assert.Equal("new", await read);
+
+        await cluster.InitializeClientAsync().WaitAsync(store.Timeout);
+        Assert.Equal("new", await store.Clerk.GetStringAsync("k"));
     }
 
     [Fact]

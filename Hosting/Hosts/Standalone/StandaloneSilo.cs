@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
-using Quorleans.Grains.MapReduce;
 using Quorleans.Grains.Placement;
 
 namespace Quorleans.Hosting;
@@ -20,7 +19,7 @@ internal sealed class StandaloneSilo : IAsyncDisposable
     private readonly ILoggerFactory _loggers;
     private readonly NodeOptions _options;
     private readonly Lazy<Task<IHost>> _host;
-    private TrackerService? _tracker;
+    private KillSwitch? _killSwitch;
     private bool _hasStopped;
 
     /// <summary>Prepares the run. Nothing is built, created or listens yet.</summary>
@@ -73,16 +72,17 @@ internal sealed class StandaloneSilo : IAsyncDisposable
             host.Services.GetRequiredService<PlacementName>().IsOfFirstRelease = nodes.Reports.Any(static node => node.Version == 0);
         }
 
-        (Table, _tracker) = (host.Services.GetRequiredService<RaftMembershipTable>(), host.Services.GetRequiredService<TrackerService>());
+        Table = host.Services.GetRequiredService<RaftMembershipTable>();
+        _killSwitch = new KillSwitch(host.Services);
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Acts like the death of the process: the silo and its node write, send and answer nothing more.</summary>
     public void Kill()
     {
-        Node.Kill();
-        _tracker?.Kill();
-        Table?.Fence();
+        // Until the silo begins to join, only its node runs.
+        if (_killSwitch is null) Node.Kill();
+        else _killSwitch.Kill();
         _connections.Cut();
     }
 

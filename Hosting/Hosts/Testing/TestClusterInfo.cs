@@ -18,7 +18,7 @@ internal sealed record TestClusterInfo(object Identity, int InitialSilos, bool S
 {
     private const string CountOption = "InitialSilosCount";
 
-    // The cluster itself would stay in memory for as long as its identity.
+    // TestNodes keeps each identity until the process ends. A separate object lets the garbage collector free the cluster.
     private static readonly ConditionalWeakTable<object, object> Identities = [];
 
     /// <summary>Reads it from a silo's services; null if the silo belongs to no test cluster in this process.</summary>

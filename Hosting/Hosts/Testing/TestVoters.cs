@@ -23,7 +23,7 @@ internal sealed class TestVoters(TestNodes cluster, TestSilo own)
     // An even number of voters tolerates no more failures than the next lower one.
     private int WantedVoters => Math.Clamp((cluster.InitialSilos - 1) | 1, 1, own.Host.Plan.Autopilot.Voters);
 
-    /// <summary>Gives the first nodes their votes, if all of them run. So the last of them does it, and none waits for another.</summary>
+    /// <summary>Gives the first nodes their votes. Only the last of their silos to start does this; the others return at once.</summary>
     public Task GrowAsync(CancellationToken limit) => TakeTurnAsync(async () =>
     {
         TestSilo[] first = Array.FindAll(cluster.Connected, silo => silo.Node.Number < WantedVoters);

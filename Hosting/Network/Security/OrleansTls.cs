@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Quorleans.Clerk;
 using Quorleans.Grains;
 
 namespace Quorleans.Hosting;
@@ -39,7 +40,11 @@ internal static partial class OrleansTls
     }
 
     private static void Accept(IConnectionBuilder port, ClusterCertificates certificates, bool isForClients) =>
-        port.UseTlsGate(certificates, () => port.UseServerTls(ClientTls.MakeOptions(certificates, isForClients)));
+        port.UseTlsGate(
+            certificates, () => port.UseServerTls(ClientTls.MakeOptions(certificates, isForClients)), isForClients ? IsInMemory : null);
+
+    // Orleans' test clusters build their own client, which has no secret. Its transport has no socket, so no other process can use it.
+    private static bool IsInMemory(ConnectionContext connection) => connection.GetType().Namespace == OrleansPrivates.TestTransport;
 
     [LoggerMessage(9201, LogLevel.Warning, "{Problem}")]
     private static partial void LogOpenTls(ILogger logger, string problem);

@@ -33,14 +33,16 @@ internal static class TlsGate
     /// <param name="port">The port.</param>
     /// <param name="certificates">The certificates.</param>
     /// <param name="useTls">Adds the server's own TLS middleware to the port.</param>
-    public static void UseTlsGate(this IConnectionBuilder port, ClusterCertificates certificates, Action useTls)
+    /// <param name="isExempt">Selects connections that need no TLS in any mode; null for none.</param>
+    public static void UseTlsGate(
+        this IConnectionBuilder port, ClusterCertificates certificates, Action useTls, Func<ConnectionContext, bool>? isExempt = null)
     {
         // The middleware is built from the last to the first, so the application is known before the gate is.
         ConnectionDelegate? application = null;
         port.Use(tls =>
         {
             ConnectionDelegate plain = application!;
-            return connection => AdmitAsync(connection, certificates, tls, plain);
+            return connection => AdmitAsync(connection, certificates, tls, plain, isExempt?.Invoke(connection) == true);
         });
         useTls();
         port.Use(next =>
@@ -55,7 +57,7 @@ internal static class TlsGate
     }
 
     private static async Task AdmitAsync(
-        ConnectionContext connection, ClusterCertificates certificates, ConnectionDelegate tls, ConnectionDelegate plain)
+        ConnectionContext connection, ClusterCertificates certificates, ConnectionDelegate tls, ConnectionDelegate plain, bool isExempt)
     {
         string peer = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "a peer";
         int? port = (connection.LocalEndPoint as IPEndPoint)?.Port;
@@ -72,7 +74,7 @@ internal static class TlsGate
                 : "The peer has sent no certificate, or refuses ours";
             if (cause is not null) certificates.Refusals.Report($"the TLS handshake of {peer} at port {port} did not end. {cause}");
         }
-        else if (isTls == false && certificates.AcceptsPlain)
+        else if (isTls == false && (certificates.AcceptsPlain || isExempt))
         {
             await plain(connection).ConfigureAwait(false);
         }
