@@ -66,8 +66,7 @@ public sealed class StartLogTests
         };
         await using EmbeddedCluster cluster = new(options);
         await cluster.StartAsync(Stop);
-        await Eventually.Holds("g1 has a leader", async () =>
-            GrainInterfaces.ReplicaStatus.FindLeader(await cluster.GetReplicasAsync("g1")) is not null);
+        await Eventually.Holds("g1 has a leader", async () => await cluster.FindLeaderAsync("g1") is not null);
         Assert.Empty(log.Failures);
         Assert.Equal(Lines("created a new", folder, 3), log.TakeStoreLines());
     }

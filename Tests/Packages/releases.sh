@@ -37,6 +37,7 @@ prepare() {
     s#<.*/Client/.*"StartedProgram".*#<StartedProgram Include="'"$folder"'/tools/Quorleans.Client.dll" />#; t
     s#<.*/Aspire/.*#<Product Include="Quorleans.Aspire.Hosting" />#; t
     s#<.*/MapReduce/Interfaces/.*#<Product Include="Quorleans.MapReduce" />#; t
+    s#<.*/Testing/.*#<Product Include="Quorleans.Testing" />#; t
     s#<.*/Raft/.*#<Product Include="Quorleans.Raft" />#; t
     s#<.*#<Product Include="Quorleans" />#
   }' {Samples,Tests}/*/*.csproj

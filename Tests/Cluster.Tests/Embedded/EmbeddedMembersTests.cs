@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
-using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.Tests.Shared;
 
@@ -62,9 +61,9 @@ public sealed class EmbeddedMembersTests : IDisposable
 
         await Eventually.Holds("the present disks vote", async () =>
         {
-            IReadOnlyList<ReplicaStatus> replicas = await cluster.GetReplicasAsync("members");
-            return ReplicaStatus.FindLeader(replicas) is { Voters.Count: 3 } leader
-                && leader.Members.Select(static member => member.NodeId).ToHashSet().SetEquals(replicas.Select(static one => one.NodeId));
+            TestGroup group = await cluster.ReadGroupAsync("members");
+            HashSet<Guid> disks = [.. group.Replicas.Select(static one => one.NodeId)];
+            return group.Leader is { Voters.Count: 3 } leader && disks.SetEquals(leader.Members.Select(static member => member.NodeId));
         });
     }
 

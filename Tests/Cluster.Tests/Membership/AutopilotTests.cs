@@ -172,7 +172,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
 
     private static async Task<IAutopilotGrain> PlannerAsync(RunningCluster cluster)
     {
-        string node = ReplicaStatus.FindLeader(await cluster.Cluster.GetReplicasAsync(GroupNames.Members))?.Node
+        string node = await cluster.Cluster.FindLeaderAsync(GroupNames.Members)
             ?? throw Eventually.NotYet("members has no leader.");
         return Service<IGrainFactory>(cluster, node).GetGrain<IAutopilotGrain>(node);
     }
@@ -199,10 +199,10 @@ public sealed class AutopilotTests(ITestOutputHelper output)
             ShardMap map = await Service<IShardController>(cluster).GetMapAsync();
             foreach (string group in FirstGroups.Union(map.Groups.Select(static place => GroupNames.Of(place.Gid))))
             {
-                IReadOnlyList<ReplicaStatus> replicas = await cluster.Cluster.GetReplicasAsync(group);
-                ReplicaStatus? leader = ReplicaStatus.FindLeader(replicas);
+                TestGroup seen = await cluster.Cluster.ReadGroupAsync(group);
+                ReplicaStatus? leader = seen.Leader;
                 IEnumerable<string>? working = leader?.Members.Select(member =>
-                    member.IsVoter && replicas.Any(one => one.IsRunning && one.MemberId == member.Id) ? member.Node : "none");
+                    member.IsVoter && seen.Replicas.Any(one => one.IsRunning && one.MemberId == member.Id) ? member.Node : "none");
                 // Until a change is committed, the group may still need a node that the test destroys next.
                 if (leader is { IsChanging: true } || working?.Order(StringComparer.Ordinal).SequenceEqual(nodes) != true)
                     throw Eventually.NotYet($"{group}: {JsonSerializer.Serialize(await (await PlannerAsync(cluster)).Plan())}");

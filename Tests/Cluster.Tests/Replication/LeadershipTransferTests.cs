@@ -61,9 +61,9 @@ public sealed class LeadershipTransferTests
         await Eventually.Holds("all replicas follow their leaders", async () =>
         {
             _clock.IsStopped = true;
-            IReadOnlyList<ReplicaStatus>[] groups = await Task.WhenAll(Groups.Select(cluster.Cluster.GetReplicasAsync));
-            return _clock.IsStopped = groups.All(static replicas => ReplicaStatus.FindLeader(replicas) is { } leader
-                && replicas.Count(one => (one.Leader, one.Term, one.AppliedIndex) == (leader.Node, leader.Term, leader.LastIndex)) == 3);
+            TestGroup[] groups = await Task.WhenAll(Groups.Select(cluster.Cluster.ReadGroupAsync));
+            return _clock.IsStopped = groups.All(static group => group.Leader is { } leader && group.Replicas
+                .Count(one => (one.Leader, one.Term, one.AppliedIndex) == (leader.Node, leader.Term, leader.LastIndex)) == 3);
         });
         return await cluster.ReplicaAsync(await cluster.LeaderAsync());
     }

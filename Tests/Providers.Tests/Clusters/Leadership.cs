@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Raft;
 using Quorleans.Hosting;
 using Quorleans.Tests.Shared;
@@ -11,7 +10,7 @@ internal static class Leadership
     /// <summary>Makes a node the leader of the group with all data.</summary>
     public static Task LeadAsync(this EmbeddedCluster cluster, string node) => Eventually.Holds($"{node} leads", async () =>
     {
-        if (ReplicaStatus.FindLeader(await cluster.GetReplicasAsync("g1"))?.Node is not { } leader) return false;
+        if (await cluster.FindLeaderAsync("g1") is not { } leader) return false;
         if (leader != node) await cluster.GetServices(leader)!.GetRequiredService<NodeService>().TransferLeadershipAsync("g1", node);
         return leader == node;
     });

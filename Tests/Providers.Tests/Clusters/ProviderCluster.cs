@@ -6,8 +6,8 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Clusters;
 
-/// <summary>An embedded cluster whose silos have the providers. Tests use the services of n1.</summary>
-public class ProviderCluster : IAsyncLifetime
+/// <summary>A cluster whose silos have the providers. Tests use the services of n1.</summary>
+public abstract class ProviderCluster : IAsyncLifetime
 {
     /// <summary>A storage whose cleared states leave a record.</summary>
     public const string Keeping = "Keeping";
@@ -27,54 +27,18 @@ public class ProviderCluster : IAsyncLifetime
     /// <summary>A stream provider.</summary>
     public const string Streams = "Streams";
 
-    private readonly RunningCluster _running;
-
-    protected ProviderCluster(int nodes) => _running = new(options => options with
-    {
-        Nodes = nodes,
-        ConfigureSilo = (_, silo) =>
-        {
-            AddProviders(silo);
-            SetTimeouts(silo);
-        },
-    });
-
-    public EmbeddedCluster Cluster => _running.Cluster;
-
-    public IServiceProvider Services => _running.Services;
+    public abstract IServiceProvider Services { get; }
 
     public IClerk Clerk => Services.GetRequiredService<IClerk>().ForSystemKeys();
 
     public IGrainFactory Grains => Services.GetRequiredService<IGrainFactory>();
 
-    public virtual async ValueTask InitializeAsync()
+    public abstract ValueTask InitializeAsync();
+
+    public abstract ValueTask DisposeAsync();
+
+    protected static void AddProviders(ISiloBuilder silo)
     {
-        await Cluster.StartAsync();
-        await ServesAsync();
-    }
-
-    public virtual async ValueTask DisposeAsync()
-    {
-        await _running.DisposeAsync();
-        GC.SuppressFinalize(this);
-    }
-
-    /// <summary>Waits until the store answers.</summary>
-    public Task ServesAsync() => Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0,
-        Expected.NoResponse);
-
-    /// <summary>The node that leads the group of all data.</summary>
-    public Task<string> LeaderAsync() => _running.LeaderAsync();
-
-    protected virtual void SetTimeouts(ISiloBuilder silo)
-    {
-        silo.Services.Configure<ClerkOptions>(LongTimeouts.ForClerk);
-        LongTimeouts.ForSilo(silo);
-    }
-
-    private static void AddProviders(ISiloBuilder silo)
-    {
-        silo.Services.AddQuorleansClerk();
         silo.AddQuorleansGrainStorageAsDefault();
         silo.AddQuorleansGrainStorage(Keeping);
         silo.Services.AddKeyedSingleton(OrleansJson, static (services, _) => services.GetRequiredService<IGrainStorageSerializer>());
@@ -94,55 +58,64 @@ public class ProviderCluster : IAsyncLifetime
     }
 }
 
+/// <summary>The providers in the silos of the server.</summary>
+public abstract class EmbeddedProviderCluster : ProviderCluster
+{
+    private readonly RunningCluster _running;
+
+    protected EmbeddedProviderCluster(int nodes) => _running = new(options => options with
+    {
+        Nodes = nodes,
+        ConfigureSilo = (_, silo) =>
+        {
+            silo.Services.AddQuorleansClerk();
+            AddProviders(silo);
+            SetTimeouts(silo);
+        },
+    });
+
+    public EmbeddedCluster Cluster => _running.Cluster;
+
+    public override IServiceProvider Services => _running.Services;
+
+    public override async ValueTask InitializeAsync()
+    {
+        await Cluster.StartAsync();
+        await ServesAsync();
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await _running.DisposeAsync();
+        GC.SuppressFinalize(this);
+    }
+
+    /// <summary>Waits until the store answers.</summary>
+    public Task ServesAsync() => Eventually.Holds("the store serves", async () => (await Clerk.GetAsync("any")).Version == 0,
+        Expected.NoResponse);
+
+    protected virtual void SetTimeouts(ISiloBuilder silo)
+    {
+        silo.Services.Configure<ClerkOptions>(LongTimeouts.ForClerk);
+        LongTimeouts.ForSilo(silo);
+    }
+}
+
 /// <summary>One node.</summary>
-public sealed class OneNode() : ProviderCluster(1);
+public sealed class OneNode() : EmbeddedProviderCluster(1);
 
 /// <summary>One node that several test classes share: <c>[Collection(nameof(SharedNode))]</c>.</summary>
 [CollectionDefinition(nameof(SharedNode))]
 public sealed class SharedNode : ICollectionFixture<OneNode>;
 
 /// <summary>Three nodes.</summary>
-public sealed class ThreeNodes() : ProviderCluster(3);
+public sealed class ThreeNodes() : EmbeddedProviderCluster(3);
 
 /// <summary>Three nodes that tests restart.</summary>
-public sealed class RestartedNodes() : ProviderCluster(3)
+public sealed class RestartedNodes() : EmbeddedProviderCluster(3)
 {
     // The last silo stops without a majority, and may wait for its writes until they time out.
     protected override void SetTimeouts(ISiloBuilder silo)
     {
-    }
-}
-
-/// <summary>Three nodes, of which n2 and n3 are killed and started again, in turn, as long as tests run.</summary>
-public sealed class KilledNodes() : ProviderCluster(3)
-{
-    private readonly CancellationTokenSource _end = new();
-    private Task _killing = Task.CompletedTask;
-
-    public override async ValueTask InitializeAsync()
-    {
-        await base.InitializeAsync();
-        _killing = KillAsync();
-    }
-
-    public override async ValueTask DisposeAsync()
-    {
-        await _end.CancelAsync();
-        await _killing;
-        _end.Dispose();
-        await base.DisposeAsync();
-    }
-
-    protected override void SetTimeouts(ISiloBuilder silo) => silo.Services.Configure<ClerkOptions>(LongTimeouts.ForClerk);
-
-    private async Task KillAsync()
-    {
-        for (int i = 0; !_end.IsCancellationRequested; i++)
-        {
-            string node = i % 2 == 0 ? "n2" : "n3";
-            await Cluster.StopNodeAsync(node, abrupt: true);
-            await Cluster.StartNodeAsync(node);
-            await LeaderAsync();
-        }
     }
 }

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Runtime.Placement;
 using Quorleans.Clerk;
-using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Storage;
@@ -66,7 +65,7 @@ public sealed class StateLeaderPlacementTests : IDisposable
             ShardMap map = await first.GetRequiredService<IShardController>().GetMapAsync();
             Dictionary<int, string?> leaders = [];
             foreach (int gid in map.Shards.Select(static shard => shard.Owner).Distinct().Where(static gid => gid > 0))
-                leaders[gid] = ReplicaStatus.FindLeader(await cluster.GetReplicasAsync(GroupNames.Of(gid)))?.Node;
+                leaders[gid] = await cluster.FindLeaderAsync(GroupNames.Of(gid));
             if (leaders.Values.OfType<string>().Distinct().Count() < 3) return false;
             INearGrain[] grains = [.. Enumerable.Range(0, 40).Select(_ => NewGrain(cluster))];
             string[] silos = await Task.WhenAll(grains.Select(static grain => grain.Write()));

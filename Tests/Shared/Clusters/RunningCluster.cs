@@ -86,7 +86,7 @@ internal sealed class RunningCluster : IAsyncDisposable
         string? leader = null;
         await Eventually.Holds("g1 has a leader", async () =>
         {
-            leader = ReplicaStatus.FindLeader(await Cluster.GetReplicasAsync("g1"))?.Node;
+            leader = await Cluster.FindLeaderAsync("g1");
             return leader is not null;
         });
         return leader!;
