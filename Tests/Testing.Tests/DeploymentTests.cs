@@ -9,14 +9,19 @@ namespace Quorleans.Testing.Tests;
 /// <summary>The nodes and votes of silos that Orleans' own methods start and stop.</summary>
 public sealed class DeploymentTests
 {
-    [Fact]
-    public async Task ThreeSilos_SurviveTheirLeader_RightAfterDeployAsync()
+    /// <summary>Further rounds show how long the failover test takes in a warm process.</summary>
+    public static TheoryData<int> Rounds =>
+        new(Enumerable.Range(1, int.TryParse(Environment.GetEnvironmentVariable("QUORLEANS_FAILOVER_ROUNDS"), out int count) ? count : 1));
+
+    [Theory]
+    [MemberData(nameof(Rounds))]
+    public async Task ThreeSilos_SurviveTheirLeader_RightAfterDeployAsync(int round)
     {
         await using InProcessTestCluster cluster = await Clusters.DeployAsync(3);
         TestStore store = cluster.GetStore();
         await store.AssertVotersAsync("n1, n2, n3");
         Assert.Equal(["n1", "n2", "n3"], cluster.Silos.Select(static silo => silo.Options().Node));
-        IAccount account = cluster.Client.GetGrain<IAccount>("ann");
+        IAccount account = cluster.Client.GetGrain<IAccount>($"account-{round}");
         await account.Add(1);
         await store.CrashAsync(await store.GetLeaderAsync(account));
         Assert.Equal(2, await account.Add(1));

@@ -48,9 +48,11 @@ public abstract class ProviderCluster : IAsyncLifetime
             options.DeleteStateOnClear = true;
             options.KeyPrefix = "deleting";
         });
-        silo.Services.AddKeyedSingleton<IClerk>(Lossy, static (services, _) => new LossyClerk(services.GetRequiredService<IClerk>().ForSystemKeys()));
+        silo.Services.AddKeyedSingleton<IClerk>(
+            Lossy, static (services, _) => new LossyClerk(services.GetRequiredService<IClerk>().ForSystemKeys()));
         silo.AddQuorleansGrainStorage(Lossy, options => options.ClerkKey = Lossy);
-        silo.AddQuorleansGrainStorage(LossyDeleting, options => (options.ClerkKey, options.DeleteStateOnClear, options.KeyPrefix) = (Lossy, true, "deleting"));
+        silo.AddQuorleansGrainStorage(
+            LossyDeleting, options => (options.ClerkKey, options.DeleteStateOnClear, options.KeyPrefix) = (Lossy, true, "deleting"));
         silo.AddQuorleansGrainStorage("PubSubStore");
         silo.UseQuorleansReminderService();
         silo.UseQuorleansLeaseProvider();
