@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Jobs;
 using Quorleans.MapReduce.Tasks;
@@ -69,7 +68,7 @@ internal sealed class Session
         _mark.Close();
         _channel.EndOutput(order.EndOfOutput);
         lock (_lock) _running = null;
-        _channel.Send(WorkerFrame.Outcome, JobCodec.Encode(outcome));
+        _channel.Send(WorkerFrame.Outcome, FrameContent.Encode(outcome));
     }
 
     // If the memory had run out, that is the cause of the failure, whatever exception came last.
@@ -93,7 +92,7 @@ internal sealed class Session
             {
                 if (_running?.Progress.Current is not { } now || now == said) continue;
                 said = now;
-                _channel.Send(WorkerFrame.Progress, JsonSerializer.SerializeToUtf8Bytes(now, WorkerJson.Default.AttemptProgress));
+                _channel.Send(WorkerFrame.Progress, FrameContent.Encode(now));
             }
         }
     }

@@ -8,7 +8,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Quorleans.MapReduce.Jobs;
 
 /// <summary>
-/// The encoding of all messages and records: JSON, in the store's journal, in grain calls and in a worker's pipe. A new field needs a
+/// The encoding of all messages and records: JSON, in the store's journal and in grain calls. A new field needs a
 /// default value, so that older records remain readable. Long content is compressed: the descriptions of 10,000 map outputs take megabytes and differ in few bytes.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

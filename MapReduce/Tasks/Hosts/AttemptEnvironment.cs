@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Quorleans.MapReduce.Tasks;
 
-/// <summary>The tracker's settings that an attempt needs. Sent to a worker process as JSON.</summary>
+/// <summary>The tracker's settings that an attempt needs. A worker process gets a copy.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AttemptEnvironment
 {

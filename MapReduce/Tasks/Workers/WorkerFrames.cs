@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Quorleans.MapReduce.Tasks.Workers;
 
-/// <summary>The frames in a worker's standard input and output: a kind, a length, and that many bytes of JSON.</summary>
+/// <summary>The frames in a worker's standard input and output: a kind, a length, and the <see cref="FrameContent"/>.</summary>
 internal static class WorkerFrames
 {
     private const int HeaderBytes = 5;

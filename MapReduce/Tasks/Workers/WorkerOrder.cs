@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using Quorleans.MapReduce.Jobs;
 
 namespace Quorleans.MapReduce.Tasks.Workers;
@@ -10,13 +8,7 @@ namespace Quorleans.MapReduce.Tasks.Workers;
 /// <param name="EndOfOutput">A line that the worker writes to standard error after the attempt's own output.</param>
 internal sealed record WorkerOrder(TaskOrder Order, AttemptEnvironment Environment, string EndOfOutput)
 {
-    public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, WorkerJson.Default.WorkerOrder);
+    public byte[] Encode() => FrameContent.Encode(this);
 
-    public static WorkerOrder Decode(ReadOnlySpan<byte> json) => JsonSerializer.Deserialize(json, WorkerJson.Default.WorkerOrder) ?? throw new JsonException("no order");
+    public static WorkerOrder Decode(ReadOnlySpan<byte> bytes) => FrameContent.Decode<WorkerOrder>(bytes);
 }
-
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
-[JsonSerializable(typeof(WorkerOrder))]
-[JsonSerializable(typeof(AttemptProgress))]
-internal sealed partial class WorkerJson : JsonSerializerContext;

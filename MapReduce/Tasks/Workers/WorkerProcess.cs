@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Jobs;
 
@@ -203,7 +202,7 @@ internal sealed class WorkerProcess
         {
             while (WorkerFrames.TryRead(from, out WorkerFrame kind, out byte[] content)) Take(kind, content);
         }
-        catch (Exception e) when (e is IOException or InvalidDataException or JsonException)
+        catch (Exception e) when (e is IOException or InvalidDataException)
         {
             Kill(TaskFailureKind.Crash, $"the worker said what makes no sense: {e.Message}");
         }
@@ -223,12 +222,13 @@ internal sealed class WorkerProcess
             }
 
             if (_attempt is not { } attempt) return;
-            if (kind == WorkerFrame.Progress) attempt.Progress.Set(JsonSerializer.Deserialize(content, WorkerJson.Default.AttemptProgress) ?? throw new JsonException("no progress"));
+            if (kind == WorkerFrame.Progress) attempt.Progress.Set(FrameContent.Decode<AttemptProgress>(content));
             if (kind != WorkerFrame.Outcome) return;
+            TaskOutcome outcome = FrameContent.Decode<TaskOutcome>(content);
             _attempt = null;
             _idleSince = Stopwatch.GetTimestamp();
             _processorAtIdle = ProcessFacts.Of(_process)?.Processor ?? TimeSpan.MaxValue;
-            attempt.End(JobCodec.Decode<TaskOutcome>(content) with { Key = attempt.Order.Key });
+            attempt.End(outcome with { Key = attempt.Order.Key });
         }
     }
 
