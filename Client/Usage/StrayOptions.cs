@@ -30,13 +30,16 @@ internal static partial class StrayOptions
 
     private static string? Check(ParseResult parsed, string word)
     {
+        // Most lines have only correct options and their values, and should not wait for the regular expression to load.
+        if (word is not ['-' or '–' or '—', ..]) return null;
+        bool isArgument = parsed.Tokens.Any(token => token.Type == TokenType.Argument && token.Value == word);
+        if (!isArgument && !word.AsSpan().ContainsAny('=', ':')) return null;
         Match shape = OptionShape().Match(word);
         if (!shape.Success) return null;
         Command command = parsed.CommandResult.Command;
         string dashes = shape.Groups["dashes"].Value;
         string name = shape.Groups["name"].Value;
         Option? option = command.FindOption($"--{name}");
-        bool isArgument = parsed.Tokens.Any(token => token.Type == TokenType.Argument && token.Value == word);
         if (!isArgument) return CheckSwitch(option, shape.Groups["value"].Value);
 
         // Values such as -x and -Infinity are common. With one dash, only the exact name of an option is a mistake.
