@@ -104,6 +104,15 @@ public sealed class JobCommandTests : IDisposable
         Assert.Contains(message, _client.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task TypeThatAnOlderNodeRefuses_IsExplained()
+    {
+        const string error = "there is no codec for System.Decimal; give one to the job's definition";
+        Jobs.Looks.Enqueue(static job => job with { Phase = JobPhase.Failed, Error = error });
+        Assert.Equal(ExitCode.Error, await RunAsync());
+        Assert.Contains("upgrade all nodes", _client.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(JobPhase.Cancelled, ExitCode.Interrupted)]
     [InlineData(JobPhase.Done, ExitCode.Ok)]

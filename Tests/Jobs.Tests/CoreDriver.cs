@@ -26,6 +26,9 @@ internal sealed class CoreDriver
     /// <summary>Why the store refuses some appends; null: it takes them.</summary>
     public Func<AppendEffect, string?>? Refuses { get; set; }
 
+    /// <summary>The trackers whose engine is newer than that of the others.</summary>
+    public HashSet<string> Upgraded { get; } = [];
+
     /// <summary>All effects so far.</summary>
     public List<CoordinatorEffect> Effects { get; } = [];
 
@@ -63,6 +66,7 @@ internal sealed class CoreDriver
             {
                 Tracker = tracker, Incarnation = incarnation, Sequence = number, Machine = "m", Endpoint = "", Slots = slots,
                 Running = [.. (running ?? []).Select(key => new AttemptProgress(key, 0, 0, fraction, ""))], Ended = [.. ended ?? []], Jobs = jobs ?? [], Process = process,
+                EngineVersion = Upgraded.Contains(tracker) ? TrackerReport.CurrentEngineVersion : 0,
             },
             NowMs);
         CarryOut();

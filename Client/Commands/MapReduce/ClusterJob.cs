@@ -44,7 +44,7 @@ internal sealed class ClusterJob(ClientContext context, IJobs jobs, MergedOutput
     {
         switch (view.Phase)
         {
-            case JobPhase.Failed: throw new ClientException(view.Error ?? "the job failed");
+            case JobPhase.Failed: throw new ClientException(Explain(view.Error ?? "the job failed"));
             case JobPhase.Cancelled: throw new ClientException($"the job {view.Spec.Id} was cancelled; nothing was published");
             default:
                 IReadOnlyList<JobReport> reports = ReadReports(view, json);
@@ -52,6 +52,14 @@ internal sealed class ClusterJob(ClientContext context, IJobs jobs, MergedOutput
                 JobReports.NoteMaps(context.Output, maps ?? view.Spec.Maps, reports);
                 return ExitCode.Ok;
         }
+    }
+
+    // These are the words with which nodes up to 0.8 refuse a type, although the manual says that it needs no codec.
+    private static string Explain(string error)
+    {
+        bool isOfOlderNode = error.Contains("; give one to the job's definition", StringComparison.Ordinal)
+            || error.Contains("has no codec and no constructor", StringComparison.Ordinal);
+        return isOfOlderNode ? $"{error}. That node runs a release before 0.9, which supports fewer types; upgrade all nodes" : error;
     }
 
     private async Task<JobView> CancelAsync(string job)

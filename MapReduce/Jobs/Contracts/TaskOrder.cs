@@ -37,7 +37,11 @@ public sealed record TaskOrder
 /// <param name="Inputs">The output files of the step before, in order; empty in the first step, whose inputs are the job's.</param>
 /// <param name="Slots">The number of tasks that run at a time in the cluster.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlanOrder(IReadOnlyList<string> Inputs, int Slots);
+public sealed record PlanOrder(IReadOnlyList<string> Inputs, int Slots)
+{
+    /// <summary>Whether the coordinator keeps an assembly's tasks from trackers with an older engine. Before 0.9 it does not.</summary>
+    public bool AvoidsOlderTrackers { get; init; }
+}
 
 /// <summary>A map task.</summary>
 /// <param name="PlanFile">The output of the step's plan task, which contains the split.</param>

@@ -6,6 +6,9 @@ namespace Quorleans.MapReduce.Jobs;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrackerReport
 {
+    /// <summary>Raise it when a release plans jobs, or runs users' assemblies, in a way that the release before cannot.</summary>
+    internal const int CurrentEngineVersion = 1;
+
     /// <summary>The node's name.</summary>
     public required string Tracker { get; init; }
 
@@ -26,6 +29,9 @@ public sealed record TrackerReport
 
     /// <summary>The number of attempts that it can run at a time; 0 when it is about to stop.</summary>
     public required int Slots { get; init; }
+
+    /// <summary>The version of its engine: 0 up to release 0.8, and 1 in 0.9.</summary>
+    public int EngineVersion { get; init; }
 
     /// <summary>Attempts that run.</summary>
     public IReadOnlyList<AttemptProgress> Running { get; init; } = [];

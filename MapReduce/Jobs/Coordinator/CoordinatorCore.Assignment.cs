@@ -40,6 +40,7 @@ public sealed partial class CoordinatorCore
 
     private TaskState? NextTask(JobState job, TrackerState tracker)
     {
+        if (IsOutdated(job, tracker)) return null;
         TaskKind phase = job.Step.Phase;
         if (phase == TaskKind.Plan) return job.Step.HasWaiting(phase) && !IsAvoided(job, job.Step.PlanTask, tracker) ? job.Step.PlanTask : null;
         TaskState[] tasks = phase == TaskKind.Map ? job.Step.Maps : job.Step.Reduces;
@@ -53,7 +54,17 @@ public sealed partial class CoordinatorCore
     {
         if (!IsBad(job, task, tracker)) return false;
         foreach (TrackerState other in _trackers.Values)
-            if (other != tracker && other.CanWork && !IsBad(job, task, other)) return true;
+            if (other != tracker && other.CanWork && !IsBad(job, task, other) && !IsOutdated(job, other)) return true;
+        return false;
+    }
+
+    // During an upgrade, an older engine ignores new settings when it plans, and may read, partition or write a user's types differently.
+    private bool IsOutdated(JobState job, TrackerState tracker)
+    {
+        bool runsAssembly = job.Spec.Application.Contains(".dll", StringComparison.OrdinalIgnoreCase);
+        if (!runsAssembly && job.Step.Phase != TaskKind.Plan) return false;
+        foreach (TrackerState other in _trackers.Values)
+            if (other.CanWork && other.EngineVersion > tracker.EngineVersion) return true;
         return false;
     }
 
@@ -67,7 +78,7 @@ public sealed partial class CoordinatorCore
         if (isBackup) job.Backups++;
         return task.Id.Kind switch
         {
-            TaskKind.Plan => order with { Plan = new PlanOrder(job.Inputs, Slots()) },
+            TaskKind.Plan => order with { Plan = new PlanOrder(job.Inputs, Slots()) { AvoidsOlderTrackers = true } },
             TaskKind.Map => order with { Map = new MapOrder(job.Step.Plan!.File, [.. task.Skip], task.Ordered == 1 && HasOneProcess()) },
             _ => order with { Reduce = new ReduceOrder(job.Step.Plan!.File, job.Step.Outputs()) },
         };

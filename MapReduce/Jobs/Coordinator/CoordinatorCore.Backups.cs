@@ -18,6 +18,7 @@ public sealed partial class CoordinatorCore
         foreach (JobState job in _jobs.Values)
         {
             if (!CanBegin(job) || !job.Spec.Backups || job.Step.Phase == TaskKind.Plan || job.Step.HasWaiting(job.Step.Phase)) continue;
+            if (IsOutdated(job, tracker)) continue;
             TaskState[] tasks = job.Step.Phase == TaskKind.Map ? job.Step.Maps : job.Step.Reduces;
             List<long> durations = job.Step.DurationsOf(job.Step.Phase);
             if (job.RunningBackups >= Math.Max(1, tasks.Length / TasksPerBackup)) continue;

@@ -57,6 +57,7 @@ public sealed partial class CoordinatorCore
         if (report.Sequence <= tracker.Sequence) return null;
         (tracker.Sequence, tracker.Machine, tracker.Endpoint, tracker.Slots) = (report.Sequence, report.Machine, report.Endpoint, Math.Max(0, report.Slots));
         tracker.Process = report.Process;
+        tracker.EngineVersion = report.EngineVersion;
         (tracker.LeaseUntilMs, tracker.IsAlive, tracker.IsPoked, tracker.Busy) = (nowMs + _options.LeaseMs, true, false, report.Running.Count);
         foreach (JobState job in _jobs.Values)
             if (job.RecoverUntilMs > 0) job.Heard.Add(tracker.Name);

@@ -18,6 +18,8 @@ internal sealed class TrackerState(string name)
 
     public string Endpoint { get; set; } = "";
 
+    public int EngineVersion { get; set; }
+
     public int Slots { get; set; }
 
     /// <summary>Attempts in its slots: those of its newest report, and those ordered since.</summary>

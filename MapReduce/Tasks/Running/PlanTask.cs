@@ -34,7 +34,9 @@ internal static class PlanTask
             Name = definition.Name,
             Reducers = reducers == 0 ? MapOnly.CopyTasks(splits.Count) : reducers,
             IsMapOnly = reducers == 0,
-            JoinsEqualKeys = EqualKeys.PartitionerOf(definition, reducers) is not null,
+
+            // A node of 0.8 would refuse such a plan. If it may get tasks, the step keeps the partitions of 0.8, and map tasks warn.
+            JoinsEqualKeys = plan.AvoidsOlderTrackers && EqualKeys.PartitionerOf(definition, reducers) is not null,
             InputFiles = files.Count,
             Splits = splits,
             ReadsStore = readsStore,

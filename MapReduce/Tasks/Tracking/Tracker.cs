@@ -238,6 +238,7 @@ public sealed partial class Tracker : IAsyncDisposable
                 Process = HeldOutputs.Shared.Process,
                 Endpoint = _endpoint,
                 Slots = _isStopping ? 0 : Slots,
+                EngineVersion = TrackerReport.CurrentEngineVersion,
                 Running = [.. _running.Values.Select(static attempt => attempt.Progress.Current)],
                 Ended = [.. _ended.Values],
                 Jobs = [.. _jobs.Keys.Order(StringComparer.Ordinal)],

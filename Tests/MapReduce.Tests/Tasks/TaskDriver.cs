@@ -75,9 +75,10 @@ internal sealed class TaskDriver : IDisposable
         Directory.Delete(WorkRoot, recursive: true);
     }
 
-    public PlanOutcome Plan(int step = 0, IReadOnlyList<string>? inputs = null)
+    public PlanOutcome Plan(int step = 0, IReadOnlyList<string>? inputs = null, bool avoidsOlderTrackers = true)
     {
-        TaskOrder order = new() { Spec = Spec, Task = new TaskId(step, TaskKind.Plan, 0), Attempt = new AttemptId(1, 1), Plan = new PlanOrder(inputs ?? [], 2) };
+        PlanOrder plan = new(inputs ?? [], 2) { AvoidsOlderTrackers = avoidsOlderTrackers };
+        TaskOrder order = new() { Spec = Spec, Task = new TaskId(step, TaskKind.Plan, 0), Attempt = new AttemptId(1, 1), Plan = plan };
         return Done(Run(order)).Plan!;
     }
 

@@ -1,7 +1,6 @@
 using CsCheck;
 using Quorleans.MapReduce.Engine;
 using Quorleans.MapReduce.Jobs;
-using Quorleans.MapReduce.Tasks;
 using Quorleans.MapReduce.Tests.Tasks;
 
 namespace Quorleans.MapReduce.Tests.Typed;
@@ -79,20 +78,17 @@ public sealed class KeyTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Plan_DecidesThePartitions(bool isOfEarlierRelease)
+    public void Plan_DecidesThePartitions(bool hasOlderCoordinator)
     {
         using JobFolder folder = new();
         folder.Add("a", Numbers(Cases.Length));
         JobSpec spec = TaskDriver.SpecOf(folder, $"{typeof(KeyTests).Assembly.Location}:{nameof(IgnoringCase)}");
         using TaskDriver driver = new(folder, spec with { Reducers = Reducers, Maps = 3 });
-        PlanOutcome plan = driver.Plan();
-        Assert.Equal(3, File.ReadAllBytes(plan.File)[0]);
-        string copy = plan.File + "-copy";
-        (StepPlan.Read(plan.File) with { JoinsEqualKeys = false }).Write(copy, durable: false);
-        if (isOfEarlierRelease) plan = plan with { File = copy };
+        PlanOutcome plan = driver.Plan(avoidsOlderTrackers: !hasOlderCoordinator);
+        Assert.Equal(hasOlderCoordinator ? 1 : 3, File.ReadAllBytes(plan.File)[0]);
         driver.Map(0, plan);
         long groups = Enumerable.Range(0, Reducers).Sum(i => TaskDriver.Done(driver.Reduce(0, plan, i)).Reduce!.Groups);
-        Assert.Equal(isOfEarlierRelease, groups > 3);
+        Assert.Equal(hasOlderCoordinator, groups > 3);
     }
 
     private static void AssertSorted<T>(Gen<T> keys) => keys.Array[200].Sample(
