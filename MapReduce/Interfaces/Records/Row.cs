@@ -23,6 +23,9 @@ public sealed class Row
     /// <summary>The names of the fields; those of columns in a header may be more or fewer than this record's fields.</summary>
     public IReadOnlyList<string> Names => _names is null ? _ownNames : _names.All;
 
+    /// <summary>Whether the names are those of a table's header, and so the same for all records of the file.</summary>
+    internal bool HasHeader => _names is not null;
+
     /// <summary>The name that the next field had in the record before, if it had one.</summary>
     internal string? FormerName => _ownNames.Count < _formerNames.Count ? _formerNames[_ownNames.Count] : null;
 

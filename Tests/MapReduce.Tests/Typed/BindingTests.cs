@@ -13,7 +13,7 @@ public sealed class BindingTests
     [InlineData("csv", "Town,Amount\nBerlin,1\n", "line 2, .*input: .*no field for City of Tipped; there are Town, Amount")]
     [InlineData("csv", "City,amount\nBerlin,1\nParis,x\n", @"line 3, .*the field amount \(column 2\) is no Int64: ""x""")]
     [InlineData("csv", "City,Amount,Tip\nBerlin,1,\n", @"Tip \(column 3\) is no Int64: it is empty")]
-    [InlineData("jsonl", """{"city":null,"amount":1}""", "line 1, .*city .* it is null")]
+    [InlineData("jsonl", """{"city":"a","amount":null}""", "line 1, .*amount .* it is null")]
     [InlineData("lines", "City,Amount\n", "--format selects CSV")]
     public void MemberWithoutAValue_FailsTheJob_WithItsPlace(string format, string input, string pattern) =>
         Assert.Matches(pattern, Fails<Tipped>(input, format));
@@ -33,6 +33,33 @@ public sealed class BindingTests
         Settable read = Read<Settable>("""{"town":"Berlin","count":2,"tags":["a"],"scratch":3}""");
         Assert.Equal((2, "a", 0), (read.Count, Assert.Single(read.Tags), read.Scratch));
         Assert.Matches("^warning: .*City of Settable", Assert.Single(_counters).Key);
+    }
+
+    [Fact]
+    public void NumberOfAClass_NeedsItsField_UnlessZerosAreOmitted()
+    {
+        Assert.Matches("line 2, .*no field for Count of Settable", Fails<Settable>("City,Number\nRome,2\n", "csv"));
+        Assert.Matches("no field for Count of Settable", Fails<Settable>("""{"city":"Rome"}""", "jsonl"));
+        Assert.Matches("no field for Count of Settable", Fails<Settable[]>("""[{"city":"Rome"}]""", "jsonl"));
+        Assert.Equal(0, Read<Outer<Settable>>("""{"$grain":"cart","inner":{"city":"Rome"}}""").Inner.Count);
+        Assert.Matches("^warning: .*Count of Settable", Assert.Single(_counters).Key);
+    }
+
+    [Theory]
+    [InlineData("jsonl", """{"page":"a"}""")]
+    [InlineData("jsonl", """{"page":"a","referrer":null}""")]
+    [InlineData("lines", "a\n")]
+    public void TextThatARecordLacks_IsEmptyAsInEarlierReleases_WithAWarning(string format, string input)
+    {
+        Assert.Equal(new Visit("a", ""), Read<Visit>(input, format));
+        Assert.Matches("^warning: .*Referrer of Visit", Assert.Single(_counters).Key);
+    }
+
+    [Fact]
+    public void TextThatIsRequiredOrNested_NeedsItsField()
+    {
+        Assert.Matches("page .* it is null", Fails<Visit>("""{"page":null,"referrer":"a"}""", "jsonl"));
+        Assert.Matches("no field for Referrer", Fails<Outer<Visit>>("""{"inner":{"page":"a"}}""", "jsonl"));
     }
 
     [Fact]
@@ -167,6 +194,10 @@ public sealed class BindingTests
         public long Tip { get; init; }
     }
 
+    private sealed record Visit([property: JsonRequired] string Page, string Referrer);
+
+    private sealed record Outer<T>(T Inner);
+
     private sealed record State(string Key, string? Name, [property: JsonPropertyName("Type")] string? Type);
 
     private sealed record Cleaned(string City)
@@ -183,6 +214,9 @@ public sealed class BindingTests
         public int Count { get; private set; }
 
         public List<string> Tags { get; } = [];
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsPaid { get; set; }
 
         [JsonIgnore]
         public int Scratch { get; set; }

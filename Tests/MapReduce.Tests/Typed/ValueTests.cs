@@ -71,6 +71,26 @@ public sealed class ValueTests
         Assert.Matches("cannot be written", Assert.Throws<Engine.MapReduceException>(() => Written(this)).Message);
     }
 
+    [Fact]
+    public void Output_HasAllMembersOfDerivedObjects_AtEveryDepth()
+    {
+        Node[] nodes = [new Leaf { Size = 1, Next = new Node { Next = new Leaf { Size = 2 } } }];
+        Assert.Equal("""[{"Size":1,"Next":{"Next":{"Size":2,"Next":null}}}]""", Written(nodes));
+        Assert.Equal("""{"a":1.5}""", Written(new Dictionary<string, IComparable> { ["a"] = 1.5 }));
+        Assert.Equal("""[{"Key":1,"Value":2},null]""", Written(new List<KeyValuePair<int, int>?> { new(1, 2), null }));
+        Assert.Matches("Hidden cannot be written", Assert.Throws<Engine.MapReduceException>(() => Written<Hidden[]>([new(5)])).Message);
+        nodes[0].Next = nodes[0];
+        Assert.Matches("cycle", Assert.Throws<Engine.MapReduceException>(() => Written(nodes)).Message);
+    }
+
+    [Fact]
+    public void LocalTime_IsUtcInJson()
+    {
+        DateTime local = new DateTime(2026, 3, 1, 2, 0, 0, DateTimeKind.Utc).ToLocalTime();
+        Dictionary<DateTime, DateTime?[]> times = new() { [local] = [local, new DateTime(2026, 1, 2)] };
+        Assert.Equal("""{"2026-03-01T02:00:00Z":["2026-03-01T02:00:00Z","2026-01-02T00:00:00"]}""", Written(times));
+    }
+
     private static string Written<T>(T value)
     {
         CultureInfo commas = (CultureInfo)CultureInfo.InvariantCulture.Clone();
@@ -100,7 +120,10 @@ public sealed class ValueTests
         public Node? Next { get; set; }
     }
 
-    private sealed class Leaf : Node;
+    private sealed class Leaf : Node
+    {
+        public int Size { get; init; }
+    }
 
     private sealed class Page : List<int>;
 

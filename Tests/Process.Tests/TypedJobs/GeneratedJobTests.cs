@@ -7,12 +7,16 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests.TypedJobs;
 
 /// <summary>
-/// Compares generated typed jobs with LINQ. All run in this process. Some also run in the CLI's own process in two cultures and time zones,
-/// and on three nodes that differ in both. <c>QUORLEANS_JOBS_MINUTES</c> continues with random seeds, or from <c>QUORLEANS_JOBS_SEED</c>.
+/// Compares generated typed jobs with LINQ. All run in the CLI's own process in two cultures and time zones.
+/// Some also run on three nodes that differ in both.
+/// <c>QUORLEANS_JOBS_MINUTES</c> continues with random seeds, or from <c>QUORLEANS_JOBS_SEED</c>.
 /// </summary>
 public sealed class GeneratedJobTests(ITestOutputHelper output)
 {
     private const int JobsInBatch = 24;
+
+    // Each of them starts a worker process for every slot.
+    private const int JobsOnCluster = 2;
 
     // Both cultures have a decimal comma and put the day first. In Turkish, I is not the upper case of i.
     private static readonly Place[] Places = [new("de-DE", "America/New_York"), new("tr-TR", "Asia/Kolkata")];
@@ -31,26 +35,22 @@ public sealed class GeneratedJobTests(ITestOutputHelper output)
         do
         {
             JobBatch batch = new(seed, JobsInBatch, Path.Combine(folder.Path, $"batch-{seed}"));
-            foreach (RandomJob job in batch.Jobs)
-                await batch.CheckAsync(job, static words => ClientProcess.RunHereAsync([.. words, "--local"]));
-            foreach (RandomJob job in batch.Jobs.Take(isLong ? 8 : 2)) await CheckInProcessesAsync(batch, job, cluster);
+            await Task.WhenAll(Places.Select(place => CheckLocallyAsync(batch, place)));
+            foreach (RandomJob job in batch.Jobs.Take(JobsOnCluster)) await CheckOnClusterAsync(batch, job, cluster);
             seed += JobsInBatch;
         }
         while (time.Elapsed < duration);
         output.WriteLine($"{seed - first} jobs, from seed {first}");
     }
 
-    private static async Task CheckInProcessesAsync(JobBatch batch, RandomJob job, ClusterProcesses cluster)
+    private static async Task CheckLocallyAsync(JobBatch batch, Place place)
     {
-        foreach (Place place in Places)
-        {
-            JobReport local = await batch.CheckAsync(
-                job, words => ClientProcess.RunAsync(Programs.Client, [.. words, "--local"], environment: place.Variables));
+        // Without ICU or tzdata the variables have no effect, and the comparison would show nothing.
+        foreach (JobReport report in await batch.CheckAsScriptAsync(place.Variables)) Assert.Contains(place.Counter, report.Counters.Keys);
+    }
 
-            // Without ICU or tzdata the variables have no effect, and the comparison would show nothing.
-            Assert.Contains(place.Counter, local.Counters.Keys);
-        }
-
+    private static async Task CheckOnClusterAsync(JobBatch batch, RandomJob job, ClusterProcesses cluster)
+    {
         JobReport spread = await batch.CheckAsync(job, cluster.ClientAsync);
         Assert.Contains(Places, place => spread.Counters.ContainsKey(place.Counter));
     }

@@ -45,8 +45,28 @@ internal sealed class JobBatch
     /// <summary>Runs a job with the CLI, and compares its output and its bad records with the model.</summary>
     public async Task<JobReport> CheckAsync(RandomJob job, Func<string[], Task<ClientRun>> cli)
     {
-        string output = $"{_path}.out{++_outputs}";
-        ClientRun run = await cli(["mr", "run", "--app", $"{_path}:{job.Name}", "--output", output, "--no-sync", .. job.Options]);
+        string output = NewOutput();
+        return Check(job, output, await cli(Command(job, output)));
+    }
+
+    /// <summary>Checks all jobs with one process of the CLI, whose start costs more than a job.</summary>
+    public async Task<JobReport[]> CheckAsScriptAsync(IReadOnlyDictionary<string, string> environment)
+    {
+        string[] outputs = [.. Jobs.Select(_ => NewOutput())];
+        IEnumerable<string> lines = Jobs.Zip(outputs, (job, output) => $"{string.Join(' ', Command(job, output).Select(Quote))} --local\n");
+        ClientRun run = await ClientProcess.RunAsync(Programs.Client, [], string.Concat(lines), environment);
+        return [.. Jobs.Zip(outputs, (job, output) => Check(job, output, run))];
+
+        static string Quote(string word) => Path.IsPathRooted(word) ? $"'{word}'" : word;
+    }
+
+    private string NewOutput() => $"{_path}.out{++_outputs}";
+
+    private string[] Command(RandomJob job, string output) =>
+        ["mr", "run", "--app", $"{_path}:{job.Name}", "--output", output, "--no-sync", .. job.Options];
+
+    private JobReport Check(RandomJob job, string output, ClientRun run)
+    {
         try
         {
             Assert.True(run.Status == 0, run.ToString());
@@ -65,7 +85,8 @@ internal sealed class JobBatch
         Assert.Equal(model.Expected.Order(StringComparer.Ordinal), lines.Order(StringComparer.Ordinal));
         JobReport report = JobReport.FromJson(File.ReadAllBytes(Path.Combine(output, JobReport.FileName)))[0];
         Assert.Equal(job.Bad.Count, report.BadRecords);
-        Assert.DoesNotContain(report.Counters.Keys, static name => name.StartsWith("warning", StringComparison.Ordinal));
+        IEnumerable<string> warnings = report.Counters.Keys.Where(static name => name.StartsWith("warning", StringComparison.Ordinal));
+        Assert.All(warnings, static warning => Assert.Matches($"without a value for {RandomMember.LenientName}", warning));
         foreach (string place in report.BadRecordPlaces)
         {
             Assert.Matches(@"\(column \d+\)|there is no field for", place);

@@ -4,7 +4,15 @@ namespace Quorleans.Processes.Tests.TypedJobs;
 /// <param name="Default">The declared value, if there is one.</param>
 internal sealed record RandomMember(int Number, FieldType Type, bool IsParameter, bool IsNullable, string? Default, bool IsRenamed)
 {
-    public string Name => $"ItemId{Number}";
+    /// <summary>The start of the name of each lenient member. Only those may cause a warning.</summary>
+    public const string LenientName = "OptionalId";
+
+    /// <summary>Whether it is a text parameter of the outermost record without [JsonRequired]. It gets "" if JSON has no value.</summary>
+    public bool IsLenient { get; init; }
+
+    public bool IsPlainTextParameter => IsParameter && TypeName == "string" && Default is null;
+
+    public string Name => IsLenient ? $"{LenientName}{Number}" : $"ItemId{Number}";
 
     public string TypeName => IsNullable ? $"{Type.Name}?" : Type.Name;
 
@@ -15,16 +23,20 @@ internal sealed record RandomMember(int Number, FieldType Type, bool IsParameter
     public string Declare(string setter)
     {
         string attribute = IsRenamed ? $"[property: JsonPropertyName(\"other{Number}\")] " : "";
+        if (IsPlainTextParameter && !IsLenient) attribute += "[property: JsonRequired] ";
         if (IsParameter) return $"{attribute}{TypeName} {Name}{(Default is null ? "" : $" = {Default}")}";
         string required = Fallback is null ? "required " : "";
         return $"{attribute}public {required}{TypeName} {Name} {{ get; {setter}; }}{(Default is null ? "" : $" = {Default};")}";
     }
 
-    public string FieldName(Random random) =>
-        IsRenamed ? $"other{Number}" : random.Pick(Name, $"item_id_{Number}", $"ITEM ID {Number}", $"itemId{Number}");
+    public string FieldName(Random random)
+    {
+        if (IsRenamed) return $"other{Number}";
+        return IsLenient ? Name : random.Pick(Name, $"item_id_{Number}", $"ITEM ID {Number}", $"itemId{Number}");
+    }
 
     /// <summary>Members that need a value seldom lack it, so that most records are good.</summary>
-    public bool LacksValue(Random random) => random.OneIn(Fallback is null ? 40 : 3);
+    public bool LacksValue(Random random) => random.OneIn(Fallback is null && !IsLenient ? 40 : 3);
 
     public Sample Next(Random random, bool isJson)
     {
@@ -32,6 +44,7 @@ internal sealed record RandomMember(int Number, FieldType Type, bool IsParameter
         if (!isText && random.OneIn(100)) return Sample.Quoted(null, "n/a");
         if (!LacksValue(random)) return Type.Next(random);
         Sample empty = Sample.Quoted(isText ? "\"\"" : Fallback, "");
-        return isJson ? random.Pick(empty, Missing, Sample.Raw(Fallback, "null")) : empty;
+        string? absent = IsLenient ? empty.Code : Fallback;
+        return isJson ? random.Pick(empty, Missing with { Code = absent }, Sample.Raw(absent, "null")) : empty;
     }
 }

@@ -12,6 +12,7 @@ internal sealed class RandomRecord
         _kind = random.Pick("record", "record struct", "class");
         int count = random.Next(1, depth == 0 ? 9 : 4);
         Members = [.. Enumerable.Range(0, count).Select(i => NewMember(i, NewType($"{name}_{i}", random, source, depth), random))];
+        if (depth == 0) Members = [.. Members.Select(member => member with { IsLenient = member.IsPlainTextParameter && random.OneIn(2) })];
         IEnumerable<string> parameters = from member in Members
                                          where member.IsParameter
                                          orderby member.Default is not null

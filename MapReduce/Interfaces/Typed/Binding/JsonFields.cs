@@ -36,6 +36,10 @@ internal static class JsonFields
         return typeof(IEnumerable).IsAssignableFrom(type) || TakesAnyString(type);
     }
 
+    /// <summary>Whether a type is in a hierarchy with [JsonDerivedType]. The serializer allows no converter for such a type.</summary>
+    public static bool IsPolymorphic(Type type) => TypeFacts.WithBases(type).Concat(type.GetInterfaces())
+        .Any(static part => part.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false));
+
     /// <summary>Whether an empty JSON string is a value of a type.</summary>
     public static bool TakesAnyString(Type type) =>
         type == typeof(object) || type == typeof(byte[]) || type.Assembly == typeof(JsonElement).Assembly;

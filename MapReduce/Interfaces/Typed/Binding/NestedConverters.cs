@@ -13,7 +13,7 @@ internal sealed class NestedConverters : JsonConverterFactory
     {
         if (Nullable.GetUnderlyingType(type) is not null || type.IsDefined(typeof(JsonConverterAttribute), inherit: false)) return false;
         if (FieldParsers.For(type) is not null) return true;
-        return !typeof(IEnumerable).IsAssignableFrom(type) && !JsonFields.TakesAnyString(type) && !IsPolymorphic(type);
+        return !typeof(IEnumerable).IsAssignableFrom(type) && !JsonFields.TakesAnyString(type) && !JsonFields.IsPolymorphic(type);
     }
 
     public override JsonConverter CreateConverter(Type type, JsonSerializerOptions options)
@@ -22,10 +22,6 @@ internal sealed class NestedConverters : JsonConverterFactory
         return (JsonConverter)Activator.CreateInstance(converter.MakeGenericType(type))!;
     }
 
-    // The serializer allows no converter for the types of a hierarchy that is declared with [JsonDerivedType].
-    private static bool IsPolymorphic(Type type) => TypeFacts.WithBases(type).Concat(type.GetInterfaces())
-        .Any(static part => part.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false));
-
     private abstract class Reader<T> : JsonConverter<T>
     {
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => throw new NotSupportedException();
@@ -33,7 +29,7 @@ internal sealed class NestedConverters : JsonConverterFactory
 
     private sealed class ObjectReader<T> : Reader<T>
     {
-        private readonly Lazy<RecordShape> _shape = new(static () => new RecordShape(typeof(T)));
+        private readonly Lazy<RecordShape> _shape = new(static () => new RecordShape(typeof(T), isNested: true));
         private ColumnMap? _lastColumns;
 
         public override T Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options)

@@ -1,14 +1,16 @@
 using System.Reflection;
+using System.Text.Json.Serialization;
 
 namespace Quorleans.MapReduce;
 
 /// <summary>A parameter of a record's constructor.</summary>
-internal sealed class ParameterMember(ParameterInfo parameter, MemberInfo? property) : RecordMember(
+internal sealed class ParameterMember(ParameterInfo parameter, MemberInfo? property, bool isNested) : RecordMember(
     parameter.Member.DeclaringType!, parameter.Name!, parameter.ParameterType, property,
     () => new NullabilityInfoContext().Create(parameter))
 {
     private readonly bool _hasDefault = parameter.HasDefaultValue;
     private readonly object? _default = parameter.DefaultValue;
+    private readonly bool _isStrict = isNested || property?.IsDefined(typeof(JsonRequiredAttribute)) == true;
 
     public object? Read(Row row, int column, ITaskContext context)
     {
@@ -17,10 +19,17 @@ internal sealed class ParameterMember(ParameterInfo parameter, MemberInfo? prope
         // Reflection returns the default of a nullable enum as a number.
         if (_hasDefault) return Type.IsEnum && _default is not null ? Enum.ToObject(Type, _default) : _default;
         if (Nullability == NullabilityState.Nullable) return null;
-        if (Nullability == NullabilityState.NotNull) throw NoValue(row, column);
+        if (Nullability == NullabilityState.NotNull && !MayBeOptionalText(row, column)) throw NoValue(row, column);
 
         // Code without annotations cannot say that a text is optional, and released jobs rely on getting an empty one.
         context.Count(Warning);
         return Type == typeof(string) ? "" : null;
+    }
+
+    // Released jobs get "" for a text that only some records have, and are right. A header without the column shows a wrong name.
+    private bool MayBeOptionalText(Row row, int column)
+    {
+        bool isAbsentFromHeader = column == ColumnMap.None && row.HasHeader;
+        return Type == typeof(string) && !_isStrict && !isAbsentFromHeader;
     }
 }

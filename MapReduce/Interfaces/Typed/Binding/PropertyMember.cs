@@ -16,6 +16,13 @@ internal sealed class PropertyMember(MemberInfo member, bool followsParameters)
     private readonly bool _isRequired =
         member.IsDefined(typeof(RequiredMemberAttribute)) || member.IsDefined(typeof(JsonRequiredAttribute));
 
+    private readonly bool _omitsZero =
+        member.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.WhenWritingDefault };
+
+    // A compiled class does not show an initializer "= 0".
+    protected override string Advice =>
+        "If it is optional, make it nullable or give it an initializer other than 0 or false; [JsonIgnore] leaves it unread";
+
     private object? Zero => field ??= Type.IsValueType ? RuntimeHelpers.GetUninitializedObject(Type) : null;
 
     private string Unread => field ??= $"warning: records whose field for {this} was not read; give it a setter, or [JsonIgnore]";
@@ -41,17 +48,30 @@ internal sealed class PropertyMember(MemberInfo member, bool followsParameters)
         bool isMissing = IsMissing(row, column);
         if (_isRequired && isMissing) throw NoValue(row, column);
         if (Nullability == NullabilityState.Nullable) return;
+        if (isMissing && _omitsZero) return;
         object? initial = TypeFacts.ValueOf(_member, record);
         bool hasInitializer = !Equals(initial, Zero);
 
         // An initializer = "" mostly just calms the compiler, so it does not show that the field is optional.
         if (hasInitializer && initial is not "") return;
 
-        // A missing field may leave 0, because "= 0" is invisible, and many writers of JSON omit zeros.
-        // Beside a constructor, a member without a field may be a variable of the mapper.
-        bool mayBeIntended = isMissing && (Type.IsValueType || _followsParameters);
+        // Beside a constructor, released jobs may use a member without a field as a variable. Orleans' JSON omits the zeros of a state.
+        bool mayBeIntended = isMissing && (_followsParameters || (Type.IsValueType && ReadsGrainState(context)));
         if (!hasInitializer && !mayBeIntended && Nullability == NullabilityState.NotNull) throw NoValue(row, column);
         context.Count(Warning);
+    }
+
+    private static bool ReadsGrainState(ITaskContext context)
+    {
+        try
+        {
+            return context is IMapTaskContext map && map.Row.Names.Contains("$grain");
+        }
+        catch (FormatException)
+        {
+            // The record is a JSON list, which has no fields.
+            return false;
+        }
     }
 
     private static bool IsWritable(MemberInfo member) =>

@@ -15,7 +15,7 @@ internal abstract class RecordBinder<T>
         if (type == typeof(Row)) return static () => (RecordBinder<T>)(object)new RowBinder();
         if (FieldParsers.IsScalar(Nullable.GetUnderlyingType(type) ?? type)) return static () => new ScalarBinder<T>();
         if (JsonFields.IsDocument(type)) return static () => new JsonBinder<T>();
-        RecordShape shape = new(type);
+        RecordShape shape = new(type, isNested: false);
         return () => new ObjectBinder<T>(shape);
     }
 }

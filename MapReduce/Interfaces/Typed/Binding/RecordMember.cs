@@ -49,6 +49,9 @@ internal abstract class RecordMember
     /// <summary>The counter of records in which the member stays empty, although its declaration does not clearly allow that.</summary>
     protected string Warning => field ??= $"warning: records without a value for {this}; correct its name, or make it nullable";
 
+    /// <summary>The end of the error for a member without a value.</summary>
+    protected virtual string Advice => "If it is optional, make it nullable or give it a default value";
+
     private string GotMetadata => field ??= $"warning: records in which {this} got $name or $type; name its field with [JsonPropertyName]";
 
     private string UnusedConverter => field ??= $"warning: records in which {this} was not JSON, so its [JsonConverter] was not used";
@@ -86,17 +89,16 @@ internal abstract class RecordMember
     /// <summary>The error for a member that needs a value, and whose field is missing, null or empty.</summary>
     protected FormatException NoValue(Row row, int column)
     {
-        const string optional = "If it is optional, make it nullable or give it a default value";
         if (!IsMissing(row, column))
         {
             string state = row.KindOf(column) == FieldKind.JsonNull ? "null" : "empty";
-            return new FormatException($"{Refusal(row, column)}: it is {state}. {optional}");
+            return new FormatException($"{Refusal(row, column)}: it is {state}. {Advice}");
         }
 
         string others = row.Names.Count > 0
             ? $"there are {string.Join(", ", row.Names)}. [JsonPropertyName] selects a field with another name"
             : $"there are {row.Count}, without names. The job's Input or --format selects CSV or JSON";
-        return new FormatException($"there is no field for {this}; {others}. {optional}");
+        return new FormatException($"there is no field for {this}; {others}. {Advice}");
     }
 
     private string Refusal(Row row, int column) =>

@@ -14,15 +14,16 @@ internal sealed class RecordShape
     private readonly ParameterMember[] _parameters;
     private readonly PropertyMember[] _properties;
 
+    /// <param name="isNested">Whether the objects are inside a field of the record.</param>
     /// <exception cref="NotSupportedException">The type cannot be created, or has no members.</exception>
-    public RecordShape(Type type)
+    public RecordShape(Type type, bool isNested)
     {
         ConstructorInfo? constructor = ConstructorOf(type);
         List<MemberInfo> others = TypeFacts.PublicMembers(type);
         _type = type;
         _constructor = constructor is null ? null : ConstructorInvoker.Create(constructor);
         ParameterInfo[] parameters = constructor?.GetParameters() ?? [];
-        _parameters = Array.ConvertAll(parameters, parameter => new ParameterMember(parameter, Take(others, parameter)));
+        _parameters = Array.ConvertAll(parameters, parameter => new ParameterMember(parameter, Take(others, parameter), isNested));
         _properties = [.. others.FindAll(PropertyMember.HoldsData).ConvertAll(member => new PropertyMember(member, parameters.Length > 0))];
         bool canBeCreated = type.IsValueType || (constructor is not null && !type.IsAbstract);
         if (!canBeCreated || _parameters.Length + _properties.Length == 0)

@@ -17,24 +17,34 @@ internal static class OutputJson
         IncludeFields = true,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
-        Converters = { new JsonStringEnumConverter(), new OtherValues() },
+        TypeInfoResolver = new OutputContracts(),
+        Converters = { new JsonStringEnumConverter(), new OtherValues(), new TimeWriter() },
     };
 
     /// <exception cref="NotSupportedException">The value has nothing to write.</exception>
-    public static void Write(object value, ArrayBufferWriter<byte> to)
+    public static void Write(object value, ArrayBufferWriter<byte> to) =>
+        to.Write(JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), Options));
+
+    // The serializer would write a local time with the worker's offset.
+    private sealed class TimeWriter : JsonConverter<DateTime>
     {
-        JsonTypeInfo type = Options.GetTypeInfo(value.GetType());
-        if (type is { Kind: JsonTypeInfoKind.Object, Properties.Count: 0 })
-            throw new NotSupportedException($"a {TypeFacts.Name(type.Type)} cannot be written: give it public properties, or ToString");
-        to.Write(JsonSerializer.SerializeToUtf8Bytes(value, type));
+        public override DateTime Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+            throw new NotSupportedException();
+
+        public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(NeverLocal(value));
+
+        public override void WriteAsPropertyName(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
+            JsonMetadataServices.DateTimeConverter.WriteAsPropertyName(writer, NeverLocal(value), options);
+
+        private static DateTime NeverLocal(DateTime time) => time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
     }
 
     // The serializer would write the properties of these types, such as Item1 and IsEven.
     private sealed class OtherValues : JsonConverterFactory
     {
         public override bool CanConvert(Type type) =>
-            typeof(ITuple).IsAssignableFrom(type) || type == typeof(BigInteger) || type == typeof(IPAddress);
+            typeof(ITuple).IsAssignableFrom(type) || type == typeof(BigInteger) || typeof(IPAddress).IsAssignableFrom(type);
 
         public override JsonConverter CreateConverter(Type type, JsonSerializerOptions options) =>
             (JsonConverter)Activator.CreateInstance(typeof(Writer<>).MakeGenericType(type))!;
