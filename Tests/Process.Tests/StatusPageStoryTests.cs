@@ -151,6 +151,7 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
         await _screen.LookAsync("election");
         await _screen.FollowAsync("Overview");
         await _screen.ShowsAsync("#alarms > li:first-child", "n2 and n3 have not answered");
+        Assert.DoesNotContain("UTC", await _screen.TextAsync("#alarms"), StringComparison.Ordinal);
         ClientRun doctor = await _cluster.ClientAsync("doctor", "--timeout", "10");
         Assert.StartsWith("The store is down: n2 and n3 have not answered", doctor.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("no leader", await _screen.TextAsync("#alarms"), StringComparison.Ordinal);

@@ -31,6 +31,7 @@ internal sealed class LeaderWatch(string self)
         foreach (LeaderView replica in replicas)
         {
             if (!_groups.TryGetValue(replica.Group, out Known? known)) _groups[replica.Group] = known = new Known();
+            known.HasTimedOut |= replica.TimedOut;
             ClusterEvent? change = replica.Leader is null ? OnNoLeader(known, replica, nowMs) : OnLeader(known, replica, nowMs);
             if (change is not null) changes.Add(change);
         }
@@ -59,6 +60,7 @@ internal sealed class LeaderWatch(string self)
         if (change is not null) known.ElectedMs = nowMs;
         known.Last = replica;
         known.LostMs = null;
+        known.HasTimedOut = false;
         known.IsReported = false;
         return change;
     }
@@ -73,7 +75,7 @@ internal sealed class LeaderWatch(string self)
         };
         if (known.Last is not { Leader: var previous }) return change;
         if (previous != replica.Leader) leads += $" in place of {previous}";
-        if (!replica.TimedOut && !known.IsReported) return change with { Text = $"{leads}." };
+        if (!known.HasTimedOut && !known.IsReported) return change with { Text = $"{leads}." };
         long gapMs = nowMs - known.LostMs ?? replica.SilenceMs;
         string text = $"{leads}, after {Wording.Duration(gapMs)} without a leader.";
         return change with { Level = EventLevels.Warning, DurationMs = gapMs, Text = text };
@@ -89,6 +91,9 @@ internal sealed class LeaderWatch(string self)
         public long ElectedMs { get; set; }
 
         public long? LostMs { get; set; }
+
+        /// <summary>Whether a leader has timed out since <see cref="Last"/>. The replica itself remembers only its latest change.</summary>
+        public bool HasTimedOut { get; set; }
 
         public bool IsReported { get; set; }
     }

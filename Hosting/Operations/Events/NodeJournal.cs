@@ -82,19 +82,29 @@ internal sealed class NodeJournal
     /// <summary>Writes the new records. After a failure they stay in memory for the next call.</summary>
     public void Save()
     {
+        string?[] errors = [TryWrite(CreateFolder), TryWrite(_events.Save), TryWrite(_samples.Save), TryWrite(_copies.Save)];
+        string? first = Array.Find(errors, static error => error is not null);
+        if (first is not null && !_isFailing) EventLogging.LogUnsaved(_logger, Node, first);
+        _isFailing = first is not null;
+    }
+
+    // Returns the error instead of throwing it, so that one unwritable file does not block the others.
+    private static string? TryWrite(Action write)
+    {
         try
         {
-            // A data directory that was deleted under the node must not come back.
-            if (Directory.Exists(Path.GetDirectoryName(_folder))) PrivateFiles.CreateFolder(_folder);
-            _events.Save();
-            _samples.Save();
-            _copies.Save();
-            _isFailing = false;
+            write();
+            return null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            if (!_isFailing) EventLogging.LogUnsaved(_logger, Node, e.Message);
-            _isFailing = true;
+            return e.Message;
         }
+    }
+
+    private void CreateFolder()
+    {
+        // A data directory that was deleted under the node must not come back.
+        if (Directory.Exists(Path.GetDirectoryName(_folder))) PrivateFiles.CreateFolder(_folder);
     }
 }

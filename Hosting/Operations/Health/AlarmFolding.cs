@@ -85,10 +85,19 @@ internal static class AlarmFolding
         {
             (1, null) => "does not answer",
             (_, null) => "do not answer",
-            (1, { } ms) => $"has not answered since {Wording.Time(ms, overview.ClockMs)}",
-            (_, { } ms) => $"have not answered since {Wording.Time(ms, overview.ClockMs)}",
+            (1, _) => $"has not answered since {DescribeTimes(silent, overview.ClockMs)}",
+            _ => $"have not answered since {DescribeTimes(silent, overview.ClockMs)}",
         };
         return new VerdictCause("node-down", false, $"{Wording.List(names)} {state}.", FindRemedy(overview, names), sinceMs, names, []);
+    }
+
+    // For example "18:10:45 UTC (n3) and 18:12:03 UTC (n1, n2)". A time that all nodes share needs no names.
+    private static string DescribeTimes(NodeOverview[] silent, long nowMs)
+    {
+        ILookup<string, string> namesByTime = silent.OrderBy(static node => node.DownSinceMs)
+            .ToLookup(node => Wording.Time(node.DownSinceMs!.Value, nowMs), static node => node.Name);
+        if (namesByTime.Count == 1) return namesByTime.First().Key;
+        return Wording.List([.. namesByTime.Select(static names => $"{names.Key} ({string.Join(", ", names)})")]);
     }
 
     private static string FindRemedy(ClusterOverview overview, string[] silent)

@@ -74,7 +74,8 @@ internal static class ClusterAssessment
 
     private static ReplicaOverview WithLog(ReplicaOverview replica, ReplicaStatus? answer, ReplicaStatus? leader)
     {
-        // Of a node's lost disk and its new one, the new one has the higher id.
+        // During `node replace`, the group lists the node twice: with its lost disk and with its new disk.
+        // Member ids only rise, so the highest id belongs to the replica that runs.
         MemberStatus? progress = leader?.Members.Where(member => member.Node == replica.Node).MaxBy(static member => member.Id);
         return replica with
         {

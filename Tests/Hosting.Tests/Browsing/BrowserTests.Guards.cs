@@ -160,7 +160,8 @@ public sealed partial class BrowserTests
 
         Assert.Equal(HttpStatusCode.NotFound, (await silo.GetAsync("/base/quorleans/job.json")).Status);
 
-        // Behind a load balancer, a process of version 0.8 may answer the page. The script removes what that version lacks.
+        // In a rolling upgrade, a load balancer may send the new page's request for status.json to a process of version 0.8.
+        // The script imitates that response by removing the newer JSON members. Every view must still render.
         Assert.Equal("Leader", await page.EvaluateAsync("""
             const added = ['verdict', 'shardMap', 'downLinks', 'raft', 'matchIndex', 'downSinceMs', 'title'];
             feeds.status.data = JSON.parse(JSON.stringify(feeds.status.data), (name, value) => added.includes(name) ? undefined : value);

@@ -16,13 +16,16 @@ public sealed class VerdictTests
     public void HealthyCluster_NamesItsReserve(int nodes, string reserve) =>
         Assert.Equal($"The store works. {reserve}", ReportedCluster.Healthy(nodes).Assess().Verdict.Text);
 
-    [Fact]
-    public void LostMajority_IsOneCause_WithAllAlarmsAsItsEffects()
+    [Theory]
+    [InlineData(5000, "00:00:05 UTC (n2) and 00:01:05 UTC (n3)")]
+    [InlineData(70_000, "00:01:05 UTC (n3) and 00:01:10 UTC (n2)")]
+    [InlineData(65_400, "00:01:05 UTC")]
+    public void LostMajority_IsOneCause_WithAllAlarmsAsItsEffects(long n2SinceMs, string times)
     {
         ClusterReports reports = Healthy.Stop("n2").Stop("n3").LoseMajority();
-        ClusterOverview overview = Report(reports, new([], [new("n2", 5000), new("n3", 65_000)], [])).Assess();
+        ClusterOverview overview = Report(reports, new([], [new("n2", n2SinceMs), new("n3", 65_000)], [])).Assess();
         Assert.Equal(
-            "The store is down: n2 and n3 have not answered since 00:01:05 UTC. Start one of them, or check the network.",
+            $"The store is down: n2 and n3 have not answered since {times}. Start one of them, or check the network.",
             overview.Verdict.Text);
         Assert.Equal(overview.Alarms.ToHashSet(), Assert.Single(overview.Verdict.Causes).Effects.ToHashSet());
     }

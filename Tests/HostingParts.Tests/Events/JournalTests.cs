@@ -66,6 +66,28 @@ public sealed class JournalTests : IDisposable
         CheckFailure(_folder.Path, () => File.Delete(obstacle));
     }
 
+    [Theory]
+    [InlineData("events", 0, 1, 1)]
+    [InlineData("samples", 1, 0, 1)]
+    public void UnwritableFile_DoesNotBlockTheOthers(string file, int events, int samples, int copies)
+    {
+        DirectoryInfo obstacle = Directory.CreateDirectory(Path.Combine(_folder.Path, NodeJournal.Folder, file));
+        NodeJournal journal = OpenJournal(_folder.Path);
+        journal.Add(Event(1));
+        journal.Add(new NodeSample { Node = "n1" });
+        journal.Copy([new NodeSample { Node = "n2" }]);
+        Assert.Equal((events, samples, copies), SaveAndCount());
+        obstacle.Delete();
+        Assert.Equal((1, 1, 1), SaveAndCount());
+
+        (int, int, int) SaveAndCount()
+        {
+            journal.Save();
+            NodeJournal stored = OpenJournal(_folder.Path);
+            return (stored.ReadEvents().Length, stored.ReadSamples(0).Length, stored.ReadCopies(0, []).Length);
+        }
+    }
+
     [Fact]
     public void Copies_AreKeptOnce_AndOnlyOfOtherNodes()
     {

@@ -22,6 +22,15 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void Failover_StaysAFailure_IfTheLeaderChangesAgainBeforeTheNextObservation()
+    {
+        LeaderWatch watch = new("n1");
+        watch.Observe([new("g1", 1, "n3")], 1000);
+        watch.Observe([new("g1", 1, null, 400, TimedOut: true)], 5000);
+        Assert.True(watch.Observe([new("g1", 3, "n2")], 5800) is [{ Level: "warning", DurationMs: 1200 }]);
+    }
+
+    [Fact]
     public void NodeThatWasCutOff_IsNamedAsTheOnlyWitness()
     {
         LeaderWatch watch = new("n3");

@@ -55,8 +55,14 @@ function lastContact(cluster) {
   ];
 }
 
+// The server writes times in UTC, and omits today's date.
+function withLocalTimes(text) {
+  const today = new Date(feeds.status.data.clockMs).toISOString().slice(0, 10);
+  return text.replace(/(?:(\d{4}-\d\d-\d\d) )?(\d\d:\d\d:\d\d) UTC/g, (_, day, time) => clock(Date.parse(`${day ?? today}T${time}Z`)));
+}
+
 function causeItem(cause) {
-  const text = cause.sinceMs ? cause.text.replace(/(\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d UTC/, clock(cause.sinceMs)) : cause.text;
+  const text = cause.sinceMs ? withLocalTimes(cause.text) : cause.text;
   const effects = cause.effects?.map(effect => h('li', h('code', effect.kind), ' ', effect.text)) ?? [];
   return h('li', { 'data-key': cause.kind },
     h('p', state(cause.isSerious ? 'bad' : 'warn', text), ' ', cause.action),
