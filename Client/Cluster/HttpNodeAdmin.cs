@@ -58,18 +58,25 @@ internal sealed class HttpNodeAdmin(Endpoint endpoint, ClusterCertificates? cert
         }
         catch (HttpRequestException e) when (e.InnerException is AuthenticationException tls)
         {
+            if (await HasStoppedAsync(tls, cancellationToken)) throw NoAnswer(e);
             throw new ClientException($"cannot connect to the node at {endpoint}: {tls.Message}", tls);
         }
         catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             await TlsDiagnosis.CheckAsync(endpoint, certificates, cancellationToken);
-            throw new ClientException(
-                $"no Quorleans silo answers at http://{endpoint}; start Quorleans.Silo, name its port with --http, "
-                + "or name an application with --gateway", e);
+            throw NoAnswer(e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw new ClientException($"http://{endpoint} did not answer in time; see: node list", e);
         }
     }
+
+    // A node that dies during the handshake closes the connection, and so may a node that refuses TLS. Only a refusal is repeated.
+    private async Task<bool> HasStoppedAsync(AuthenticationException failure, CancellationToken cancellationToken) =>
+        failure.InnerException is IOException && await TlsDiagnosis.FindProblemAsync(endpoint, certificates, cancellationToken) is null;
+
+    private ClientException NoAnswer(Exception cause) => new(
+        $"no Quorleans silo answers at http://{endpoint}; start Quorleans.Silo, name its port with --http, "
+        + "or name an application with --gateway", cause);
 }

@@ -16,7 +16,11 @@ internal static class TlsDiagnosis
     /// <summary>Throws if TLS keeps this process from an HTTP port.</summary>
     /// <exception cref="ClientException">It does.</exception>
     public static Task CheckAsync(Endpoint port, ClusterCertificates? certificates, CancellationToken cancellationToken) =>
-        ThrowAsync(TlsProbe.FindProblemAsync([port.ToDns()], certificates, arePeerPorts: false, Remedy, cancellationToken));
+        ThrowAsync(FindProblemAsync(port, certificates, cancellationToken));
+
+    /// <summary>Returns the reason if TLS keeps this process from an HTTP port, and null otherwise.</summary>
+    public static Task<string?> FindProblemAsync(Endpoint port, ClusterCertificates? certificates, CancellationToken cancellationToken) =>
+        TlsProbe.FindProblemAsync([port.ToDns()], certificates, arePeerPorts: false, Remedy, cancellationToken);
 
     private static async Task ThrowAsync(Task<string?> probe)
     {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
@@ -126,15 +127,27 @@ internal sealed class DoctorCommand : ClientCommand
         if (led == overview.Groups.Count && led > 0) good.Add(Say($"all {led} groups have a leader"));
         if (led == overview.Groups.Count && led > 0 && overview.Groups.All(static group => group.WorkingVoters.SequenceEqual(group.Voters)))
             good.Add("every group has all of its votes");
-        if (overview.Nodes.Where(static node => node.Details is { DiskBytes: > 0 }).MinBy(static node => node.Details!.DiskFreeBytes) is { } fullest)
-            good.Add(Say($"every node has {fullest.Details!.DiskFreeBytes >> 20} MiB or more left on its disk"));
-        if (overview.Nodes.Where(static node => node.Details is not null).MaxBy(static node => node.Details!.SyncUs) is { } slowest)
-            good.Add(Say($"a sync of the log takes {slowest.Details!.SyncUs / 1000:F1} ms or less"));
+        good.AddRange(DescribeHealthyDisks(overview));
         if (BackupAlarms.StatusOf(overview) is { File: not null } backup && backup.AgeMs <= backup.MaxAgeMs)
             good.Add($"the last backup is {BackupAlarms.Format(backup.AgeMs)} old: {backup.File} on node {backup.Node}");
         if (ArchiveAlarms.StatusOf(overview.Nodes) is { HasBase: true, Problem: null, AgeMs: <= ArchiveAlarms.MostAgeMs } archive)
             good.Add($"the newest restore point is {BackupAlarms.Format(archive.AgeMs)} old: {archive.Location}");
         return (good, isProduction ? [.. overview.Alarms, .. ProductionChecklist.Find(overview)] : overview.Alarms);
+    }
+
+    private static IEnumerable<string> DescribeHealthyDisks(ClusterOverview overview)
+    {
+        NodeDetails[] reports = [.. overview.Nodes.Select(static node => node.Details).OfType<NodeDetails>()];
+        if (reports.Length == 0) yield break;
+        bool allAnswer = reports.Length == overview.Nodes.Count;
+        string nodes = allAnswer ? "every node" : "every node that answers";
+        long? leastFree = reports.Where(static node => node.DiskBytes > 0).Min(static node => (long?)node.DiskFreeBytes);
+        bool lacksSpace = overview.Alarms.Any(static alarm => alarm.Kind is "disk-space" or "disk-full");
+        if (leastFree is not null && !lacksSpace) yield return Say($"{nodes} has {leastFree >> 20} MiB or more left on its disk");
+
+        if (overview.Alarms.Any(static alarm => alarm.Kind == "slow-disk")) yield break;
+        string syncs = Say($"a sync of the log takes {reports.Max(static node => node.SyncUs) / 1000:F1} ms or less");
+        yield return allAnswer ? syncs : $"{syncs} on {nodes}";
     }
 
     private void WriteText(ClusterVerdict? verdict, IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad)

@@ -29,6 +29,29 @@ public sealed class DoctorCommandTests : IDisposable
         Assert.Contains("serious  Group g1 has no leader.\n         → Bring a majority up.", _client.Out, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("slow-disk", "a sync of the log", "left on its disk")]
+    [InlineData("disk-space", "left on its disk", "a sync of the log")]
+    [InlineData("disk-full", "left on its disk", "a sync of the log")]
+    public async Task Doctor_CallsNothingOk_ThatHasAnAlarm(string alarm, string absent, string present)
+    {
+        _client.Nodes.Overview = new() { Node = "n1", Nodes = [NodeWithDisk()], Alarms = [new(alarm, false, "Bad.", "Act.")] };
+        Assert.Equal(1, await _client.RunAsync("doctor"));
+        Assert.DoesNotContain(absent, _client.Out, StringComparison.Ordinal);
+        Assert.Contains(present, _client.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Doctor_SpeaksOnlyForTheNodesThatAnswer()
+    {
+        _client.Nodes.Overview = new() { Node = "n1", Nodes = [NodeWithDisk()] };
+        await _client.RunAsync("doctor");
+        Assert.Contains("every node has 2048 MiB", _client.Out, StringComparison.Ordinal);
+        _client.Nodes.Overview = new() { Node = "n1", Nodes = [NodeWithDisk(), new("n2", "Unreachable", null, null, null)] };
+        await _client.RunAsync("doctor");
+        Assert.Matches("(?s)every node that answers has 2048 MiB.*or less on every node that answers", _client.Out);
+    }
+
     [Fact]
     public async Task Production_ComparesTheNodes_AlsoThroughAServersJson()
     {
@@ -107,6 +130,9 @@ public sealed class DoctorCommandTests : IDisposable
         Assert.Contains("serious  Group g1 has no leader", terminal.Out, StringComparison.Ordinal);
         if (command == "status") Assert.Matches("Running +│ PreCandidate", terminal.Out);
     }
+
+    private static NodeOverview NodeWithDisk() =>
+        new("n1", "Running", null, null, new NodeDetails { Node = "n1", DiskBytes = 4L << 30, DiskFreeBytes = 2L << 30 });
 
     // In the form of an earlier program, so that the console assesses it.
     private static ClusterOverview Overview(string? leader, string? lostVote)

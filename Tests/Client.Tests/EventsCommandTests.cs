@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Quorleans.Client.Tests.Fakes;
 using Quorleans.Hosting;
@@ -49,6 +51,50 @@ public sealed class EventsCommandTests : IDisposable
         await _client.RunAsync("events", "--follow", "--json");
         Assert.Equal(["a", "late", "b"], _client.JsonLines().Select(static line => line.GetProperty("text").GetString()));
         Assert.Equal("warning: no node answers; still trying", _client.Error.TrimEnd());
+    }
+
+    [Theory]
+    [InlineData(3, "failover")]
+    [InlineData(4, "handover failover")]
+    [InlineData(6, "handover")]
+    public async Task Follow_TellsAFailover_WhoseFirstRecordLooksLikeAHandover(int pollWithTimeout, string expected)
+    {
+        int polls = 0;
+        _client.Nodes.Events = _ => ++polls switch
+        {
+            1 => new EventList(0, [], 0, []),
+            6 => throw new IOException("Broken pipe"),
+            _ when polls < pollWithTimeout => new EventList(0, [Event("handover", "n1/a") with { DurationMs = null }], 0, []),
+            _ => new EventList(0, [Event("failover", "n1/a", "n2/a")], 0, []),
+        };
+        await _client.RunAsync("events", "--follow", "--json");
+        Assert.Equal(expected, string.Join(' ', _client.JsonLines().Select(static line => line.GetProperty("text").GetString())));
+    }
+
+    [Theory]
+    [InlineData(1, "no Quorleans silo answers")]
+    [InlineData(3, "Does the node have the secret")]
+    public async Task ClosedHandshake_QuestionsTheSecret_OnlyIfTheNodeLivesOn(int connections, string expected)
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        using TcpListener node = new(IPAddress.Loopback, 0);
+        node.Start();
+        Assert.Equal(0, await _client.RunAsync("secret", "new"));
+        ClusterCertificates certificates = new(ClusterSecret.Parse(_client.Out.Trim(), "It"), isNode: false, TimeProvider.System);
+        using HttpNodeAdmin admin = new(new Endpoint("127.0.0.1", ((IPEndPoint)node.LocalEndpoint).Port), certificates);
+        _ = CloseConnectionsAsync();
+        ClientException failure = await Assert.ThrowsAsync<ClientException>(() => admin.GetEventsAsync(0, stop));
+        Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
+
+        async Task CloseConnectionsAsync()
+        {
+            for (int accepted = 1; accepted <= connections; accepted++)
+            {
+                using Socket connection = await node.AcceptSocketAsync(stop);
+                await connection.ReceiveAsync(new byte[1].AsMemory(), stop);
+                if (accepted == connections) node.Stop();
+            }
+        }
     }
 
     [Fact]
