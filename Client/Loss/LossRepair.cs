@@ -79,9 +79,15 @@ internal sealed class LossRepair
             _say("lost any events that were waiting in the outboxes of these ranges");
         if (hasStreams && _loss.Touches(KeyFamilies.Inboxes.Prefix))
             _say("the inboxes of these ranges may handle an undelivered event again");
+        if (_loss.Touches(KeyFamilies.TimedEvents.Prefix) && await HasTimedEventsAsync(cancellationToken))
+            _say("lost the timed events of these ranges that no backup has; a backup's are sent again, also if their time has passed");
         if (backup is not null) await _loss.ForgetAsync(cancellationToken);
         return true;
     }
+
+    private ValueTask<bool> HasTimedEventsAsync(CancellationToken cancellationToken) =>
+        StreamStore.ListAsync(Clerk, TimeProvider.System, cancellationToken).SelectMany(static provider => provider.Outboxes)
+            .AnyAsync(async (queue, token) => (await Clerk.GetAsync(queue.Keys.HasTimed, token)).Found, cancellationToken);
 
     // Running silos write their records again, but a silo that is down cannot.
     private async Task RestoreSubscribersAsync(CancellationToken cancellationToken)

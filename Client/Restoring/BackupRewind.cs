@@ -29,7 +29,7 @@ internal sealed class BackupRewind(GrainStore store, List<GrainItem> items, bool
         byte[][] states = [.. grains.Select(grain => any.StateOf(grain, "").Record[any.Below(StateScope.StatesRoot).Length..])];
         byte[][] reminders = [.. grains.Select(grain => any.Reminders().OfGrain(grain)[any.Below(StateScope.RemindersRoot).Length..])];
         List<ScanItem> kept = [];
-        BacklogFilter backlog = new();
+        BacklogFilter backlog = new(context.Time.GetUtcNow());
         long keys = 0, keptBytes = 0;
         using (ProgressLine progress = new(context.Output, context.Time, "searched"))
         {

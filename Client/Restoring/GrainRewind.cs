@@ -60,6 +60,12 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     public async Task FinishAsync(ICluster cluster, ClientOutput output)
     {
         const string stale = "An active grain keeps its old state until its next write fails";
+        if (!_stale.IsEmpty && Events?.NextDueMs <= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+        {
+            output.Error.WriteLine("warning: timed events were due during the restore. It has undone those that these grains"
+                + "\n  handled meanwhile. Repeat the command to keep them as dead letters.");
+        }
+
         if (_hasWrittenReminders)
             output.Error.WriteLine("note: running silos start restored reminders, and stop removed ones, within five minutes");
         try

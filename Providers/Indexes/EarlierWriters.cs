@@ -18,7 +18,7 @@ internal sealed record OwnClusterVersion(Func<int?> Read);
 /// <param name="usesOwnStore">Whether the provider uses the store of this silo's node.</param>
 internal sealed class EarlierWriters(IServiceProvider services, bool usesOwnStore)
 {
-    private const string Property = "quorleans-indexes", BeforeVersion08 = "1";
+    private const string Property = "quorleans-indexes", BeforeVersion08 = "1", Version08 = "2";
     private static readonly string[] OwnNamespaces = ["Orleans.", "Quorleans.Grains.", "Quorleans.Hosting.", "Quorleans.Providers."];
     private readonly IClusterManifestProvider? _manifests = services.GetService<IClusterManifestProvider>();
     private readonly IClusterMembershipService? _members = services.GetService<IClusterMembershipService>();
@@ -26,6 +26,17 @@ internal sealed class EarlierWriters(IServiceProvider services, bool usesOwnStor
 
     // The last manifest without a silo of an earlier version.
     private ClusterManifest? _current;
+
+    /// <summary>Finds a silo before version 0.9, which would leave the timed events of its queues waiting.</summary>
+    public static SiloAddress? FindWithoutTimedEvents(ClusterManifest manifest)
+    {
+        foreach ((SiloAddress silo, GrainManifest hosted) in manifest.Silos)
+        {
+            if (hosted.Grains.Values.FirstOrDefault()?.Properties.GetValueOrDefault(Property) is BeforeVersion08 or Version08) return silo;
+        }
+
+        return null;
+    }
 
     /// <summary>Whether a silo of version 0.5 may read inboxes. The version of a separate store says nothing about its clients.</summary>
     public bool MayNeedMarks()
@@ -83,6 +94,6 @@ internal sealed class EarlierWriters(IServiceProvider services, bool usesOwnStor
     internal sealed class Announcement : IGrainPropertiesProvider
     {
         /// <inheritdoc/>
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) => properties[Property] = "2";
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) => properties[Property] = "3";
     }
 }

@@ -9,6 +9,9 @@ namespace Quorleans.Providers.Outbox;
 /// <summary>The events and the change of the inbox that are committed with one write. All keys are in the state's shard.</summary>
 internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder order, OutboxEvent[] events, InboxChange? inbox)
 {
+    /// <summary>The pairs of queue and time in one write, at most. Its <see cref="OutboxHold"/> lists them in one value.</summary>
+    public const int MostTimes = 5_000;
+
     // An upper bound of an operation's bytes in a transaction, apart from its key and value.
     private const int OperationBytes = 32;
     private TransactionStep[]? _entries;
@@ -34,12 +37,15 @@ internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder orde
             return;
         }
 
+        bool hasTimed = Array.Exists(events, static one => one.DueMs is not null);
+        TransactionStep[] timed = hasTimed ? await PutTimedAsync(cancellationToken).ConfigureAwait(false) : [];
+        OutboxEvent[] untimed = hasTimed ? Array.FindAll(events, static one => one.DueMs is null) : events;
         IGrouping<QueueOutbox, StreamRecord>[] queues =
-            [.. events.GroupBy(static one => one.Provider.QueueOf(one.Record.Stream), static one => one.Record)];
+            [.. untimed.GroupBy(static one => one.Provider.QueueOf(one.Record.Stream), static one => one.Record)];
         TransactionStep[][] puts = await Task.WhenAll(queues.Select(queue =>
             order.PutAsync(queue.Key, [.. QueueOutbox.Encode(queue, limits)], _ticket, cancellationToken))).ConfigureAwait(false);
         _last = [.. queues.Select((queue, i) => (queue.Key, puts[i][^1].Key))];
-        _entries = [.. puts.SelectMany(static steps => steps)];
+        _entries = [.. puts.SelectMany(static steps => steps), .. timed];
     }
 
     /// <summary>
@@ -93,4 +99,20 @@ internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder orde
 
     /// <summary>Removes the events that a failed write has stored ahead. If that fails, too, the queues' readers do it later.</summary>
     public void Abort() => _hold?.AbortAsync(CancellationToken.None).Ignore();
+
+    // Timed events are outside of the grain's order, so they need neither its numbers nor its limits.
+    private async Task<TransactionStep[]> PutTimedAsync(CancellationToken cancellationToken)
+    {
+        ILookup<(QueueOutbox Queue, long DueMs), StreamRecord> times = events.Where(static one => one.DueMs is not null)
+            .ToLookup(static one => (one.Provider.QueueOf(one.Record.Stream), one.DueMs!.Value), static one => one.Record);
+        if (times.Count > MostTimes)
+        {
+            throw new ClerkException(ClerkError.TransactionTooLarge, OperationOutcome.DidNotHappen,
+                $"Its timed events have {times.Count} different times or queues, and the limit is {MostTimes}. Use several writes.");
+        }
+
+        IEnumerable<QueueOutbox> queues = times.Select(static same => same.Key.Queue).Distinct();
+        await Task.WhenAll(queues.Select(queue => queue.EnableTimedAsync(cancellationToken))).ConfigureAwait(false);
+        return [.. times.SelectMany(same => same.Key.Queue.Timed.Put(order.Grain, same.Key.DueMs, QueueOutbox.Encode(same, limits)))];
+    }
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
+using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams;
 using Quorleans.Providers.Streams.Queues;
@@ -53,7 +54,8 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
         ]);
 
     /// <summary>Adds an event to the next write.</summary>
-    public void Add<T>(string providerName, StreamId stream, T item, StateUse? caller)
+    /// <param name="at">The time of a timed event; null for any other.</param>
+    public void Add<T>(string providerName, StreamId stream, T item, DateTimeOffset? at, StateUse? caller)
     {
         StreamAdapter provider = FindProvider(providerName);
         StreamRecord record;
@@ -70,7 +72,15 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
                 + $"outbox of {key}: its {Count} unsaved events have {_bytes} bytes, and the limit is {MostBytes}. Write earlier.");
         }
 
-        Add(new OutboxEvent(provider, record) { Caller = caller });
+        long? dueMs = null;
+        if (at is { } time)
+        {
+            RequireTimedEvents();
+            dueMs = TimedOutbox.ToDueMs(time);
+            record.Postpone(dueMs.Value);
+        }
+
+        Add(new OutboxEvent(provider, record) { Caller = caller, DueMs = dueMs });
     }
 
     /// <summary>Counts the events up to a value of <see cref="Added"/>, and those of one call that follow them directly.</summary>
@@ -126,17 +136,30 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>The events, for a migration of the activation.</summary>
     public (string Provider, byte[] Record)[] Export() => [.. _events.Select(static one => (one.Provider.Name, one.Record.Value))];
 
-    /// <summary>Adds the result of <see cref="Export"/>.</summary>
+    /// <summary>The <see cref="OutboxEvent.DueMs"/> of each event; null if none is timed.</summary>
+    public long?[]? ExportTimes() =>
+        _events.Exists(static one => one.DueMs is not null) ? [.. _events.Select(static one => one.DueMs)] : null;
+
+    /// <summary>Adds the results of <see cref="Export"/> and <see cref="ExportTimes"/>.</summary>
     /// <returns>False if this silo lacks a stream provider.</returns>
-    public bool TryImport((string Provider, byte[] Record)[] events)
+    public bool TryImport((string Provider, byte[] Record)[] events, long?[]? times)
     {
-        foreach ((string name, byte[] record) in events)
+        foreach ((int index, (string name, byte[] record)) in events.Index())
         {
             if (grain.ActivationServices.GetKeyedService<IQueueAdapterFactory>(name) is not StreamAdapter provider) return false;
-            Add(new OutboxEvent(provider, StreamRecord.Decode(0, record)));
+            Add(new OutboxEvent(provider, StreamRecord.Decode(0, record)) { DueMs = times?[index] });
         }
 
         return true;
+    }
+
+    // The error counts as an outage, so a handler's event is repeated until the upgrade ends, and becomes no dead letter.
+    private void RequireTimedEvents()
+    {
+        IClusterManifestProvider manifests = grain.ActivationServices.GetRequiredService<IClusterManifestProvider>();
+        if (EarlierWriters.FindWithoutTimedEvents(manifests.Current) is not { } silo) return;
+        throw new QuorleansStorageException(ClerkError.Busy, OperationOutcome.DidNotHappen, $"Cannot add a timed event to the outbox of "
+            + $"{key}: the silo {silo} runs a version of Quorleans before 0.9, which cannot deliver it. Upgrade all silos first.");
     }
 
     private void Add(OutboxEvent added)
@@ -152,6 +175,9 @@ internal sealed record OutboxEvent(StreamAdapter Provider, StreamRecord Record)
 {
     /// <summary>Its place among all events of the activation's state.</summary>
     public long Number { get; set; }
+
+    /// <summary>The time of a timed event, in milliseconds since 1970; null for any other.</summary>
+    public long? DueMs { get; init; }
 
     /// <summary>The call that has added it; null if it has come with a migration.</summary>
     public StateUse? Caller { get; init; }

@@ -23,6 +23,9 @@ internal sealed class OutboxOrder(byte[] grain)
     // Rises with each write and each reset. A write that had no other beside it knows the value from its beginning.
     private long _epoch;
 
+    /// <summary>The grain's hash tag.</summary>
+    public byte[] Grain => grain;
+
     /// <summary>The order of an activation, which all its states share.</summary>
     public static OutboxOrder Of(IGrainContext activation, StateKey key)
     {

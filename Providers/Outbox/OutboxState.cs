@@ -75,13 +75,13 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
     }
 
     /// <summary>Adds an event to the next write.</summary>
-    public void Add<TEvent>(IAsyncStream<TEvent> stream, TEvent item)
+    public void Add<TEvent>(IAsyncStream<TEvent> stream, TEvent item, DateTimeOffset? at = null)
     {
         StateUse use = Access();
         Accessed(use);
         try
         {
-            _mailbox.Add(stream.ProviderName, stream.StreamId, item, use);
+            _mailbox.Add(stream.ProviderName, stream.StreamId, item, at, use);
             if (use == _handler?.Use) _handler.HasUnsavedEvents = true;
         }
         catch
@@ -101,7 +101,9 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
         if (_mailbox.Count > 0)
         {
             // A silo of an earlier version ignores the events. This ETag keeps it from storing the changes alone.
-            dehydrationContext.TryAddValue(MigrationKey, (_memory.Bridge.Etag, _mailbox.Export()));
+            long?[]? times = _mailbox.ExportTimes();
+            if (times is not null) dehydrationContext.TryAddValue(TimesKey, times);
+            dehydrationContext.TryAddValue(EventsKey(times), (_memory.Bridge.Etag, _mailbox.Export()));
             _memory.Bridge.Etag = StateETag.Invalidated;
         }
 
@@ -113,8 +115,9 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
     {
         Attach();
         if (_memory.Bridge.Etag != StateETag.Invalidated) return;
-        if (rehydrationContext.TryGetValue(MigrationKey, out (string? Etag, (string, byte[])[] Events) moved)
-            && _mailbox.TryImport(moved.Events))
+        rehydrationContext.TryGetValue(TimesKey, out long?[]? times);
+        if (rehydrationContext.TryGetValue(EventsKey(times), out (string? Etag, (string, byte[])[] Events) moved)
+            && _mailbox.TryImport(moved.Events, times))
         {
             _memory.Bridge.Etag = moved.Etag;
         }
@@ -124,7 +127,10 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
         }
     }
 
-    private string MigrationKey => $"quorleans.outbox.{_key}";
+    private string TimesKey => $"quorleans.outbox-times.{_key}";
+
+    // Version 0.8 would send timed events at once, so it must not find them.
+    private string EventsKey(long?[]? times) => times is null ? $"quorleans.outbox.{_key}" : $"quorleans.timed-outbox.{_key}";
 
     private void Attach()
     {

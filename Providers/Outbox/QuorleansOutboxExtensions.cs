@@ -23,6 +23,18 @@ public static class QuorleansOutboxExtensions
         OutboxStateFactory.Require(state).Add(stream, item);
     }
 
+    /// <summary>Adds an event to the state's next write or clear. It enters its stream exactly once, at a set time or later.</summary>
+    /// <param name="at">The earliest time, by the cluster's clock. It may be in the past.</param>
+    /// <exception cref="QuorleansStorageException">
+    /// The event is too large, or a silo runs a version before 0.9. The state then refuses writes until it is read again.
+    /// </exception>
+    public static void AddToOutbox<TState, T>(this IPersistentState<TState> state, IAsyncStream<T> stream, T item, DateTimeOffset at)
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        ArgumentNullException.ThrowIfNull(stream);
+        OutboxStateFactory.Require(state).Add(stream, item, at);
+    }
+
     /// <summary>Resumes a subscription with a handler that takes effect once for each event.</summary>
     /// <remarks>
     /// The handler must make its changes itself. If a background loop makes them, and the handler then throws, the event counts twice.

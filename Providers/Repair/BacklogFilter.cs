@@ -4,8 +4,10 @@ using Quorleans.Providers.Streams.Queues;
 namespace Quorleans.Providers.Repair;
 
 /// <summary>Selects the items of a backup that a <see cref="SavedBacklog"/> reads. A backup can be read only once, in its order.</summary>
-internal sealed class BacklogFilter
+internal sealed class BacklogFilter(DateTimeOffset now)
 {
+    // Later timed events still wait in the store. The margin covers a long search, and a clock in the wrong time zone.
+    private readonly long _lastDueMs = now.AddDays(1).ToUnixTimeMilliseconds();
     private QueueKeys? _queue;
     private long _delivered, _bytes;
 
@@ -22,6 +24,7 @@ internal sealed class BacklogFilter
     private bool IsOfBacklog(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (key.StartsWith(KeyFamilies.Outboxes.Prefix) || key.StartsWith(KeyFamilies.OutboxHolds.Prefix)) return true;
+        if (key.StartsWith(KeyFamilies.TimedEvents.Prefix)) return TimedOutbox.DueMsOf(key) <= _lastDueMs;
         if (QueueKeys.BeginningOf(key) is not { } beginning) return false;
         if (_queue is null || !key.StartsWith(_queue.Beginning))
         {

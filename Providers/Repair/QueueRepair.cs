@@ -84,6 +84,7 @@ internal sealed class QueueRepair(IClerk clerk, string beginning, ILostRanges lo
             Do.Put(_keys.Delivered, (delivered with { Sequence = _delivered }).Encode()),
             Do.Increment(_keys.Events, end.Events - CountOf(head[1])), Do.Increment(_keys.Bytes, end.Bytes - CountOf(head[2])),
             .. loss.Covers(_keys.HasOutbox) ? [Do.Put(_keys.HasOutbox, ReadOnlyMemory<byte>.Empty)] : (TransactionStep[])[],
+            .. loss.Covers(_keys.HasTimed) ? [Do.Put(_keys.HasTimed, ReadOnlyMemory<byte>.Empty)] : (TransactionStep[])[],
         ];
         TransactionStep open = Do.Put(_keys.State, QueueHead.Open);
         await clerk.TransactAsync(

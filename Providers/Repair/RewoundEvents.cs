@@ -37,6 +37,9 @@ internal sealed class RewoundEvents(IClerk clerk, SavedStore saved, Func<GrainId
     /// <inheritdoc cref="SavedBacklog.Untraced"/>
     public long Untraced => _backlog.Untraced;
 
+    /// <inheritdoc cref="SavedBacklog.NextDueMs"/>
+    public long NextDueMs => _backlog.NextDueMs;
+
     /// <summary>The number of events under way that no inbox of the restored grains knows. Handlers without one leave no trace.</summary>
     public long OfOthers { get; private set; }
 

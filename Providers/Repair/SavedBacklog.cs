@@ -40,23 +40,23 @@ internal sealed class SavedBacklog(IClerk clerk, SavedStore saved)
     /// <summary>Whether a queue has deleted one of the records since. The inboxes may then have forgotten it, too.</summary>
     public bool IsTrimmed { get; private set; }
 
+    /// <summary>The time of the first saved timed event that still waits; the largest number if none does.</summary>
+    public long NextDueMs { get; private set; } = long.MaxValue;
+
     public async Task AddAsync(StreamStore provider, CancellationToken cancellationToken)
     {
         KeyRange outboxes = KeyRange.OfPrefix(IndexKeys.Bytes($"{KeyFamilies.Outboxes.Name}{provider.Name}/"));
         List<OutboxEntry> entries = [];
         await foreach (ScanItem item in saved.Read(outboxes, RangeReaders.All, cancellationToken))
-        {
-            OutboxEntry entry = QueueOutbox.Decode(item);
-            if (entry.Records is null || await IsHeldAsync(entry, cancellationToken)) continue;
-            StreamRecord[] kept = [.. entry.Records.Where(TryClaimMemory)];
-            if (kept.Length > 0) entries.Add(new OutboxEntry(item.Key.ToArray(), item.Version, kept));
-        }
+            await KeepAsync(item, entries, cancellationToken);
 
         foreach (QueueOutbox queue in provider.Outboxes)
         {
             int before = Records.Count;
             await AddQueueAsync(queue, cancellationToken);
-            await AddOutboxAsync(queue, entries.FindAll(entry => entry.Key.Span.StartsWith(queue.Prefix.Span)), cancellationToken);
+            List<OutboxEntry> ofQueue = entries.FindAll(entry => entry.Key.Span.StartsWith(queue.Prefix.Span));
+            await KeepMovedAsync(queue, ofQueue, cancellationToken);
+            await AddOutboxAsync(queue, ofQueue, cancellationToken);
             if (Records.Count == before) continue;
             long trimmed = (await queue.Log.ReadTrimmedAsync(cancellationToken)).Position.Sequence;
             IsTrimmed |= Records[before].Record.Sequence <= trimmed;
@@ -67,6 +67,38 @@ internal sealed class SavedBacklog(IClerk clerk, SavedStore saved)
         new(QueueKeys.At(keys.Records, sequence + 1), KeyRange.OfPrefix(keys.Records).To);
 
     private static StreamRecord Decode(ScanItem item) => StreamRecord.Decode(QueueKeys.SequenceOf(item.Key.Span), item.Value.Span);
+
+    private async Task KeepAsync(ScanItem item, List<OutboxEntry> entries, CancellationToken cancellationToken)
+    {
+        OutboxEntry entry = QueueOutbox.Decode(item);
+        if (entry.Records is null || await IsHeldAsync(entry, cancellationToken)) return;
+        StreamRecord[] kept = [.. entry.Records.Where(TryClaimMemory)];
+        if (kept.Length > 0) entries.Add(new OutboxEntry(item.Key.ToArray(), item.Version, kept));
+    }
+
+    // Finds the saved timed events that have entered the queue since. The others reach the restored states by themselves.
+    private async Task KeepMovedAsync(QueueOutbox queue, List<OutboxEntry> entries, CancellationToken cancellationToken)
+    {
+        // A sequence number is at least the time of its move, so no later event has moved.
+        long lastMovedMs = (await queue.Log.ReadPositionsAsync(cancellationToken)).End.Sequence / TimeSpan.MicrosecondsPerMillisecond;
+        KeyRange range = KeyRange.OfPrefix(queue.Timed.Prefix);
+        await using IAsyncEnumerator<ScanItem> waiting =
+            RangeReaders.Of(clerk)(range, 1, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        bool hasWaiting = await waiting.MoveNextAsync();
+        await foreach (ScanItem item in saved.Read(range, RangeReaders.All, cancellationToken))
+        {
+            while (hasWaiting && RangeReaders.KeyOrder.Compare(waiting.Current, item) < 0) hasWaiting = await waiting.MoveNextAsync();
+            if (!hasWaiting || RangeReaders.KeyOrder.Compare(waiting.Current, item) > 0)
+            {
+                await KeepAsync(item, entries, cancellationToken);
+                continue;
+            }
+
+            long dueMs = TimedOutbox.DueMsOf(item.Key.Span);
+            NextDueMs = Math.Min(NextDueMs, dueMs);
+            if (dueMs > lastMovedMs) return;
+        }
+    }
 
     // The sender of a held entry had not committed its state yet, so the event counts as a later one.
     private async Task<bool> IsHeldAsync(OutboxEntry entry, CancellationToken cancellationToken) => entry.MayBeHeld

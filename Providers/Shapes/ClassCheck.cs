@@ -98,7 +98,9 @@ internal sealed partial class ClassCheck(IServiceProvider services, Func<KeyRang
     private async Task CheckEventsAsync(string service, CancellationToken cancellationToken)
     {
         EventReader reader = new(services);
-        await foreach (ScanItem item in Below($"$outbox/{service}").ConfigureAwait(false))
+        IAsyncEnumerable<ScanItem> entries =
+            Below(KeyFamilies.Outboxes.Name + service).Concat(Below(KeyFamilies.TimedEvents.Name + service));
+        await foreach (ScanItem item in entries.ConfigureAwait(false))
             foreach (StreamRecord record in QueueOutbox.Decode(item).Records ?? []) Check(record, reader);
 
         // A queue's position comes before its records.

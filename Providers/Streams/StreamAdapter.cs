@@ -104,6 +104,10 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
             Registrar = new StreamRegistrar(_services, Name, agent, cache, _store.Time, _logger),
             Loops = _services.GetService<BackgroundLoops>(), Producers = number == 0 ? new ProducerSweeper(_services, Name) : null,
             Relay = new OutboxRelay(_store.Outboxes[number], _services.GetLimits(ClerkKey), _store.Time, _logger),
+            TimedRelay = new TimedRelay(_store.Outboxes[number], _services.GetLimits(ClerkKey), _store.Time, _logger)
+            {
+                Calendar = _services.GetCalendar(), Progress = () => (cache.Read, cache.Progress.Delivered.Sequence),
+            },
         };
         return cache;
     }

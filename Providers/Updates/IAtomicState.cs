@@ -78,4 +78,12 @@ public interface IOutbox
     /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
     /// <exception cref="QuorleansStorageException">The event has more than 512 KiB, or all of them 256 MiB.</exception>
     void Add<T>(IAsyncStream<T> stream, T item);
+
+    /// <summary>Adds an event, which enters its stream exactly once if the update commits: at a set time or later.</summary>
+    /// <remarks>It cannot be cancelled, so its handler must check the state. It holds back no other event of the grain.</remarks>
+    /// <param name="at">The earliest time, by the cluster's clock. It may be in the past.</param>
+    /// <exception cref="NotSupportedException">The stream is not in the state's store.</exception>
+    /// <exception cref="QuorleansStorageException">The event is too large, or a silo runs a version before 0.9.</exception>
+    void Add<T>(IAsyncStream<T> stream, T item, DateTimeOffset at) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement timed events.");
 }

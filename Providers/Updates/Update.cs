@@ -48,12 +48,10 @@ internal sealed class Update<T>() : TaskCompletionSource(TaskCreationOptions.Run
     }
 
     /// <inheritdoc/>
-    public void Add<TEvent>(IAsyncStream<TEvent> stream, TEvent item)
-    {
-        ArgumentNullException.ThrowIfNull(stream);
-        (_mailbox ?? throw new InvalidOperationException("The outbox is valid only while the function of its update runs."))
-            .Add(stream.ProviderName, stream.StreamId, item, caller: null);
-    }
+    public void Add<TEvent>(IAsyncStream<TEvent> stream, TEvent item) => AddEvent(stream, item, at: null);
+
+    /// <inheritdoc/>
+    public void Add<TEvent>(IAsyncStream<TEvent> stream, TEvent item, DateTimeOffset at) => AddEvent(stream, item, at);
 
     /// <summary>Answers the caller.</summary>
     public void End(Exception? error, bool isRejection)
@@ -62,5 +60,12 @@ internal sealed class Update<T>() : TaskCompletionSource(TaskCreationOptions.Run
         if (error is null) SetResult();
         else if (error is OperationCanceledException cancelled) SetCanceled(cancelled.CancellationToken);
         else SetException(error);
+    }
+
+    private void AddEvent<TEvent>(IAsyncStream<TEvent> stream, TEvent item, DateTimeOffset? at)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        (_mailbox ?? throw new InvalidOperationException("The outbox is valid only while the function of its update runs."))
+            .Add(stream.ProviderName, stream.StreamId, item, at, caller: null);
     }
 }

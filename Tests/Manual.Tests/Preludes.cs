@@ -82,7 +82,13 @@ internal static class Preludes
             public interface ICartGrain : IGrainWithStringKey { Task<Cart> Add(string product); }
             """,
         "docs/outbox.md" or "docs/analyzer.md" => """
-            public class Money { public decimal Total { get; set; } public List<decimal> Payments { get; set; } = []; }
+            public class Money
+            {
+                public decimal Total { get; set; }
+                public List<decimal> Payments { get; set; } = [];
+                public DateTimeOffset NextFee { get; set; }
+            }
+            public static Orleans.Streams.IAsyncStream<DateTimeOffset> fees = null!;
             public record Profile(string Name, System.Collections.Immutable.ImmutableList<string> Tags);
             public static IAtomicState<Money> account = null!;
             public static IAtomicState<Profile> profile = null!;

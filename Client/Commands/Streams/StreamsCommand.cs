@@ -15,7 +15,8 @@ internal sealed class StreamsCommand : ClusterCommand
         : base(context, "streams", "Show the backlog of Orleans streams, and handle events that were set aside.",
             "The backlog of a queue counts from its oldest event that a subscriber still needs, and Age is the age of that event. Kept "
             + "events are delivered, and remain for rewinding. Events that a subscriber kept failing on are set aside. Events in "
-            + "the outbox are committed with a grain's state, and wait to enter the queue.",
+            + "the outbox are committed with a grain's state, and wait to enter the queue. If events wait for a set time, Timed "
+            + "counts them, and Late is the time for which the oldest one has been due.",
             "streams", "streams --provider orders --json", "streams failed")
     {
         Add(_provider);
@@ -28,27 +29,37 @@ internal sealed class StreamsCommand : ClusterCommand
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
     {
-        string[] figures = ["Queue", "Backlog", "Backlog size", "Age", "Set aside", "Kept", "Kept size", "Outbox"];
-        FittedTable table = new(["Provider", .. figures]) { Numbers = figures, Optional = ["Kept size", "Backlog size", "Kept"] };
+        List<Row> rows = [];
         foreach (StreamStore provider in await StreamProviders.FindAsync(Context, cluster, parsed.GetValue(_provider), cancellationToken))
         {
-            foreach (QueueFigures queue in await QueueFigures.ReadAsync(provider, cancellationToken))
-            {
-                if (Json(parsed)) WriteJson(provider.Name, queue);
-                else AddRow(table, provider.Name, queue);
-            }
+            // In this order, an event that moves meanwhile is counted twice rather than not at all.
+            TimedBacklog[] timed = await Task.WhenAll(
+                provider.Outboxes.Select(outbox => outbox.Timed.ReadBacklogAsync(Context.Time.GetUtcNow(), cancellationToken)));
+            QueueFigures[] queues = await QueueFigures.ReadAsync(provider, cancellationToken);
+            rows.AddRange(queues.Select(queue => new Row(provider.Name, queue, timed[queue.Number])));
         }
 
-        if (Json(parsed)) return ExitCode.Ok;
-        if (table.RowCount == 0) Output.Out.WriteLine("no stream provider has stored an event");
-        else table.Write(Output);
+        if (Json(parsed)) rows.ForEach(row => WriteJson(row.Provider, row.Queue, row.Timed));
+        else if (rows.Count == 0) Output.Out.WriteLine("no stream provider has stored an event");
+        else WriteTable(rows);
         return ExitCode.Ok;
     }
 
-    private static void AddRow(FittedTable table, string provider, QueueFigures queue) => table.AddRow(
-        Markup.Escape(provider), Text(queue.Number), Text(queue.Backlog.Events), JobReports.Size(queue.Backlog.Bytes),
+    private void WriteTable(List<Row> rows)
+    {
+        string[] figures = ["Queue", "Backlog", "Backlog size", "Age", "Set aside", "Kept", "Kept size", "Outbox"];
+        if (rows.Exists(static row => row.Timed.Events > 0)) figures = [.. figures, "Timed", "Late"];
+        FittedTable table = new(["Provider", .. figures]) { Numbers = figures, Optional = ["Kept size", "Backlog size", "Kept"] };
+        foreach (Row row in rows) table.AddRow([Markup.Escape(row.Provider), .. CellsOf(row.Queue, row.Timed).Take(figures.Length)]);
+        table.Write(Output);
+    }
+
+    private static string[] CellsOf(QueueFigures queue, TimedBacklog timed) =>
+    [
+        Text(queue.Number), Text(queue.Backlog.Events), JobReports.Size(queue.Backlog.Bytes),
         queue.Age is { } age ? AgeText(age) : "", Text(queue.SetAside), Text(queue.Kept.Events), JobReports.Size(queue.Kept.Bytes),
-        Text(queue.Outbox));
+        Text(queue.Outbox), Text(timed.Events), timed.Lateness > TimeSpan.Zero ? AgeText(timed.Lateness) : "",
+    ];
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
@@ -59,7 +70,7 @@ internal sealed class StreamsCommand : ClusterCommand
         _ => string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:F0} h"),
     };
 
-    private void WriteJson(string provider, QueueFigures queue) => Output.WriteJson(line =>
+    private void WriteJson(string provider, QueueFigures queue, TimedBacklog timed) => Output.WriteJson(line =>
     {
         line.WriteString("provider", provider);
         line.WriteNumber("queue", queue.Number);
@@ -70,7 +81,11 @@ internal sealed class StreamsCommand : ClusterCommand
         line.WriteNumber("setAside", queue.SetAside);
         line.WriteNumber("kept", queue.Kept.Events);
         line.WriteNumber("keptBytes", queue.Kept.Bytes);
+        line.WriteNumber("timed", timed.Events);
+        line.WriteNumber("lateMs", (long)timed.Lateness.TotalMilliseconds);
     });
+
+    private sealed record Row(string Provider, QueueFigures Queue, TimedBacklog Timed);
 }
 
 /// <summary>Selects stream providers.</summary>

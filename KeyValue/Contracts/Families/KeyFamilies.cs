@@ -42,6 +42,10 @@ internal static class KeyFamilies
     public static KeyFamily Outboxes { get; } =
         Add(new("$outbox/", InBackup.Saved, InArchive.Saved, InGrainRestore.Untouched, AfterLoss.Dropped, OnFullDisk.Deletions));
 
+    /// <summary>Events that wait for their time. Unlike an outbox's, those of a backup may well be waiting still.</summary>
+    public static KeyFamily TimedEvents { get; } =
+        Add(new("$timed/", InBackup.Saved, InArchive.Saved, InGrainRestore.Untouched, AfterLoss.Copied, OnFullDisk.Deletions));
+
     /// <summary>The holds on outbox entries whose state is not committed yet.</summary>
     public static KeyFamily OutboxHolds { get; } =
         Add(new("$outbox-holds/", InBackup.Saved, InArchive.Saved, InGrainRestore.Untouched, AfterLoss.Copied, OnFullDisk.Deletions));

@@ -1,4 +1,3 @@
-using System.Text;
 using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
@@ -12,26 +11,26 @@ internal sealed class OutboxRelay
     /// <summary>The time after which a write that has stored entries ahead, and has not committed them, is aborted.</summary>
     public static readonly TimeSpan LongestHold = TimeSpan.FromMinutes(1);
 
-    private const int MoveBytes = 256 << 10;
-    private static readonly TimeSpan CountInterval = TimeSpan.FromSeconds(5), LockedPause = TimeSpan.FromMilliseconds(50);
+    /// <summary>The pause after another reader or a transaction was in the way.</summary>
+    public static readonly TimeSpan LockedPause = TimeSpan.FromMilliseconds(50);
+
+    private static readonly TimeSpan CountInterval = TimeSpan.FromSeconds(5);
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _enabled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly QueueOutbox _outbox;
     private readonly TimeProvider _time;
     private readonly BackgroundLoop _mover, _watcher;
-    private readonly int _mostOperations;
+    private readonly MovePlanner _planner;
     private long? _epoch, _countedAt;
     private long _waiting;
     private byte[] _from = [];
-    private bool _hasUnknown;
-
-    // The first held entry of each grain, and when it was first seen: in the last pass over the outbox, and in this one.
-    private Dictionary<string, long> _heldBefore = [], _held = [];
 
     /// <summary>Creates the relay. It uses the store only after the queue's head has said that there is an outbox.</summary>
     public OutboxRelay(QueueOutbox outbox, KeyValueLimits limits, TimeProvider time, ILogger logger)
     {
-        (_outbox, _time, _mostOperations) = (outbox, time, limits.MaxTransactionOperations - QueueLog.AppendOverhead);
+        _outbox = outbox;
+        _time = time;
+        _planner = new MovePlanner(outbox, limits, time);
         _mover = new BackgroundLoop($"the outbox of {outbox}", StepAsync, time, logger);
         _watcher = new BackgroundLoop($"the watch of the outbox of {outbox}", WatchAsync, time, logger) { HasLongSteps = true };
     }
@@ -67,7 +66,7 @@ internal sealed class OutboxRelay
         bool isFirst = _from.Length == 0;
         (List<OutboxEntry> entries, byte[]? next) = await _outbox.ReadAsync(_from, cancellationToken).ConfigureAwait(false);
         await CountAsync(isFirst && next is null ? entries : null, cancellationToken).ConfigureAwait(false);
-        foreach (List<OutboxEntry> move in PlanMoves(await TakeReadyAsync(entries, cancellationToken).ConfigureAwait(false)))
+        foreach (List<OutboxEntry> move in _planner.Split(await TakeReadyAsync(entries, cancellationToken).ConfigureAwait(false)))
         {
             if (!await _outbox.MoveAsync(move, epoch, cancellationToken).ConfigureAwait(false)) return LockedPause;
             Interlocked.Add(ref _waiting, -move.Sum(static entry => entry.Records!.Count));
@@ -75,62 +74,23 @@ internal sealed class OutboxRelay
 
         _from = next ?? [];
         if (next is not null) return entries.Count == 0 ? LockedPause : TimeSpan.Zero;
-        (_heldBefore, _held) = (_held, _heldBefore);
-        _held.Clear();
-        if (!_hasUnknown) return _heldBefore.Count > 0 ? HeldPause() : isFirst ? Timeout.InfiniteTimeSpan : TimeSpan.Zero;
-        _hasUnknown = false;
-        throw new InvalidDataException("Some entries have an unknown format, and their grains' events wait. Update Quorleans here.");
+        return _planner.EndPass() ?? (isFirst ? Timeout.InfiniteTimeSpan : TimeSpan.Zero);
     }
-
-    // A commit changes no entry, so the watch does not report it.
-    private TimeSpan HeldPause() =>
-        TimeSpan.FromTicks(Math.Clamp(_time.GetElapsedTime(_heldBefore.Values.Max()).Ticks / 4, LockedPause.Ticks, CountInterval.Ticks));
 
     // An entry that must wait holds up the later ones of its grain.
     private async Task<List<OutboxEntry>> TakeReadyAsync(List<OutboxEntry> entries, CancellationToken cancellationToken)
     {
         List<OutboxEntry> ready = new(entries.Count);
         ReadOnlyMemory<byte> blocked = default;
+        _planner.BeginPage();
         foreach (OutboxEntry entry in entries)
         {
             if (!blocked.IsEmpty && entry.Key.Span.StartsWith(blocked.Span)) continue;
-            _hasUnknown |= entry.Records is null;
-            if (entry.Records is null || (entry.MayBeHeld && await IsHeldAsync(entry, cancellationToken).ConfigureAwait(false)))
-                blocked = QueueOutbox.GrainOf(entry.Key);
-            else ready.Add(entry);
+            if (await _planner.IsReadyAsync(entry, cancellationToken).ConfigureAwait(false)) ready.Add(entry);
+            else blocked = QueueOutbox.GrainOf(entry.Key);
         }
 
         return ready;
-    }
-
-    private async Task<bool> IsHeldAsync(OutboxEntry entry, CancellationToken cancellationToken)
-    {
-        if (await _outbox.ReadHoldAsync(entry, cancellationToken).ConfigureAwait(false) is not { } hold) return false;
-        string key = Encoding.ASCII.GetString(entry.Key.Span);
-        long since = _held[key] = _heldBefore.GetValueOrDefault(key, _time.GetTimestamp());
-        if (hold.IsClosed || _time.GetElapsedTime(since) >= LongestHold) await hold.AbortAsync(cancellationToken).ConfigureAwait(false);
-        return true;
-    }
-
-    // An entry takes a comparison and a deletion, and each of its records two puts.
-    private IEnumerable<List<OutboxEntry>> PlanMoves(List<OutboxEntry> entries)
-    {
-        (List<OutboxEntry> move, int operations, long bytes) = ([], 0, 0);
-        foreach (OutboxEntry entry in entries)
-        {
-            IReadOnlyList<StreamRecord> records = entry.Records!;
-            int size = records.Sum(record => record.Value.Length + _outbox.Log.KeyBytesOf(record)) + (2 * entry.Key.Length);
-            if (move.Count > 0 && (operations + (2 * records.Count) + 2 > _mostOperations || bytes + size > MoveBytes))
-            {
-                yield return move;
-                (move, operations, bytes) = ([], 0, 0);
-            }
-
-            move.Add(entry);
-            (operations, bytes) = (operations + (2 * records.Count) + 2, bytes + size);
-        }
-
-        if (move.Count > 0) yield return move;
     }
 
     private async Task CountAsync(List<OutboxEntry>? all, CancellationToken cancellationToken)

@@ -76,6 +76,9 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     /// <summary>Moves the events of the queue's outbox into it.</summary>
     public required OutboxRelay Relay { get; init; }
 
+    /// <summary>Moves the timed events into the queue.</summary>
+    public required TimedRelay TimedRelay { get; init; }
+
     /// <summary>Cleans <c>PubSubStore</c>; null for all queues but one.</summary>
     public ProducerSweeper? Producers { get; init; }
 
@@ -118,7 +121,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         BackgroundLoop watch = new($"the watch of queue {Queue} of '{Provider}'", WatchAsync, _time, _logger) { LogError = Report };
         _background = Task.WhenAll(
             watch.RunAsync(host: null, _stop.Token), _keeper.RunAsync(Provider, Report, Loops, _stop.Token),
-            Relay.RunAsync(Loops, _stop.Token), _inboxes.RunAsync(Loops, _stop.Token),
+            Relay.RunAsync(Loops, _stop.Token), TimedRelay.RunAsync(Loops, _stop.Token), _inboxes.RunAsync(Loops, _stop.Token),
             Producers is null ? Task.CompletedTask : new BackgroundLoop("the removal of old producers", Producers.StepAsync, _time, _logger)
             {
                 HasLongSteps = true, FirstPause = ProducerSweeper.Interval,
@@ -307,6 +310,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
             }
 
             Relay.Observe(head);
+            TimedRelay.Observe(head);
             _work.Set();
         }
 

@@ -16,7 +16,7 @@ internal sealed class OutboxHold
     private readonly IClerk _clerk;
     private readonly byte[] _key, _tag, _id;
 
-    // The state, and then the prefix of each outbox that has entries, one in a line.
+    // The state, and then the prefix of each outbox that has entries, one in a line. Timed entries have a prefix for each time.
     private readonly byte[] _value;
 
     private OutboxHold(IClerk clerk, ReadOnlyMemory<byte> entry, byte[] id, byte[] value)
@@ -29,8 +29,8 @@ internal sealed class OutboxHold
     /// <summary>Whether an abort has begun.</summary>
     public bool IsClosed => _value[0] == Closed;
 
-    /// <summary>The condition of the state's transaction.</summary>
-    public TransactionCompare IsOpen => When.Value(_key, CompareOperator.Equal, (byte[])[Open, .. _value.AsSpan(1)]);
+    /// <summary>The condition of the state's transaction. It omits the prefixes, which may be many; a closed hold sorts lower.</summary>
+    public TransactionCompare IsOpen => When.Value(_key, CompareOperator.Greater, (byte[])[Open]);
 
     /// <summary>The operation of the state's transaction.</summary>
     public TransactionStep Commit => Do.Delete(_key);
@@ -63,11 +63,12 @@ internal sealed class OutboxHold
     {
         try
         {
-            for (int next = 0; next < entries.Length;)
+            bool isFirst = true;
+            for (int next = 0; next < entries.Length; isFirst = false)
             {
-                bool isFirst = next == 0;
                 List<TransactionStep> steps = isFirst ? [Do.Put(_key, _value)] : [];
-                for (long bytes = 0; next < entries.Length && steps.Count < limits.MaxTransactionOperations - 1; next++)
+                long bytes = isFirst ? _value.Length : 0;
+                for (; next < entries.Length && steps.Count < limits.MaxTransactionOperations - 1; next++)
                 {
                     (ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) = (entries[next].Key, entries[next].Value);
                     if (bytes > 0 && bytes + key.Length + value.Length > limits.MaxTransactionBytes / 2) break;

@@ -11,6 +11,9 @@ internal readonly record struct QueueHead(QueuePosition End, long Epoch, bool Is
     /// <summary>Whether a grain has used the queue's outbox.</summary>
     public bool HasOutbox { get; init; }
 
+    /// <summary>Whether a grain has added a timed event for the queue.</summary>
+    public bool HasTimed { get; init; }
+
     /// <summary>The state of a queue that may be read.</summary>
     public static ReadOnlyMemory<byte> Open { get; } = QueueLayout.Open.ToArray();
 

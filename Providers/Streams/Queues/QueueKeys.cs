@@ -29,6 +29,7 @@ internal sealed class QueueKeys
         State = Of(QueueLayout.State);
         Records = Of(QueueLayout.Records);
         Indexes = Of(QueueLayout.Index);
+        HasTimed = Of("head/deadlines"u8);
         HasOutbox = Of("head/outbox"u8);
         Receipts = Of("receipts"u8);
         Delivered = Of("delivered"u8);
@@ -45,6 +46,9 @@ internal sealed class QueueKeys
 
     /// <summary>Whether a restore overwrites the queue: see <see cref="QueueHead"/>.</summary>
     public byte[] State { get; }
+
+    /// <summary>Exists once a grain has used the queue's <see cref="TimedOutbox"/>.</summary>
+    public byte[] HasTimed { get; }
 
     /// <summary>Exists once a grain has used the queue's <see cref="QueueOutbox"/>.</summary>
     public byte[] HasOutbox { get; }

@@ -51,6 +51,7 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
         IWatch watch = clerk.Watch(new WatchRequest { Prefix = _keys.Head, Start = WatchStart.State, RestartsWhenBehind = true });
         (long events, long bytes, long epoch, bool isRestoring, bool hasOutbox) = (0, 0, 0, false, false);
         QueuePosition? end = null;
+        bool hasTimed = false;
         await foreach (WatchEvent change in watch.WithCancellation(cancellationToken).ConfigureAwait(false))
         {
             if (change.Kind == WatchEventKind.Restart) end = null;
@@ -63,7 +64,10 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
             else if (change.Key.Span.SequenceEqual(_keys.Bytes)) bytes = ParseCount(change.Value.Span);
             bool isOutbox = change.Key.Span.SequenceEqual(_keys.HasOutbox);
             hasOutbox |= isOutbox;
-            if ((isTail || isState || isOutbox) && end is { } known) yield return new(known, epoch, isRestoring) { HasOutbox = hasOutbox };
+            bool isTimed = change.Key.Span.SequenceEqual(_keys.HasTimed);
+            hasTimed |= isTimed;
+            bool isNews = isTail || isState || isOutbox || isTimed;
+            if (isNews && end is { } known) yield return new(known, epoch, isRestoring) { HasOutbox = hasOutbox, HasTimed = hasTimed };
         }
     }
 

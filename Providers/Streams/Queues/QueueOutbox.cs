@@ -31,6 +31,9 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     /// <summary>The beginning of all entries' keys.</summary>
     public ReadOnlyMemory<byte> Prefix { get; } = Encoding.ASCII.GetBytes(FormattableString.Invariant($"$outbox/{store.Name}/{number}/"));
 
+    /// <summary>The entries that wait for a time.</summary>
+    public TimedOutbox Timed => field ??= new TimedOutbox(clerk, FormattableString.Invariant($"{store.Name}/{number}"));
+
     /// <summary>The queue.</summary>
     public QueueLog Log => store.Queues[number];
 
@@ -66,9 +69,12 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     }
 
     /// <summary>The key of a new entry. Its random end keeps two activations of a grain from overwriting each other's entries.</summary>
-    public byte[] NewKey(byte[] grain, long entry) =>
+    public byte[] NewKey(byte[] grain, long entry) => NewKey(Prefix.Span, grain, entry);
+
+    /// <summary>The key of a new entry below any prefix.</summary>
+    public static byte[] NewKey(ReadOnlySpan<byte> prefix, byte[] grain, long entry) =>
     [
-        .. Prefix.Span, .. grain, (byte)'/', .. QueuePosition.ToHex(entry), (byte)'-',
+        .. prefix, .. grain, (byte)'/', .. QueuePosition.ToHex(entry), (byte)'-',
         .. Encoding.ASCII.GetBytes(Random.Shared.GetHexString(RandomDigits)),
     ];
 
@@ -90,13 +96,10 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     }
 
     /// <summary>Creates the queue, and tells its reader to relay. Queues without an outbox save that work.</summary>
-    public async Task EnableAsync(CancellationToken cancellationToken)
-    {
-        await store.CreateAsync(cancellationToken).ConfigureAwait(false);
-        if ((await clerk.GetAsync(_keys.HasOutbox, cancellationToken).ConfigureAwait(false)).Found) return;
-        await Log.CreateAsync(cancellationToken).ConfigureAwait(false);
-        await clerk.PutAsync(_keys.HasOutbox, ReadOnlyMemory<byte>.Empty, cancellationToken).ConfigureAwait(false);
-    }
+    public Task EnableAsync(CancellationToken cancellationToken) => EnableAsync(_keys.HasOutbox, cancellationToken);
+
+    /// <summary>Does the same for <see cref="Timed"/>.</summary>
+    public Task EnableTimedAsync(CancellationToken cancellationToken) => EnableAsync(_keys.HasTimed, cancellationToken);
 
     /// <summary>Counts the entries that wait.</summary>
     /// <param name="grain">The tag of one grain; empty for all.</param>
@@ -149,6 +152,9 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     public Task<OutboxHold?> ReadHoldAsync(OutboxEntry entry, CancellationToken cancellationToken) =>
         OutboxHold.ReadAsync(clerk, entry.Key, cancellationToken);
 
+    /// <summary>Creates an instance whose moves may overlap those of this one.</summary>
+    public QueueOutbox Copy() => new(clerk, store, number);
+
     /// <summary>Watches the entries.</summary>
     public IWatch Watch() => clerk.Watch(new WatchRequest { Prefix = Prefix, Start = WatchStart.State, RestartsWhenBehind = true });
 
@@ -174,6 +180,14 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
         {
             return new(item.Key, item.Version, null);
         }
+    }
+
+    private async Task EnableAsync(byte[] flag, CancellationToken cancellationToken)
+    {
+        await store.CreateAsync(cancellationToken).ConfigureAwait(false);
+        if ((await clerk.GetAsync(flag, cancellationToken).ConfigureAwait(false)).Found) return;
+        await Log.CreateAsync(cancellationToken).ConfigureAwait(false);
+        await clerk.PutAsync(flag, ReadOnlyMemory<byte>.Empty, cancellationToken).ConfigureAwait(false);
     }
 }
 

@@ -21,7 +21,7 @@ internal sealed class StreamRecord
     /// <summary>Its stream.</summary>
     public StreamId Stream { get; }
 
-    /// <summary>The time at which it was sent, by the producer's clock.</summary>
+    /// <summary>The time at which it was sent, by the producer's clock. A timed event counts as sent when it is due.</summary>
     public DateTimeOffset SentAt => DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(Value.AsSpan(TimeAt)));
 
     /// <summary>The number of its events; 0 if it only announces a subscriber.</summary>
@@ -80,6 +80,10 @@ internal sealed class StreamRecord
     /// <summary>The namespace and the key of a well-formed record's stream.</summary>
     public static ReadOnlySpan<byte> StreamOf(ReadOnlySpan<byte> value) =>
         value.Slice(HeaderBytes, Read(value, NamespaceAt) + Read(value, KeyAt));
+
+    /// <summary>Sets <see cref="SentAt"/> of a new record to a later time, from which its age and its retention count.</summary>
+    public void Postpone(long dueMs) =>
+        BinaryPrimitives.WriteInt64LittleEndian(Value.AsSpan(TimeAt), Math.Max(dueMs, SentAt.ToUnixTimeMilliseconds()));
 
     /// <summary>A copy that is sent again.</summary>
     /// <param name="target">The only subscription that gets it; empty for all.</param>

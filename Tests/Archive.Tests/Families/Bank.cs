@@ -40,6 +40,9 @@ internal sealed class Bank : IAsyncDisposable
 
     public bool HasArchive { get; set; }
 
+    /// <summary>The application's clock, which decides whether a timed event is due.</summary>
+    public JumpingClock Clock { get; } = new(TimeProvider.System);
+
     public IClerk Store => App.Clerk.ForSystemKeys();
 
     public IServiceProvider Services => App.Silos.ServicesOf(0);
@@ -69,6 +72,16 @@ internal sealed class Bank : IAsyncDisposable
         return delivered.Sequence == end.Sequence;
     });
 
+    /// <summary>Sets the clock ahead until a till has got a timed payment.</summary>
+    public async Task AwaitPromiseAsync(string till, TimeSpan ahead)
+    {
+        int before = await Money($"till/{till}").ReadAsync();
+        Clock.Error = ahead;
+        await Eventually.Holds("the timed event arrives", async () => await Money($"till/{till}").ReadAsync() != before);
+        Clock.Error = TimeSpan.Zero;
+        await DrainAsync(Streams);
+    }
+
     public async Task<Printed> RunAsync(string line, int status = 0, string text = "") => (await App.RunAsync(line)).Expect(status, text);
 
     public ValueTask DisposeAsync() => App.DisposeAsync();
@@ -77,6 +90,10 @@ internal sealed class Bank : IAsyncDisposable
     {
         if (_nextKind == SiloKind.Web)
             silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.ExceptWith([typeof(TillGrain), typeof(MailerGrain)]));
+
+        // Orleans keeps the system's clock.
+        silo.Services.AddSingleton<TimeProvider>(Clock);
+        silo.Services.AddKeyedSingleton(KeyedService.AnyKey, TimeProvider.System);
         silo.Services.AddQuorleansDistributedCache().AddDataProtection().SetApplicationName("bank").PersistKeysToQuorleans();
         silo.AddQuorleansGrainStorageAsDefault(static options =>
         {

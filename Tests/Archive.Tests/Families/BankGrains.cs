@@ -18,6 +18,8 @@ public interface IMoneyGrain : IGrainWithStringKey
 
     Task PayAsync(string provider, string till, int amount);
 
+    Task PromiseAsync(string till, int amount, DateTimeOffset at);
+
     Task ClearAsync();
 }
 
@@ -32,6 +34,9 @@ public abstract class MoneyGrain(IAtomicState<Money> money) : Grain, IMoneyGrain
         state.Total -= amount;
         outbox.Add(this.GetStreamProvider(provider).GetStream<int>(Payments, till), amount);
     });
+
+    public Task PromiseAsync(string till, int amount, DateTimeOffset at) => money.UpdateAsync((_, outbox) =>
+        outbox.Add(this.GetStreamProvider(Bank.Streams).GetStream<int>(Payments, till), amount, at));
 
     public Task ClearAsync() => money.ClearAsync();
 

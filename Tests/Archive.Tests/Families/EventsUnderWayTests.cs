@@ -92,6 +92,29 @@ public sealed class EventsUnderWayTests(RunningBank running) : IClassFixture<Run
         await ResendAsync(events: 4, total: 1211);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task TimedEvent_ThatWasHandledSince_IsKept_AndALaterOneStillWaits(bool usesBackup)
+    {
+        string file = $"{_bank.App.Data}.{_key}.qbackup";
+        await PayAsync(1);
+        await Till.PromiseAsync(_key, 10, DateTimeOffset.UtcNow.AddHours(1));
+        await Till.PromiseAsync(_key, 100, DateTimeOffset.UtcNow.AddHours(2));
+        await _bank.DrainAsync(_provider);
+        await _bank.RunAsync("streams", 0, "Timed");
+        await _bank.RunAsync("streams --json", 0, "\"timed\":2,\"lateMs\":0");
+        if (usesBackup) await _bank.RunAsync($"backup {file}");
+        string restore = usesBackup ? $"restore {file} --overwrite" : $"archive restore --at {await _bank.App.AwaitPointAsync()} --yes";
+        await _bank.AwaitPromiseAsync(_key, TimeSpan.FromHours(1));
+
+        Printed restored = await _bank.RunAsync($"{restore} --grain till/{_key}", 0, "lack 1 event");
+        Assert.DoesNotContain("cannot be traced", restored.Error);
+        await ResendAsync(events: 1, total: 11);
+        await _bank.AwaitPromiseAsync(_key, TimeSpan.FromHours(2));
+        Assert.Equal(111, await Till.ReadAsync());
+    }
+
     private Task PayAsync(int amount) => _bank.Money($"payer/{_key}").PayAsync(_provider, _key, amount);
 
     // One payment is handled, but the queue's position lags behind it. A batch waits in the queue, and two equal payments in an outbox.

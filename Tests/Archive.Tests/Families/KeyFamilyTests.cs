@@ -22,7 +22,7 @@ public sealed class KeyFamilyTests(SavedBank saved) : IClassFixture<SavedBank>
     [Fact]
     public void Restart_KeepsEverything() => Assert.Equal(
         [
-            "payer -60", "till 60", "reminder interest", "index user/ann", "cart tea", "cache html", "protected ann",
+            "payer -60", "till 60", "timed 7", "reminder interest", "index user/ann", "cart tea", "cache html", "protected ann",
             "lease LeaseNotAvailable", "mailed receipt",
         ],
         saved.AfterRestart);

@@ -13,6 +13,7 @@ namespace Quorleans.Archive.Tests.Families;
 /// <summary>The archive and a backup of a <see cref="Bank"/> that has used every provider. Events wait for its stopped worker.</summary>
 public sealed class SavedBank : IAsyncLifetime
 {
+    private static readonly TimeSpan Term = TimeSpan.FromMinutes(50);
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
     private string _secret = "";
 
@@ -63,12 +64,14 @@ public sealed class SavedBank : IAsyncLifetime
     internal async Task<string[]> DescribeAsync(Bank bank)
     {
         await bank.DrainAsync(Bank.Streams);
+        await bank.AwaitPromiseAsync("landlord", Term);
         GrainStates states = bank.Services.GetRequiredService<GrainStates>();
         await states.WaitForIndexAsync(RestoredShop.ByMail);
         return
         [
             $"payer {await bank.Money("payer/ann").ReadAsync()}",
             $"till {await bank.Money("till/shop").ReadAsync()}",
+            $"timed {await bank.Money("till/landlord").ReadAsync()}",
             $"reminder {(await bank.App.Note("ann").ListRemindersAsync()).Single()}",
             $"index {await states.FindAllAsync(RestoredShop.ByMail, "ann@shop").SingleAsync()}",
             $"cart {await bank.Text("cart/ann").ReadAsync()}",
@@ -85,6 +88,7 @@ public sealed class SavedBank : IAsyncLifetime
     private async Task UseProvidersAsync()
     {
         await Original.Money("payer/ann").PayAsync(Bank.Streams, "shop", 10);
+        await Original.Money("payer/ann").PromiseAsync("landlord", 7, DateTimeOffset.UtcNow + Term);
         await Original.App.Note("ann").RemindAsync("interest");
         await Original.Text("user/ann").WriteAsync("ann@shop");
         await Original.Text("cart/ann").WriteAsync("tea");

@@ -1,0 +1,202 @@
+using Microsoft.Extensions.Logging;
+using Quorleans.Clerk;
+using Quorleans.KeyValue;
+using Quorleans.Providers.Streams.Queues;
+
+namespace Quorleans.Providers.Streams.Delivery;
+
+/// <summary>Moves the entries of a <see cref="TimedOutbox"/> into their queue when they are due. Two at once do no harm.</summary>
+/// <remarks>
+/// It remembers only a cursor before which no entry waits, and does not use the store until the cursor's time. A watch reports new
+/// entries, which may move the cursor back. Decision 0067 has the reasons.
+/// </remarks>
+internal sealed class TimedRelay
+{
+    /// <summary>The entries that are moved before the subscribers must catch up.</summary>
+    public const int PageEntries = 512;
+
+    /// <summary>The longest wait for the delivery of a page. One failing subscriber must not stop the deadlines of all others.</summary>
+    public static readonly TimeSpan LongestDelivery = TimeSpan.FromSeconds(2);
+
+    private const long Never = long.MaxValue;
+
+    // Timers do not notice when the date jumps, or when a test advances its own clock.
+    private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(10), ClockPause = TimeSpan.FromMilliseconds(250);
+    private readonly Lock _lock = new();
+    private readonly TaskCompletionSource _enabled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly QueueOutbox _outbox;
+    private readonly MovePlanner _planner;
+    private readonly TimeProvider _time;
+    private readonly BackgroundLoop _mover, _watcher;
+
+    // The watches write these two under the lock: the queue's head, and the earliest time of the entries since the last step.
+    private QueueHead _head;
+    private long _addedMs = Never;
+
+    private Cursor _cursor;
+
+    // The time of the first entry that this pass could not move.
+    private long _skippedMs = Never;
+
+    // The queue's end after the last page, while further entries are due.
+    private (long Sequence, long MovedAt)? _lastPage;
+
+    /// <summary>Creates the relay. It uses the store only after the queue's head has said that there are timed events.</summary>
+    public TimedRelay(QueueOutbox outbox, KeyValueLimits limits, TimeProvider time, ILogger logger)
+    {
+        _outbox = outbox.Copy();
+        _time = time;
+        _planner = new MovePlanner(_outbox, limits, time);
+        _mover = new BackgroundLoop($"the timed events of {outbox}", StepAsync, time, logger);
+        _watcher = new BackgroundLoop($"the watch of the timed events of {outbox}", WatchAsync, time, logger) { HasLongSteps = true };
+    }
+
+    /// <summary>The clock that decides whether an entry is due.</summary>
+    public required TimeProvider Calendar { get; init; }
+
+    /// <summary>Returns the sequence numbers up to which the queue's reader has read, and delivered.</summary>
+    public required Func<(long Read, long Delivered)> Progress { get; init; }
+
+    private TimedOutbox Entries => _outbox.Timed;
+
+    private QueueHead Head
+    {
+        get
+        {
+            lock (_lock) return _head;
+        }
+    }
+
+    /// <summary>Runs until it is stopped.</summary>
+    public Task RunAsync(BackgroundLoops? host, CancellationToken stopping) =>
+        Task.WhenAll(_mover.RunAsync(host, stopping), _watcher.RunAsync(null, stopping));
+
+    /// <summary>Follows the queue's head. A restore writes entries in any order, so the relay waits for its end.</summary>
+    public void Observe(QueueHead head)
+    {
+        if (!head.HasTimed) return;
+        bool isNew;
+        lock (_lock)
+        {
+            isNew = !_head.HasTimed || head.Epoch != _head.Epoch;
+            _head = head;
+        }
+
+        if (!isNew) return;
+        _enabled.TrySetResult();
+        Notice(dueMs: 0);
+    }
+
+    /// <summary>Moves one page of entries, if any are due.</summary>
+    /// <returns>The pause before the next step.</returns>
+    internal async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
+    {
+        if (Head is not { HasTimed: true, IsRestoring: false } head) return Timeout.InfiniteTimeSpan;
+        TakeAdded();
+        if (_cursor.DueMs == Never) return Timeout.InfiniteTimeSpan;
+        if (Calendar.GetAgreedNow()?.ToUnixTimeMilliseconds() is not { } nowMs) return ClockPause;
+        if (_cursor.DueMs > nowMs) return PauseUntil(_cursor.DueMs);
+        if (IsReaderBehind(head)) return OutboxRelay.LockedPause;
+
+        byte[] firstLater = Entries.PrefixAt(nowMs + 1);
+        KeyRange due = new(_cursor.Key ?? Entries.PrefixAt(_cursor.DueMs), firstLater);
+        ScanPage page = await Entries.ReadAsync(due, PageEntries, cancellationToken).ConfigureAwait(false);
+        if (!await MoveAsync(page, head.Epoch, cancellationToken).ConfigureAwait(false)) return OutboxRelay.LockedPause;
+        if (page.Continuation is null) return await EndPassAsync(firstLater, cancellationToken).ConfigureAwait(false);
+
+        ReadOnlyMemory<byte> last = page.Items[^1].Key;
+        _cursor = new Cursor(TimedOutbox.DueMsOf(last.Span), [.. last.Span, 0]);
+        _lastPage = (Head.End.Sequence, _time.GetTimestamp());
+        return TimeSpan.Zero;
+    }
+
+    private void TakeAdded()
+    {
+        lock (_lock)
+        {
+            if (_addedMs <= _cursor.DueMs) _cursor = new Cursor(_addedMs);
+            _addedMs = Never;
+        }
+    }
+
+    // If all due entries entered the queue at once, every other event would wait behind them.
+    private bool IsReaderBehind(QueueHead head)
+    {
+        if (_lastPage is not { } page) return false;
+
+        // A restore or a recovery may have moved the queue's end back.
+        long end = Math.Min(page.Sequence, head.End.Sequence);
+        (long read, long delivered) = Progress();
+        if (read < end) return true;
+        return delivered < end && _time.GetElapsedTime(page.MovedAt) < LongestDelivery;
+    }
+
+    private async Task<bool> MoveAsync(ScanPage page, long epoch, CancellationToken cancellationToken)
+    {
+        List<OutboxEntry> ready = new(page.Items.Count);
+        _planner.BeginPage();
+        foreach (OutboxEntry entry in page.Items.Select(QueueOutbox.Decode))
+        {
+            if (await _planner.IsReadyAsync(entry, cancellationToken).ConfigureAwait(false)) ready.Add(entry);
+            else _skippedMs = Math.Min(_skippedMs, TimedOutbox.DueMsOf(entry.Key.Span));
+        }
+
+        foreach (List<OutboxEntry> move in _planner.Split(ready))
+        {
+            if (!await _outbox.MoveAsync(move, epoch, cancellationToken).ConfigureAwait(false)) return false;
+        }
+
+        return true;
+    }
+
+    private async Task<TimeSpan> EndPassAsync(byte[] firstLater, CancellationToken cancellationToken)
+    {
+        ScanPage later = await Entries.ReadAsync(new KeyRange(firstLater, default), limit: 1, cancellationToken).ConfigureAwait(false);
+        long nextMs = later.Items is [var next] ? TimedOutbox.DueMsOf(next.Key.Span) : Never;
+        _cursor = new Cursor(Math.Min(nextMs, _skippedMs));
+        _skippedMs = Never;
+        _lastPage = null;
+
+        // The least pause lets deadlines that follow each other closely share a transaction.
+        TimeSpan longest = _planner.EndPass() ?? LongestSleep;
+        return TimeSpan.FromTicks(Math.Clamp(PauseUntil(nextMs).Ticks, OutboxRelay.LockedPause.Ticks, longest.Ticks));
+    }
+
+    private TimeSpan PauseUntil(long dueMs)
+    {
+        TimeSpan longest = Calendar == _time ? LongestSleep : ClockPause;
+        double leftMs = (double)dueMs - Calendar.GetUtcNow().ToUnixTimeMilliseconds();
+        return TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 1, longest.TotalMilliseconds));
+    }
+
+    private void Notice(long dueMs)
+    {
+        lock (_lock) _addedMs = Math.Min(_addedMs, dueMs);
+        _mover.Wake();
+    }
+
+    private async Task<TimeSpan> WatchAsync(CancellationToken cancellationToken)
+    {
+        await _enabled.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await foreach (WatchEvent change in Entries.Watch().WithCancellation(cancellationToken).ConfigureAwait(false))
+            {
+                // Entries of any time may have been added before this watch began.
+                if (change.Kind == WatchEventKind.Ready) Notice(dueMs: 0);
+                if (change.Kind == WatchEventKind.Put) Notice(TimedOutbox.DueMsOf(change.Key.Span));
+            }
+        }
+        catch (ClerkException e) when (e.Error == ClerkError.WatchFellBehind)
+        {
+            // The next watch begins with a scan, which finds the entries that this one has missed.
+        }
+
+        return OutboxRelay.LockedPause;
+    }
+
+    /// <summary>The place at which the next scan begins. A scan from the first key would pass all tombstones of moved entries.</summary>
+    /// <param name="DueMs">The time.</param>
+    /// <param name="Key">The first key; null to begin before all entries of that time.</param>
+    private readonly record struct Cursor(long DueMs, byte[]? Key = null);
+}
