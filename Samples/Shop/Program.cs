@@ -42,4 +42,5 @@ cart.MapPost("/checkout", (string customer, IGrainFactory grains) => grains.GetG
 app.MapGet("/orders", (IGrainFactory grains) => grains.GetGrain<IWarehouseGrain>(Orders.Warehouse).Latest());
 app.MapOrderSearch();
 app.MapGet("/process", () => Environment.ProcessId);
+app.MapReservations();
 await app.RunAsync();
