@@ -14,7 +14,7 @@ internal sealed class ApplicationCommand : Command
     private readonly Option<int> _warmUp = Number("--warm-up", "The most seconds of a store's warm-up. Each row adds a tenth.", 180, 1);
     private readonly Option<int> _seconds = Number("--seconds", "Seconds of one slice.", 3, 1);
     private readonly Option<int> _cold = Number("--cold", "Thousands of cold grains.", 100, 1);
-    private readonly Option<int> _grains = Number("--grains", "Thousands of stored grains in the group growth.", 1000, 1);
+    private readonly Option<int> _grains = Number("--grains", "Thousands of grains in the group growth, or events in deadlines.", 1000, 1);
     private readonly Option<bool> _readyToRun = new("--ready-to-run") { Description = "Publish as the template's Dockerfile does." };
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
     private readonly Option<string[]> _only = Names("--only", "The groups of rows.", Group.Standard);
@@ -78,6 +78,7 @@ internal sealed class ApplicationCommand : Command
         await RunAsync(new SizeRows(setup, turns, cancellationToken).MeasureAsync, Group.Baseline, Group.Small, Group.Medium, Group.Large);
         await RunAsync(postgres.MeasureDelaysAsync, Group.Cloud, Group.Far);
         await RunAsync(postgres.MeasureEventsAsync, Group.Events, Group.Streams);
+        await RunAsync(new DeadlineRows(setup, turns, cancellationToken).MeasureAsync, Group.Deadlines);
         await RunAsync(new TransactionRows(setup, turns, cancellationToken).MeasureAsync, Group.Transactions);
         await RunAsync(new PutRows(setup, turns, cancellationToken).MeasureAsync, Group.Puts);
         await RunAsync(carts.MeasureClusterAsync, Group.Cluster, Group.Cold);

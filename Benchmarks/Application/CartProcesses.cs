@@ -153,5 +153,5 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
 
     private string Address(int process, int kind) => $"127.0.0.1:{Port(process, kind)}";
 
-    private Uri Url(int process, string path) => new($"http://{Address(process, Web)}/{path}");
+    public Uri Url(int process, string path) => new($"http://{Address(process, Web)}/{path}");
 }

@@ -50,6 +50,9 @@ builder.UseOrleans(silo =>
 builder.Services.AddSingleton<Events>().AddSingleton<Callers>();
 
 WebApplication app = builder.Build();
+#if !WITHOUT_TIMED_EVENTS
+app.MapDeadlines();
+#endif
 app.MapGet("/silos", static async (IGrainFactory grains) => (await grains.GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count);
 app.MapPost("/load", static (Load load, Callers callers) => callers.RunAsync(load));
 app.MapGet("/delivered", static (Events events) => events.Delivered);

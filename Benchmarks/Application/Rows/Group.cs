@@ -4,7 +4,7 @@ namespace Quorleans.Benchmarks.Application;
 internal static class Group
 {
     public const string Baseline = "baseline", Small = "4kB", Medium = "40kB", Large = "2MB", Cloud = "cloud", Far = "far";
-    public const string Events = "events", Puts = "puts", Transactions = "transactions";
+    public const string Events = "events", Puts = "puts", Transactions = "transactions", Deadlines = "deadlines";
     public const string Cluster = "cluster", Cold = "cold", Single = "single", Leases = "leases", Streams = "streams";
     public const string Start = "start", Reads = "reads", Idle = "idle", Ordinary = "ordinary", Defaults = "defaults";
     public const string Growth = "growth", Cache = "cache", Settings = "settings";
@@ -17,5 +17,5 @@ internal static class Group
     public static string[] Standard => [Baseline, Small, Medium, Large, Cloud, Far, Events, Puts, Transactions];
 
     public static string[] All =>
-        [.. Standard, Cluster, Cold, Single, Leases, Streams, Growth, Cache, Settings, Targets, .. OfTargets.Except(Standard)];
+        [.. Standard, Cluster, Cold, Single, Leases, Streams, Deadlines, Growth, Cache, Settings, Targets, .. OfTargets.Except(Standard)];
 }
