@@ -100,6 +100,16 @@ public sealed class CheckerTests
     public void Drafts_AreStored(string key, long number, string? problem) =>
         AssertFinds(problem, Drafts.Check([new("draft", 7)], new() { [key] = [number] }));
 
+    [Theory]
+    [InlineData(new long[] { 1, 2 }, new long[] { 2, 1 }, null)]
+    [InlineData(new long[] { 1 }, new long[] { -1 }, "early")]
+    [InlineData(new long[] { 2 }, new long[] { 2 }, "is not stored")]
+    [InlineData(new long[] { 1, 2 }, new long[] { 1 }, "skipped")]
+    [InlineData(new long[] { 1 }, new long[] { 1, 2 }, "without its sender")]
+    [InlineData(new long[] { 1 }, new long[] { 1, 1 }, "2 times")]
+    public void Deadlines_TakeEffectOnce_AndNeverEarly(long[] scheduled, long[] rung, string? problem) =>
+        AssertFinds(problem, Deadlines.Check([1], scheduled, rung));
+
     private static void AssertFinds(string? problem, IEnumerable<string> found)
     {
         if (problem is null) Assert.Empty(found);

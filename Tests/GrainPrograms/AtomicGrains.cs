@@ -45,7 +45,7 @@ public abstract class AtomicGrain(
             changes.Clear();
             int id = run.Model.Add(actor, clear.State, clear.Events, hasItem: false, usesReference: false);
             return run.Model.RunAsync(actor, Verb.Clear, clear.State,
-                () => (inbox ?? StateOf(clear.State)).ClearAsync((_, outbox) => Send(run, actor, clear, id, outbox.Add)));
+                () => (inbox ?? StateOf(clear.State)).ClearAsync((_, outbox) => Send(run, actor, clear, id, outbox.Send)));
         }
 
         async Task UpdateAsync(int number, Verb? failure = null)
@@ -60,7 +60,7 @@ public abstract class AtomicGrain(
                 foreach ((Statement change, int id) in own.Zip(ids))
                 {
                     Change(ledger, change.Verb, id);
-                    Send(run, actor, change, id, outbox.Add);
+                    Send(run, actor, change, id, outbox.Send);
                 }
 
                 if (failure == Verb.Throw) Throw(actor);

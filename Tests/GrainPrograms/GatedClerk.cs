@@ -97,7 +97,7 @@ internal sealed partial class GatedClerk(IClerk inner) : IClerk
             : [.. Item().Matches(Encoding.ASCII.GetString(content.Span)).Select(static item => int.Parse(item.ValueSpan[2..^1], null))]);
     }
 
-    [GeneratedRegex(@"^\$(?:grains|inbox|outbox)[^{]*\{[^/]*/[a-z]+/(p\d+)\}/(.*)")]
+    [GeneratedRegex(@"^\$(?:grains|inbox|outbox|timed)[^{]*\{[^/]*/[a-z]+/(p\d+)\}/(.*)")]
     private static partial Regex GrainKey();
 
     [GeneratedRegex("\"c\\d+\"")]

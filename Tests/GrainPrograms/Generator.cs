@@ -54,7 +54,7 @@ internal sealed class Generator
             while (Chance(50)) Insert(new Step(Chance(50) ? StepKind.SendOtherType : StepKind.SendWithoutHandler));
         }
 
-        return new GrainProgram(isReentrant, expires, [.. steps]) { IsAtomic = isAtomic };
+        return new GrainProgram(isReentrant, expires, [.. steps]) { IsAtomic = isAtomic, HasTimedEvents = Chance(35) };
 
         void Insert(Step step) => steps.Insert(_random.Next(steps.Count), step);
     }

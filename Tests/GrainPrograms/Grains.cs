@@ -28,6 +28,9 @@ public sealed class Ledger
 public sealed record Output([property: Id(0)] string Run, [property: Id(1)] int Change, [property: Id(2)] int Index)
 {
     [Id(3)] public byte[]? Padding { get; init; }
+
+    /// <summary>The time of a timed event.</summary>
+    [Id(4)] public DateTimeOffset? At { get; init; }
 }
 
 public interface IProgramGrain : IGrainWithStringKey
@@ -126,7 +129,11 @@ public abstract class ProgramGrain(IPersistentState<Ledger> last)
         try
         {
             for (int i = 0; i < CountOf(change); i++)
-                add(Stream<Output>(run.OutputOf(provider, i), provider), new(run.Key, id, i) { Padding = new byte[actor.EventBytes] });
+            {
+                DateTimeOffset? at = run.Program.HasTimedEvents ? TimedEvents.ChooseTime(id + i) : null;
+                Output output = new(run.Key, id, i) { Padding = new byte[actor.EventBytes], At = at };
+                add(Stream<Output>(run.OutputOf(provider, i), provider), output);
+            }
         }
         catch (Exception e)
         {

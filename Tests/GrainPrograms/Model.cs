@@ -42,6 +42,7 @@ internal sealed class Model(GrainProgram program)
     public const string Alone = "an update commits or fails alone";
     public const string InTurn = "a function sees all earlier updates";
     public const string Noticed = "no mistake is silent";
+    public const string NotEarly = "no timed event is early";
 
     private readonly Lock _lock = new();
     private readonly StringBuilder _log = new();

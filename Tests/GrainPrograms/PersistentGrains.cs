@@ -42,7 +42,7 @@ public abstract class PersistentGrain(
                 Send(run, actor, next, change, Add);
             }
 
-            void Add(IAsyncStream<Output> stream, Output output) => WithMail(number).AddToOutbox(stream, output);
+            void Add(IAsyncStream<Output> stream, Output output) => WithMail(number).Send(stream, output);
         }
     }
 

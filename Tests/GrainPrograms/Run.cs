@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Streams;
+using Quorleans.Clerk;
 using Quorleans.Providers;
 using Quorleans.Providers.Streams;
 using Quorleans.Providers.Streams.Queues;
@@ -155,6 +156,7 @@ internal sealed class Run
 
     public void Receive(Output output, long sequence)
     {
+        if (output.At > DateTimeOffset.UtcNow) Model.Fail(Model.NotEarly, $"An event of c{output.Change} has arrived before its time.");
         if (output.Change >= 0) Model.Receive(output.Change, output.Index, sequence);
         else if (_ended.TryAdd((output.Change, output.Index), true)) Model.Note("an output has ended");
     }
@@ -405,6 +407,7 @@ internal sealed class Run
         await UntilAsync("the deliveries end", () => Volatile.Read(ref _delivered) == Volatile.Read(ref _deliveries));
         await RestAsync();
         await UntilAsync("the timers end", () => Volatile.Read(ref _open) == 0 && !Store.IsBusy);
+        if (Program.HasTimedEvents) await TimedEvents.WaitAsync(_world.Services.GetRequiredService<IClerk>().ForSystemKeys(), Key);
         (string Provider, int Index)[] outputs;
         lock (_lock) outputs = [.. _outputs];
         if (outputs.Length > 0 && Model.Violation is null) await CallAsync(grain => EndOutputsAsync(grain, outputs));

@@ -170,6 +170,9 @@ internal sealed record GrainProgram(bool IsReentrant, bool Expires, Step[] Steps
     /// <summary>Whether the grain has <c>IAtomicState</c>, and not <c>IPersistentState</c>.</summary>
     public bool IsAtomic { get; init; }
 
+    /// <summary>Whether most of its events have a time, in the past or the future.</summary>
+    public bool HasTimedEvents { get; init; }
+
     /// <summary>Whether nothing in it is a reason for a write to fail.</summary>
     public bool IsHarmless => Steps.All(static step => step.Fate is Fate.Pass or Fate.Delay
         && step.Kind is not (StepKind.Crowd or StepKind.Slow)
@@ -198,5 +201,6 @@ internal sealed record GrainProgram(bool IsReentrant, bool Expires, Step[] Steps
     }
 
     public override string ToString() => $"{(IsReentrant ? "reentrant" : "plain")} grain{(Expires ? ", state b expires" : "")}"
-        + (IsAtomic ? ", atomic" : "") + string.Concat(Steps.Select(static step => $"\n  {step}"));
+        + (IsAtomic ? ", atomic" : "") + (HasTimedEvents ? ", timed events" : "")
+        + string.Concat(Steps.Select(static step => $"\n  {step}"));
 }

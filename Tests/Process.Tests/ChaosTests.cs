@@ -76,7 +76,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         [
             "states: .* was acknowledged at", "indexes: .* (0 entries under|belongs to)", "reminders: .* is not stored",
             "events: .* lacks the acknowledged", "transfers: the payee .* has booked", "deactivations: .* is not stored",
-            "evictions: .* had seen it dead",
+            "evictions: .* had seen it dead", "deadlines: .* has arrived early",
         ];
         Assert.All(findings, finding => Assert.Matches($"VIOLATION: {finding}", chaos.Output));
     }

@@ -53,6 +53,8 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         await ReplaceAsync("-n2", kills: true, stop);
         await ReplaceAsync("+n3", kills: false, stop);
         await ReplaceAsync("+n2", kills: false, stop);
+        Start(new Deadlines(_all, _log));
+        await WorkAsync("all silos can deliver timed events", stop);
 
         await _end.CancelAsync();
         await Task.WhenAll(_clients);

@@ -36,10 +36,13 @@ internal sealed record EarlierProgram(string Silo, string Client)
         string source = await ExtractAsync(commit, folder);
         string project = Directory.CreateDirectory(Path.Combine(source, "Tests", "Upgraded")).FullName;
         bool hasOutbox = Directory.Exists(Path.Combine(source, "Providers", "Outbox"));
+        bool hasTimedEvents = File.Exists(Path.Combine(source, "Providers", "Streams", "Queues", "TimedOutbox.cs"));
         foreach (FileInfo file in new DirectoryInfo(Path.Combine(Repository, "Tests", "ChaosApplication")).EnumerateFiles())
         {
             if (!hasOutbox && file.Name == "Transfers.cs") continue;
+            if (!hasTimedEvents && file.Name == "Deadlines.cs") continue;
             IEnumerable<string> lines = File.ReadLines(file.FullName).Where(line => hasOutbox || !Array.Exists(SinceOutbox, line.Contains));
+            if (!hasTimedEvents) lines = lines.Where(static line => !line.Contains("MapDeadlines()", StringComparison.Ordinal));
             await File.WriteAllLinesAsync(Path.Combine(project, file.Name), lines);
         }
 

@@ -16,7 +16,7 @@ internal sealed class ApplicationLoad : IAsyncDisposable
         _workloads =
         [
             new States(api, log), new Indexes(api, clients, log), new Reminders(api, clients, log), new Events(api, clients, log),
-            new Transfers(api, clients, log), Drafts, new Evictions(api, log),
+            new Transfers(api, clients, log), new Deadlines(api, log), Drafts, new Evictions(api, log),
         ];
         Workload[] paced = [.. _workloads.Where(static workload => workload.HasClients)];
         TimeSpan period = TimeSpan.FromSeconds((double)paced.Length * clients / options.Rate);

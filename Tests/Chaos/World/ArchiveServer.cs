@@ -152,5 +152,6 @@ internal sealed partial class ArchiveServer(ChaosWorld world, Log log) : IAsyncD
             [new Uri(FormattableString.Invariant($"http://127.0.0.1:{place.FirstPort + 2}"))], TimeSpan.FromMinutes(3), log);
         Transfers transfers = new(api, 0, log);
         await transfers.CheckAsync();
+        await new Deadlines(api, log).CheckAsync();
     }
 }
