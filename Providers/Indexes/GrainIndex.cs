@@ -8,12 +8,13 @@ namespace Quorleans.Providers;
 /// <summary>An index of grain states. <see cref="GrainIndex{TState, TValue}"/> declares one.</summary>
 public abstract class GrainIndex
 {
-    private protected GrainIndex(string name, string grainType, string stateName)
+    private protected GrainIndex(string name, string grainType, string stateName, string[] partTypes)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentException.ThrowIfNullOrEmpty(grainType);
         ArgumentNullException.ThrowIfNull(stateName);
         (Name, GrainType, StateName) = (name, GrainType.Create(grainType), stateName);
+        PartTypes = partTypes;
     }
 
     /// <summary>The index's name, which no other index of the same state has.</summary>
@@ -31,6 +32,12 @@ public abstract class GrainIndex
     public bool IsUnique { get; init; }
 
     /// <summary>
+    /// Whether queries return the highest values first. A list with both directions needs two indexes. A change builds the index again.
+    /// Default: false.
+    /// </summary>
+    public bool IsDescending { get; init; }
+
+    /// <summary>
     /// The version of the index's function. Change it whenever the function returns other values for a state. The index is then built
     /// again. Default: 1.
     /// </summary>
@@ -38,10 +45,18 @@ public abstract class GrainIndex
 
     internal abstract Type StateType { get; }
 
-    internal abstract string ValueType { get; }
+    /// <summary>The names of the types of a tuple's parts, or of the single type.</summary>
+    internal string[] PartTypes { get; }
+
+    internal string ValueType => IndexTypes.Format(PartTypes, IsDescending);
+
+    internal IndexLayout Layout => new(PartTypes.Length > 1, IsDescending);
 
     /// <inheritdoc/>
     public override string ToString() => $"index '{Name}' of {GrainType}/{StateName}";
+
+    /// <summary>Removes from an encoded value the differences between the versions of Quorleans that may have stored it.</summary>
+    internal string Comparable(string value) => ValueType == nameof(DateTime) ? IndexValue.WithoutZoneOfExtremes(value) : value;
 
     /// <summary>The encoded values of a state, lazily.</summary>
     internal abstract IEnumerable<string> ValuesOf(object state);
@@ -64,6 +79,7 @@ public abstract class GrainIndex
 /// <typeparam name="TState">The type of the state.</typeparam>
 /// <typeparam name="TValue">
 /// The type of the values: text, a number, <see cref="bool"/>, an enum, <see cref="Guid"/>, <see cref="GrainId"/>, a date or a time.
+/// It may also be a tuple of 2 to 5 of these. A part of a tuple may be null, which is below all other values.
 /// </typeparam>
 public sealed class GrainIndex<TState, TValue> : GrainIndex
 {
@@ -75,18 +91,16 @@ public sealed class GrainIndex<TState, TValue> : GrainIndex
     /// <param name="values">Returns zero or more values of a state, and depends on nothing else. Null is no value.</param>
     /// <exception cref="NotSupportedException">Values of the type <typeparamref name="TValue"/> cannot be indexed.</exception>
     public GrainIndex(string name, string grainType, string stateName, Func<TState, IEnumerable<TValue?>> values)
-        : base(name, grainType, stateName)
+        : base(name, grainType, stateName, [.. IndexTypes.PartsOf(typeof(TValue)).Select(IndexValue.NameOf)])
     {
         ArgumentNullException.ThrowIfNull(values);
-        (_values, ValueType) = (values, IndexValue.NameOf(typeof(TValue)));
+        _values = values;
     }
 
     internal override Type StateType => typeof(TState);
 
-    internal override string ValueType { get; }
-
     internal override IEnumerable<string> ValuesOf(object state) =>
-        (_values((TState)state) ?? []).Where(static value => value is not null).Select(static value => IndexValue.Encode(value!));
+        (_values((TState)state) ?? []).Where(static value => value is not null).Select(value => Layout.Encode(value!));
 
     internal override object? Deserialize(IGrainStorageSerializer serializer, ReadOnlyMemory<byte> content) =>
         serializer.Deserialize<TState>(BinaryData.FromBytes(content));

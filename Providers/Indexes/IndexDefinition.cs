@@ -11,7 +11,7 @@ namespace Quorleans.Providers.Indexes;
 /// <param name="Prefix">The beginning of its states' keys: up to the grain's key, or up to the type for all types.</param>
 /// <param name="Suffix">The end of those keys, from the closing brace; empty for all states of a grain.</param>
 /// <param name="Name">Its name.</param>
-/// <param name="ValueType">The result of <see cref="IndexValue.NameOf"/>, or <see cref="WriteTime"/>.</param>
+/// <param name="ValueType">The result of <see cref="IndexTypes.Format"/>, or <see cref="WriteTime"/>.</param>
 /// <param name="Version">The version of its function.</param>
 /// <param name="IsUnique">Whether a value belongs to one state.</param>
 /// <param name="Except">

@@ -54,8 +54,9 @@ internal sealed class IndexFunctions(
         declared.FirstOrDefault(one => one.Value == index).Key ?? IndexDefinition.Of(keys, index, serializer);
 
     /// <summary>Prepares <see cref="TryEvaluate"/> for a state that a newer build may have written.</summary>
-    public ValueTask LearnAsync(StateKey key, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
-        serializer is StateJsonSerializer own && declared.FirstOrDefault(one => one.Key.Covers(key)).Value is { } index
+    /// <param name="queried">The index of a query, which a client does not declare; null for the declared ones.</param>
+    public ValueTask LearnAsync(StateKey key, GrainIndex? queried, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        serializer is StateJsonSerializer own && (queried ?? declared.FirstOrDefault(one => one.Key.Covers(key)).Value) is { } index
             ? own.LearnAsync(BinaryData.FromBytes(content), index.StateType, cancellationToken)
             : default;
 
@@ -83,6 +84,23 @@ internal sealed class IndexFunctions(
             }
 
             return used <= room ? values : throw TooManyValues();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            failure = Describe(e);
+            return null;
+        }
+    }
+
+    /// <summary>Computes the values of a state that a query has read.</summary>
+    /// <returns>Null after a failure.</returns>
+    public string[]? TryValuesOf(GrainIndex index, object? state, out string? failure)
+    {
+        failure = null;
+        int room = MaxWeight;
+        try
+        {
+            return ValuesOf(index, state, ref room);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

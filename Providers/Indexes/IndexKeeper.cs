@@ -150,23 +150,13 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
         IAsyncEnumerable<StateEntry> sample = ListAsync("", SampleStates, cancellationToken).Take(SampleStates);
         await foreach (StateEntry state in sample.Where(static state => !state.Record.IsInParts).ConfigureAwait(false))
         {
-            Evaluation? now = await indexes.Rewriter.EvaluateAsync(function, state.Key.ToString(), cancellationToken).ConfigureAwait(false);
-            if (now is not { Values: { } values } || now.Basis.Sections?.ByIndex.GetValueOrDefault(id) is not { IsPending: false } stored)
-                continue;
-            if (Comparable(values).SequenceEqual(Comparable(stored.Values))) continue;
-
-            // The sections were read after the record, and may belong to a later one.
-            if ((await indexes.Clerk.GetAsync(state.Key.Record, cancellationToken).ConfigureAwait(false)).Version != now.Basis.Version)
-                continue;
+            if (!await indexes.HasOtherEntriesAsync(function, id, state.Key, cancellationToken).ConfigureAwait(false)) continue;
             indexes.Mismatches[id] = state.Key;
             indexes.Logger.LogMismatch(definition, state.Key);
             break;
         }
 
         _sampled = id;
-
-        IEnumerable<string> Comparable(string[] values) =>
-            definition.ValueType == nameof(DateTime) ? values.Select(IndexValue.WithoutZoneOfExtremes).Distinct() : values;
     }
 
     private async Task SettlePendingAsync(CatalogIndex index, CancellationToken cancellationToken)

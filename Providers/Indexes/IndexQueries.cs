@@ -29,19 +29,23 @@ internal sealed class IndexQueries(StateIndexes indexes)
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, MaxPageItems);
 
-        // No encoded value contains this character or a higher one.
-        string end = to ?? "{";
+        EntryRange range = new(from, to ?? EntryRange.All.To);
         if (continuation is not null)
         {
             string next = Base64Url.IsValid(continuation) ? IndexKeys.Text(Base64Url.DecodeFromChars(continuation)) : "";
-            from = next.Contains(" {", StringComparison.Ordinal) && IsWithin(next, from, end)
-                ? next
+            range = next.Contains(" {", StringComparison.Ordinal) && range.Contains(next)
+                ? range.StartAt(next)
                 : throw new ArgumentException(
                     "The token is not one of this query. Pass that of the previous page, or null.", nameof(continuation));
         }
 
-        return ReportAsync(index, FindAsync(index, from, end, limit, cancellationToken));
+        return ReadAsync(index, range, cursor => ReadGrainsAsync(cursor, limit, cancellationToken), cancellationToken);
     }
+
+    /// <summary>Computes a result from a range of entries.</summary>
+    /// <param name="read">Computes it. If the index was not complete meanwhile, it runs again with a new cursor.</param>
+    public Task<T> ReadAsync<T>(GrainIndex index, EntryRange range, Func<EntryCursor, Task<T>> read, CancellationToken cancellationToken) =>
+        ReportAsync(index, ReadUntilConfirmedAsync(index, range, read, cancellationToken));
 
     /// <summary>Reads the condition of an index.</summary>
     public Task<GrainIndexStatus> GetStatusAsync(GrainIndex index, CancellationToken cancellationToken) =>
@@ -51,8 +55,16 @@ internal sealed class IndexQueries(StateIndexes indexes)
     public Task RebuildAsync(GrainIndex index, CancellationToken cancellationToken) =>
         ReportAsync(index, RemoveAsync(index, cancellationToken));
 
-    private static bool IsWithin(string key, string from, string to) =>
-        string.CompareOrdinal(key, from) >= 0 && string.CompareOrdinal(key, to) < 0;
+    public IndexDefinition DefinitionOf(GrainIndex index) =>
+        _definitions.GetOrAdd(index, static (index, all) => all.Functions.DefinitionOf(all.Keys, index), indexes);
+
+    /// <summary>Creates the error for a function that has changed without its version.</summary>
+    public static IndexNotReadyException Mismatch(GrainIndex index, StateKey state) =>
+        NotReady(index, $"Its function returns other values for {state} than the stored ones. {IndexLog.MismatchAdvice}");
+
+    /// <summary>Creates the error for a stored state whose values cannot be computed.</summary>
+    public static IndexNotReadyException CannotIndex(GrainIndex index, StateKey state, string? failure) =>
+        NotReady(index, $"The state {state} cannot be indexed. {failure} Correct or delete the state, or change the index.");
 
     private static IndexNotReadyException NotReady(GrainIndex index, string reason) => new($"The {index} is not ready. {reason}");
 
@@ -68,20 +80,25 @@ internal sealed class IndexQueries(StateIndexes indexes)
         }
     }
 
-    private IndexDefinition DefinitionOf(GrainIndex index) =>
-        _definitions.GetOrAdd(index, static (index, all) => all.Functions.DefinitionOf(all.Keys, index), indexes);
+    private static async Task<GrainPage<GrainId>> ReadGrainsAsync(EntryCursor cursor, int limit, CancellationToken cancellationToken)
+    {
+        List<IndexEntry> found = await cursor.ReadAsync(limit + 1, cancellationToken).ConfigureAwait(false);
+        string? next = found.Count > limit ? Base64Url.EncodeToString(IndexKeys.Bytes(found[limit].Position)) : null;
+        List<GrainId> grains = [.. found.Take(limit).Select(static entry => entry.Grain)];
+        return new(grains, next);
+    }
 
-    private async Task<GrainPage<GrainId>> FindAsync(
-        GrainIndex index, string from, string to, int limit, CancellationToken cancellationToken)
+    private async Task<T> ReadUntilConfirmedAsync<T>(
+        GrainIndex index, EntryRange range, Func<EntryCursor, Task<T>> read, CancellationToken cancellationToken)
     {
         for (int attempts = 0; attempts < MaxAttempts; attempts++)
         {
             CatalogIndex before = await RequireAsync(index, indexes.Catalogs.Current, cancellationToken).ConfigureAwait(false);
             ConcurrentDictionary<string, Evaluation?>? pending =
                 await ReadPendingAsync(index, before, cancellationToken).ConfigureAwait(false);
-            GrainPage<GrainId> page = await ReadPageAsync(before.Id, from, to, limit, pending, cancellationToken).ConfigureAwait(false);
-            CatalogIndex? after = (await indexes.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false)).Find(before.Id);
-            if (after is not null && (pending is not null || after.Round == before.Round)) return page;
+            EntryCursor cursor = new(indexes, before, pending, range);
+            T result = await read(cursor).ConfigureAwait(false);
+            if (await cursor.ConfirmAsync(cancellationToken).ConfigureAwait(false)) return result;
         }
 
         throw NotReady(index, "It is being built again and again.");
@@ -96,24 +113,23 @@ internal sealed class IndexQueries(StateIndexes indexes)
         IndexDefinition definition = DefinitionOf(index);
         if (catalog.Find(definition) is not { IsBuilt: true } known || indexes.Mismatches.ContainsKey(known.Id))
             catalog = await indexes.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false);
-        if (catalog.Find(definition) is not { } found)
-        {
-            throw NotReady(index, catalog.IsRestoring
-                ? "A backup is being restored. If the restore was interrupted, repeat it, or call RebuildIndexAsync."
-                : !indexes.Functions.Declared.ContainsKey(definition)
-                ? "No silo has registered it with this provider. Call AddQuorleansIndex."
-                : obstacle?.Reason ?? "Its build is about to begin.");
-        }
-
+        if (catalog.Find(definition) is not { } found) throw NotReady(index, ExplainAbsence(catalog, definition, obstacle));
         if (!found.IsBuilt)
         {
             BuildProgress progress = await BuildProgress.ReadAsync(indexes.Clerk, found.Id, cancellationToken).ConfigureAwait(false);
             throw NotReady(index, $"It is being built: {progress.States} states are done. {progress.Problem}".TrimEnd());
         }
 
-        return indexes.Mismatches.TryGetValue(found.Id, out StateKey? state)
-            ? throw NotReady(index, $"Its function returns other values for {state} than the stored ones. {IndexLog.MismatchAdvice}")
-            : found;
+        return indexes.Mismatches.TryGetValue(found.Id, out StateKey? state) ? throw Mismatch(index, state) : found;
+    }
+
+    private string ExplainAbsence(Catalog catalog, IndexDefinition definition, IndexObstacle? obstacle)
+    {
+        if (catalog.IsRestoring) return "A backup is being restored. If the restore was interrupted, repeat it, or call RebuildIndexAsync.";
+        if (indexes.Functions.Declared.ContainsKey(definition)) return obstacle?.Reason ?? "Its build is about to begin.";
+        if (!indexes.IsInClient) return "No silo has registered it with this provider. Call AddQuorleansIndex.";
+        return $"No silo has registered it for the ServiceId '{indexes.Scope.ServiceId}' and the KeyPrefix '{indexes.Scope.KeyPrefix}'. "
+            + "Call AddQuorleansIndex in the silos, and give this client their declaration, state class and settings.";
     }
 
     /// <summary>Computes the values of the pending states, by the tails of their keys.</summary>
@@ -134,42 +150,8 @@ internal sealed class IndexQueries(StateIndexes indexes)
                 await indexes.Rewriter.EvaluateAsync(index, IndexKeys.RecordOf(found.Definition, mark), token).ConfigureAwait(false))
             .ConfigureAwait(false);
         return pending.Values.FirstOrDefault(static state => state is { Values: null }) is { } failed
-            ? throw NotReady(index, $"The state {failed.Key} cannot be indexed. {failed.Failure} "
-                + "Correct or delete the state, or change the index.")
+            ? throw CannotIndex(index, failed.Key, failed.Failure)
             : pending;
-    }
-
-    private async Task<GrainPage<GrainId>> ReadPageAsync(
-        string id, string from, string to, int limit, ConcurrentDictionary<string, Evaluation?>? pending,
-        CancellationToken cancellationToken)
-    {
-        if (string.CompareOrdinal(from, to) >= 0) return new([], null);
-        string prefix = IndexKeys.Entries(id);
-        ScanRequest request = new()
-        {
-            From = IndexKeys.Bytes(prefix + from), To = IndexKeys.Bytes(prefix + to), Limit = Math.Min(limit + 1, MaxPageItems),
-        };
-        List<(string Key, GrainId Grain)> found = [];
-        string? next = null;
-        await foreach (ScanItem entry in indexes.Clerk.ScanAllAsync(request, cancellationToken).ConfigureAwait(false))
-        {
-            string key = IndexKeys.Text(entry.Key[prefix.Length..]);
-            if (pending?.ContainsKey(IndexKeys.Tail(key)) == true) continue;
-            found.Add((key, IndexKeys.GrainOf(entry)));
-            if (found.Count > limit) break;
-        }
-
-        if (pending is { IsEmpty: false })
-        {
-            found.AddRange(pending.Values.OfType<Evaluation>()
-                .SelectMany(state => state.Values!.Select(value =>
-                    (Key: IndexKeys.Entry(id, value, state.Key)[prefix.Length..], Grain: IndexKeys.GrainOf(IndexKeys.FullKey(state.Key)))))
-                .Where(entry => IsWithin(entry.Key, from, to)));
-            found.Sort(static (left, right) => string.CompareOrdinal(left.Key, right.Key));
-        }
-
-        if (found.Count > limit) next = Base64Url.EncodeToString(IndexKeys.Bytes(found[limit].Key));
-        return new([.. found.Take(limit).Select(static entry => entry.Grain)], next);
     }
 
     private async Task<GrainIndexStatus> ReadStatusAsync(GrainIndex index, CancellationToken cancellationToken)

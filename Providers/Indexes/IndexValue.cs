@@ -28,7 +28,7 @@ internal static class IndexValue
         return Type.GetTypeCode(type) >= TypeCode.Boolean || Others.Contains(type)
             ? type.Name
             : throw new NotSupportedException($"An index cannot have values of type {type}. Convert them to text, a number, bool, "
-                + "an enum, Guid, GrainId, DateTime, DateTimeOffset, DateOnly, TimeOnly or TimeSpan.");
+                + "an enum, Guid, GrainId, DateTime, DateTimeOffset, DateOnly, TimeOnly or TimeSpan, or a tuple of these such as (string, int).");
     }
 
     /// <summary>Encodes a value. Equal values get the same text.</summary>
@@ -54,7 +54,7 @@ internal static class IndexValue
     /// <exception cref="ArgumentException">The value is a text whose encoding does not keep its order.</exception>
     public static string EncodeBound(object value) =>
         value is string or GrainId && Encoding.UTF8.GetByteCount(value.ToString()!) > MaxTextBytes
-            ? throw new ArgumentException($"A bound of a range has at most {MaxTextBytes} bytes in UTF-8. Shorten it.", nameof(value))
+            ? throw new ArgumentException($"A bound or a prefix has at most {MaxTextBytes} bytes in UTF-8. Shorten it.", nameof(value))
             : Encode(value);
 
     /// <summary>Rounds an encoded time near the first or the last one. Earlier versions shifted these by the local zone.</summary>

@@ -29,6 +29,9 @@ internal sealed class StateIndexes
     /// <summary>The time after which another silo takes over the background work of one that has died.</summary>
     public TimeSpan LockTime { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Whether the host is an Orleans client, which declares no index and only queries those of the silos.</summary>
+    public bool IsInClient { get; init; }
+
     public IClerk Clerk { get; }
 
     public StateStore Store { get; }
@@ -78,6 +81,20 @@ internal sealed class StateIndexes
         }
 
         return isChanged;
+    }
+
+    /// <summary>Whether an index's function returns other values for a state than its stored entries have.</summary>
+    /// <returns>False if the state is missing or pending, or changes meanwhile.</returns>
+    public async Task<bool> HasOtherEntriesAsync(GrainIndex index, string id, StateKey key, CancellationToken cancellationToken)
+    {
+        Evaluation? now = await Rewriter.EvaluateAsync(index, key.ToString(), cancellationToken).ConfigureAwait(false);
+        if (now is not { Values: { } values }) return false;
+        if (now.Basis.Sections?.ByIndex.GetValueOrDefault(id) is not { IsPending: false } stored) return false;
+        if (values.Select(index.Comparable).ToHashSet().SetEquals(stored.Values.Select(index.Comparable))) return false;
+
+        // The sections were read after the record, and may belong to a later one.
+        GetResult record = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
+        return record.Version == now.Basis.Version;
     }
 
     /// <summary>Works on an index unless another silo does. The lock only avoids double work: each step is safe without it.</summary>

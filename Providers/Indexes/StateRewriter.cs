@@ -55,7 +55,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             // The provider has written the state since the scan, so it has the current form. A computed property that depends on the
             // clock would still differ, and a busy grain would win each attempt.
             if (state.Record.Write != scanned.Record.Write && state.Record.Write.Writer == store.Writer?.Tag) return false;
-            if (await ContentAsync(state, cancellationToken).ConfigureAwait(false) is not { } old)
+            if (await ContentAsync(state, null, cancellationToken).ConfigureAwait(false) is not { } old)
             {
                 if (await IsReplacedAsync(state, cancellationToken).ConfigureAwait(false)) continue;
                 throw new InvalidDataException("Parts of it are missing, as after an interrupted restore.");
@@ -92,7 +92,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             // Queries evaluate a pending state themselves, so a grain that writes without a pause may keep its state pending.
             if (attempts == MaxAttempts - 1 && due.Length > 0 && due.All(index => sections.ContainsKey(index.Id))) return false;
             bool needsContent = state.Record.Exists && due.Any(static index => !index.Definition.IsExpiry);
-            ReadOnlyMemory<byte>? content = needsContent ? await ContentAsync(state, cancellationToken).ConfigureAwait(false) : null;
+            ReadOnlyMemory<byte>? content = needsContent ? await ContentAsync(state, null, cancellationToken).ConfigureAwait(false) : null;
             if (needsContent && content is null && await IsReplacedAsync(state, cancellationToken).ConfigureAwait(false)) continue;
 
             Attempt attempt = await TryIndexAsync(state, due, content, attempts > 0, cancellationToken).ConfigureAwait(false);
@@ -175,7 +175,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
         for (int attempts = 0; attempts < MaxAttempts; attempts++)
         {
             if (await LoadAsync(recordKey, null, cancellationToken).ConfigureAwait(false) is not { Record.Exists: true } state) return null;
-            if (await ContentAsync(state, cancellationToken).ConfigureAwait(false) is { } content)
+            if (await ContentAsync(state, index, cancellationToken).ConfigureAwait(false) is { } content)
                 return new(state.Key, state.Basis, functions.TryEvaluate(state.Key, index, content, out string? failure), failure);
             if (!await IsReplacedAsync(state, cancellationToken).ConfigureAwait(false))
                 return new(state.Key, state.Basis, null, "Parts of it are missing, as after an interrupted restore.");
@@ -327,7 +327,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
     }
 
     /// <returns>Null if parts are missing. They are lost, unless another writer has replaced the state.</returns>
-    private async Task<ReadOnlyMemory<byte>?> ContentAsync(Loaded state, CancellationToken cancellationToken)
+    private async Task<ReadOnlyMemory<byte>?> ContentAsync(Loaded state, GrainIndex? queried, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> content = state.Record.Content;
         if (state.Record.IsInParts)
@@ -336,7 +336,7 @@ internal sealed class StateRewriter(IClerk clerk, StateStore store, IndexFunctio
             content = whole;
         }
 
-        await functions.LearnAsync(state.Key, content, cancellationToken).ConfigureAwait(false);
+        await functions.LearnAsync(state.Key, queried, content, cancellationToken).ConfigureAwait(false);
         return content;
     }
 

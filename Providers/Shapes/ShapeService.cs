@@ -18,11 +18,14 @@ internal sealed partial class ShapeService(IServiceProvider services, ILogger<Sh
     private readonly CancellationTokenSource _stop = new();
     private Task _recording = Task.CompletedTask;
 
+    /// <summary>Lets a silo record its build when it starts.</summary>
+    public static void AddTo(IServiceCollection services) =>
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ShapeService>());
+
     /// <summary>Adds the services for the catalog of a provider.</summary>
-    public static void Add(IServiceCollection services, string provider)
+    public static void AddCatalog(IServiceCollection services, string provider)
     {
-        if (!services.Any(static service => service.ServiceType == typeof(GrainClasses)))
-            services.AddSingleton<GrainClasses>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ShapeService>();
+        services.TryAddSingleton<GrainClasses>();
         services.TryAddKeyedSingleton(provider, (all, _) => CreateRecorder(
             all, provider, all.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(provider),
             all.GetRequiredKeyedService<StateIndexes>(provider)));

@@ -23,12 +23,12 @@ public sealed partial class GrainStates
     {
         ArgumentNullException.ThrowIfNull(index);
         ArgumentNullException.ThrowIfNull(value);
-        string encoded = IndexValue.Encode(value);
-        return Indexes.Queries.FindAsync(index, encoded, encoded + IndexKeys.AfterValue, limit, continuation, cancellationToken);
+        EntryRange entries = index.Layout.EqualTo("", value);
+        return Indexes.Queries.FindAsync(index, entries.From, entries.To, limit, continuation, cancellationToken);
     }
 
     /// <summary>
-    /// Finds one page of the grains whose state has a value in a range, in the order of the values.
+    /// Finds one page of the grains whose state has a value in a range, in the order of the index.
     /// A grain appears once for each such value.
     /// </summary>
     /// <typeparam name="TValue">The type of the index's values.</typeparam>
@@ -45,13 +45,8 @@ public sealed partial class GrainStates
     {
         ArgumentNullException.ThrowIfNull(index);
         ArgumentNullException.ThrowIfNull(range);
-        string from = range.Lowest is null ? "" : IndexValue.EncodeBound(range.Lowest);
-        string?[] ends =
-        [
-            range.End is null ? null : IndexValue.EncodeBound(range.End),
-            range.Highest is null ? null : IndexValue.EncodeBound(range.Highest) + IndexKeys.AfterValue,
-        ];
-        return Indexes.Queries.FindAsync(index, from, ends.Min(StringComparer.Ordinal), limit, continuation, cancellationToken);
+        EntryRange entries = index.Layout.Within("", range);
+        return Indexes.Queries.FindAsync(index, entries.From, entries.To, limit, continuation, cancellationToken);
     }
 
     /// <summary>Finds all grains whose state has a value, with one page in memory at a time.</summary>

@@ -21,6 +21,7 @@ public sealed partial class GrainStates
     /// <param name="progress">Gets the counts after every few hundred states; null for none.</param>
     /// <param name="cancellationToken">Interrupts the work.</param>
     /// <exception cref="ArgumentException">This silo has no class for a grain type.</exception>
+    /// <exception cref="InvalidOperationException">The caller is an Orleans client.</exception>
     /// <exception cref="QuorleansStorageException">
     /// The store has failed. Or some states cannot be read: all others are then done, and the message has the count and the first one.
     /// </exception>
@@ -44,5 +45,7 @@ public sealed partial class GrainStates
     }
 
     /// <summary>The classes of the running build, which Hot Reload may change.</summary>
-    internal StateClasses FindClasses() => new(_services, _provider);
+    internal StateClasses FindClasses() => Indexes.IsInClient
+        ? throw new InvalidOperationException("An Orleans client cannot rewrite states or open them for SQL. Make this call in a silo.")
+        : new(_services, _provider);
 }

@@ -15,7 +15,8 @@ namespace Quorleans.Providers;
 
 /// <summary>
 /// Lists and reads the stored states of one grain storage provider, without activating grains. The silo's services have one instance under
-/// each provider's name, and that of the default provider also without a key. Thread-safe.
+/// each provider's name, and that of the default provider also without a key. A client gets them by <c>AddQuorleansGrainStates</c>.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
 /// A list is no snapshot: it has every grain that has a state during the whole listing exactly once. Cleared states are left out. The order
@@ -23,10 +24,10 @@ namespace Quorleans.Providers;
 /// </remarks>
 public sealed partial class GrainStates
 {
-    private const int DefaultLimit = 100, MaxLimit = 10_000;
+    internal const int DefaultLimit = 100, MaxLimit = 10_000;
 
     /// <summary>The bytes of serialized states after which a page ends.</summary>
-    private const int MaxPageBytes = 16 << 20;
+    internal const int MaxPageBytes = 16 << 20;
 
     private readonly IClerk _clerk;
     private readonly StateStore _store;
@@ -149,7 +150,7 @@ public sealed partial class GrainStates
         return _catalog.ListAsync(_scope, type, from, limit + 1, cancellationToken);
     }
 
-    private async ValueTask<StoredState<T>> ParseAsync<T>(
+    internal async ValueTask<StoredState<T>> ParseAsync<T>(
         GrainId grainId, StateKey key, ReadOnlyMemory<byte> content, StateETag etag, CancellationToken cancellationToken)
     {
         T? state;

@@ -72,32 +72,23 @@ public static class QuorleansGrainStorageExtensions
         ArgumentNullException.ThrowIfNull(configure);
         configure(services.AddOptions<QuorleansGrainStorageOptions>(name));
         ServiceIdWarning.Add(services, name);
-        services.TryAddSingleton<StateJsonSerializer>();
+        AddReadServices(services, name);
         services.TryAddSingleton<IAttributeToFactoryMapper<AtomicStateAttribute>>(provider => AtomicStateMapper.For(provider, services));
-        services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>>(provider => new SerializerChoice(provider, services));
-        services.AddTransient<IConfigurationValidator>(provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
         UnreadSettings.Add(services);
         services.ConfigureNamedOptionForLogging<QuorleansGrainStorageOptions>(name);
         services.AddSingleton(provider => new StateWriter(name, provider));
-        services.TryAddKeyedSingleton(name, (provider, _) => new GrainStates(provider, name));
-        if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
-            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
-        services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name, OptionsOf(provider), [name]));
         SubscriptionWarmUp.AddTo(services);
         services.AddIndexServices(name);
-        ShapeService.Add(services, name);
+        ShapeService.AddTo(services);
         services.TryAddSingleton(provider => new CreatedProviders(provider, new SerializerChoice(provider, services)));
         services.TryAddKeyedSingleton(name, (provider, _) =>
-            new RegisteredStorage(() => Create(provider, OptionsOf(provider), provider.GetRequiredKeyedService<StateIndexes>(name))));
+            new RegisteredStorage(() => Create(provider, OptionsOf(provider, name), provider.GetRequiredKeyedService<StateIndexes>(name))));
 
         // A decorator may move this registration to any key. Orleans' AddGrainStorage would cast that key to a string.
         services.AddKeyedSingleton(name, (provider, _) => provider.GetRequiredKeyedService<RegisteredStorage>(name).Value);
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services.TryAddSingleton(provider => provider.GetKeyedService<IGrainStorage>(name)!);
         return services;
-
-        QuorleansGrainStorageOptions OptionsOf(IServiceProvider provider) =>
-            provider.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
     }
 
     /// <summary>Lets only names and attributes decide where a stored value belongs after a change of its class.</summary>
@@ -111,6 +102,20 @@ public static class QuorleansGrainStorageExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.TryAddSingleton<StrictClasses>();
         return builder;
+    }
+
+    /// <summary>Adds a provider's <see cref="GrainStates"/> with the services that it needs, to a silo or a client.</summary>
+    internal static void AddReadServices(IServiceCollection services, string name)
+    {
+        services.TryAddSingleton<StateJsonSerializer>();
+        services.AddTransient<IPostConfigureOptions<QuorleansGrainStorageOptions>>(provider => new SerializerChoice(provider, services));
+        services.AddTransient<IConfigurationValidator>(
+            provider => ActivatorUtilities.CreateInstance<GrainStorageValidator>(provider, name));
+        services.TryAddKeyedSingleton(name, (provider, _) => new GrainStates(provider, name));
+        if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
+            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<GrainStates>(name));
+        services.TryAddKeyedSingleton(name, (provider, _) => CreateIndexes(provider, name, OptionsOf(provider, name), [name]));
+        ShapeService.AddCatalog(services, name);
     }
 
     /// <summary>Creates a provider.</summary>
@@ -158,6 +163,10 @@ public static class QuorleansGrainStorageExtensions
         {
             Logger = services.GetService<ILogger<GrainIndex>>() ?? NullLogger<GrainIndex>.Instance,
             FindObstacle = type => earlier.Value.Find(type),
+            IsInClient = !services.GetServices<IndexedProvider>().Any(),
         };
     }
+
+    private static QuorleansGrainStorageOptions OptionsOf(IServiceProvider services, string name) =>
+        services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>().Get(name);
 }

@@ -1,0 +1,136 @@
+using Quorleans.Clerk;
+using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Storage;
+
+namespace Quorleans.Providers.Lists;
+
+/// <summary>Fills one page of a query with the states that its entries name. An instance is used once.</summary>
+/// <remarks>
+/// A state is read after its entry, and may have changed in between. The page takes it only if it still has the entry's value. So each
+/// state matches the query, and the page is in order.
+/// </remarks>
+/// <param name="skip">The matching states to leave out first.</param>
+internal sealed class PageReader<TState>(
+    GrainStates states, GrainQuery<TState> query, GrainPageOptions<TState> options, EntryCursor cursor, int skip,
+    CancellationToken cancellationToken)
+{
+    // A record has up to 1 MiB. Larger states are in parts, and are read one at a time.
+    private const int RecordsAtOnce = 32, EntriesAtOnce = 1_000;
+    private readonly List<StoredState<TState>> _items = [];
+    private int _toSkip = skip;
+    private int _rejected;
+    private long _bytes;
+    private string _position = "";
+
+    private StateIndexes Indexes => states.Indexes;
+
+    private bool MustEnd => _items.Count == options.Limit || _rejected == options.MaxRejected || _bytes >= GrainStates.MaxPageBytes;
+
+    public async Task<GrainPage<StoredState<TState>>> ReadAsync()
+    {
+        if (options.Where is null)
+        {
+            // Each entry matches, so the skipped states need not be read.
+            await cursor.ReadAsync(_toSkip, cancellationToken).ConfigureAwait(false);
+            _toSkip = 0;
+        }
+
+        do
+        {
+            // With a selective predicate, the batches grow with the rejected states. That saves scans, which ask every shard.
+            int wanted = Math.Min(options.Limit - _items.Count + _toSkip + _rejected, EntriesAtOnce);
+            List<IndexEntry> entries = await cursor.ReadAsync(wanted, cancellationToken).ConfigureAwait(false);
+            bool hasHandledAll = await HandleAsync(entries).ConfigureAwait(false);
+            if (hasHandledAll && !await cursor.HasMoreAsync(cancellationToken).ConfigureAwait(false)) return new(_items, null);
+        }
+        while (!MustEnd);
+
+        string token = new PageToken(_position, _toSkip).Encode(Indexes.Queries.DefinitionOf(query.Index), query.Range);
+        return new(_items, token) { IsPartial = _items.Count < options.Limit };
+    }
+
+    /// <returns>False if the page has ended before the last entry.</returns>
+    private async Task<bool> HandleAsync(List<IndexEntry> entries)
+    {
+        foreach (IndexEntry[] batch in entries.Chunk(RecordsAtOnce))
+        {
+            if (MustEnd) return false;
+
+            // The query ends with a check of the catalog. Beside the records, that check needs no round trip of its own.
+            Task<Candidate[]> reading = Task.WhenAll(batch.Select(ReadRecordAsync));
+            await Task.WhenAll(reading, cursor.ConfirmAsync(cancellationToken)).ConfigureAwait(false);
+            foreach (Candidate candidate in await reading.ConfigureAwait(false))
+            {
+                if (MustEnd) return false;
+                await HandleAsync(candidate).ConfigureAwait(false);
+                _position = candidate.Entry.Position;
+            }
+        }
+
+        return true;
+    }
+
+    private async Task<Candidate> ReadRecordAsync(IndexEntry entry)
+    {
+        GrainId grain = entry.Grain;
+        StateKey key = Indexes.Keys.Of(grain, query.Index.StateName);
+        GetResult found = await Indexes.Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
+        StateRecord record = found.Found ? StateRecord.Decode(key, found.Value) : default;
+        return new Candidate(entry, grain, key, record, found.Version);
+    }
+
+    private async ValueTask HandleAsync(Candidate candidate)
+    {
+        (StateETag etag, ReadOnlyMemory<byte>? content) = await ReadContentAsync(candidate).ConfigureAwait(false);
+        if (content is not { } bytes)
+        {
+            _rejected++;
+            return;
+        }
+
+        StoredState<TState> stored =
+            await states.ParseAsync<TState>(candidate.Grain, candidate.Key, bytes, etag, cancellationToken).ConfigureAwait(false);
+        if (!HasValueOfEntry(candidate, stored.State))
+        {
+            // Usually a write has replaced the entry. If none has, the function has changed, and the list must not hide the state.
+            if (await Indexes.HasOtherEntriesAsync(query.Index, cursor.IndexId, candidate.Key, cancellationToken).ConfigureAwait(false))
+                throw IndexQueries.Mismatch(query.Index, candidate.Key);
+            _rejected++;
+        }
+        else if (options.Where?.Invoke(stored.State) == false)
+        {
+            _rejected++;
+        }
+        else if (_toSkip > 0)
+        {
+            _toSkip--;
+        }
+        else
+        {
+            _items.Add(stored);
+            _bytes += bytes.Length;
+        }
+    }
+
+    private async ValueTask<(StateETag ETag, ReadOnlyMemory<byte>? Content)> ReadContentAsync(Candidate candidate)
+    {
+        StateRecord record = candidate.Record;
+        if (!record.Exists) return default;
+        if (record.IsInParts) return await Indexes.Store.ReadAsync(candidate.Key, cancellationToken).ConfigureAwait(false);
+        return (record.ETag(candidate.Version), record.Content);
+    }
+
+    private bool HasValueOfEntry(Candidate candidate, TState state)
+    {
+        GrainIndex index = query.Index;
+        string[] values = Indexes.Functions.TryValuesOf(index, state, out string? failure)
+            ?? throw IndexQueries.CannotIndex(index, candidate.Key, failure);
+        string stored = candidate.Entry.Value;
+        if (values.Contains(stored)) return true;
+
+        string corrected = index.Comparable(stored);
+        return values.Contains(corrected) && query.Range.Contains(corrected + IndexKeys.ValueEnd);
+    }
+
+    private sealed record Candidate(IndexEntry Entry, GrainId Grain, StateKey Key, StateRecord Record, long Version);
+}
