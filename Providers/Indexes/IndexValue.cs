@@ -28,7 +28,7 @@ internal static class IndexValue
         return Type.GetTypeCode(type) >= TypeCode.Boolean || Others.Contains(type)
             ? type.Name
             : throw new NotSupportedException($"An index cannot have values of type {type}. Convert them to text, a number, bool, "
-                + "an enum, Guid, GrainId, DateTime, DateTimeOffset, DateOnly, TimeOnly or TimeSpan, or a tuple of these such as (string, int).");
+                + "an enum, Guid, GrainId, DateTime, DateTimeOffset, DateOnly, TimeOnly or TimeSpan, or a value tuple of these.");
     }
 
     /// <summary>Encodes a value. Equal values get the same text.</summary>

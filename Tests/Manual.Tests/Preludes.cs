@@ -112,6 +112,11 @@ internal static class Preludes
             public static GrainIndex<OrderState, string> byCustomer = null!;
             public static GrainIndex<OrderState, decimal> byTotal = null!;
             """,
+        "docs/lists.md" => """
+            public enum Status { Open, Shipped }
+            public record Order(string Tenant, Status Status, DateTime Created, string Note);
+            public static GrainIndex<Order, (string, Status, DateTime)> recent = null!;
+            """,
         "docs/raft.md" => """
             public static RaftNode node = null!;
             public static IRaftTransport transport = null!;

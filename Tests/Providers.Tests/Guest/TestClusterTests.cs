@@ -19,9 +19,14 @@ public sealed class TestClusterTests
     {
         await using InProcessTestCluster cluster = await TestSilos.StartAsync(
             1, static silo => silo.AddQuorleansStreams("shop").UseQuorleans(static store => store.Node = "kv"),
-            static client => client.AddQuorleansStreams("shop"));
+            static client => client.AddQuorleansStreams("shop").AddQuorleansGrainStates().UseQuorleansStrictClasses());
         await SendAndReceiveAsync(cluster.Client);
         await ChangeOfStateIsNoticedAsync(cluster.Client);
+
+        IVisitGrain visit = cluster.Client.GetGrain<IVisitGrain>("read by the client");
+        await visit.Count();
+        GrainStates states = cluster.Client.ServiceProvider.GetRequiredService<GrainStates>();
+        Assert.Equal(1, (await states.ReadAsync<User>(visit.GetGrainId(), "state"))?.State.Age);
     }
 
     [Fact]

@@ -44,7 +44,7 @@ internal sealed class Application(OneNode node)
 
     public OneNode Node => node;
 
-    public StateScope Scope { get; } = new(Guid.NewGuid().ToString("N"), "");
+    public StateScope Scope { get; init; } = new(Guid.NewGuid().ToString("N"), "");
 
     public FakeTimeProvider Time { get; } = new();
 
