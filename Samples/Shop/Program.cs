@@ -8,6 +8,7 @@ builder.UseOrleans(silo =>
     // Clustering, grain states and reminders: all in this process, on its own disk.
     silo.UseQuorleans();
     silo.AddQuorleansIndex(OrderGrain.ByCustomer);
+    silo.AddQuorleansIndex(OrderList.Recent);
 
     // After a change of a class, only names and attributes decide where a stored value belongs.
     silo.UseQuorleansStrictClasses();
@@ -41,6 +42,7 @@ cart.MapDelete("/items/{product}", (string customer, string product, IGrainFacto
 cart.MapPost("/checkout", (string customer, IGrainFactory grains) => grains.GetGrain<ICartGrain>(customer).CheckOut());
 app.MapGet("/orders", (IGrainFactory grains) => grains.GetGrain<IWarehouseGrain>(Orders.Warehouse).Latest());
 app.MapOrderSearch();
+app.MapOrderList();
 app.MapGet("/process", () => Environment.ProcessId);
 app.MapReservations();
 await app.RunAsync();

@@ -39,13 +39,17 @@ public sealed class ShopIndexTests(SharedShop shared)
             Expected.FailedRequest);
 
         // A checkout may still be running. An index that equals the scans before and after it was compared with a store at rest.
-        string[] scanned = [], found = [];
+        string[] scanned = [], found = [], listed = [];
         await Eventually.Holds("no order arrives during the comparison", async () =>
         {
             (scanned, found) = (await ScanAsync(), await FindAsync());
+            listed = await ListAsync();
             return (await ScanAsync()).Length == scanned.Length;
         }, Expected.FailedRequest);
         Assert.Equal(scanned, found);
+        Assert.Equal(scanned, listed);
+        JsonElement filtered = await _shop.GetAsync(2, $"/customers/{Customers[0]}/orders/recent?product=unknown");
+        Assert.Equal(0, filtered.GetProperty("orders").GetArrayLength());
     }
 
     // The kill comes under the full load. A tenth of it remains during the start, unless the run is thorough.
@@ -80,6 +84,28 @@ public sealed class ShopIndexTests(SharedShop shared)
             .Where(static order => Customers.Contains(Shipments.CustomerOf(order)))
             .Select(static order => $"{order.GetProperty("customer")} {order.GetProperty("id")}").Order(StringComparer.Ordinal),
     ];
+
+    private async Task<string[]> ListAsync()
+    {
+        List<string> listed = [];
+        foreach (string customer in Customers)
+        {
+            List<JsonElement> orders = [];
+            for (string? token = ""; token is not null;)
+            {
+                int copy = orders.Count % ShopProcesses.Copies;
+                JsonElement page = await _shop.GetAsync(copy, $"/customers/{customer}/orders/recent?continuation={token}");
+                orders.AddRange(page.GetProperty("orders").EnumerateArray().Select(static row => row.GetProperty("order")));
+                token = page.GetProperty("continuation").GetString();
+            }
+
+            DateTimeOffset[] times = [.. orders.Select(static order => order.GetProperty("at").GetDateTimeOffset())];
+            Assert.Equal(times.OrderDescending(), times);
+            listed.AddRange(orders.Select(order => $"{customer} {order.GetProperty("id")}"));
+        }
+
+        return [.. listed.Order(StringComparer.Ordinal)];
+    }
 
     private async Task<string[]> FindAsync()
     {
