@@ -14,7 +14,7 @@ internal sealed class ApplicationCommand : Command
     private readonly Option<int> _warmUp = Number("--warm-up", "The most seconds of a store's warm-up. Each row adds a tenth.", 180, 1);
     private readonly Option<int> _seconds = Number("--seconds", "Seconds of one slice.", 3, 1);
     private readonly Option<int> _cold = Number("--cold", "Thousands of cold grains.", 100, 1);
-    private readonly Option<int> _grains = Number("--grains", "Thousands of grains in the group growth, or events in deadlines.", 1000, 1);
+    private readonly Option<int> _grains = Number("--grains", "Thousands of grains or events in growth, lists and deadlines.", 1000, 1);
     private readonly Option<bool> _readyToRun = new("--ready-to-run") { Description = "Publish as the template's Dockerfile does." };
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
     private readonly Option<string[]> _only = Names("--only", "The groups of rows.", Group.Standard);
@@ -86,6 +86,7 @@ internal sealed class ApplicationCommand : Command
         await RunAsync(carts.MeasureLeasesAsync, Group.Leases);
         await RunAsync(new GrowthRows(setup, turns, cancellationToken).MeasureAsync, Group.Growth, Group.Cache);
         await RunAsync(new SettingRows(setup, turns, cancellationToken).MeasureAsync, Group.Settings);
+        await RunAsync(new ListRows(setup, turns, cancellationToken).MeasureAsync, Group.Lists);
 
         Task RunAsync(Func<Task> measure, params string[] groups) =>
             setup.Wants(groups) ? turns.TryAsync(string.Join(", ", groups.Intersect(setup.Groups)), measure) : Task.CompletedTask;

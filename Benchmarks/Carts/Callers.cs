@@ -13,7 +13,19 @@ internal sealed class Callers(IGrainFactory grains, IServiceProvider services)
     private readonly Guid _owner = Guid.NewGuid();
     private long _compiled;
 
-    public Task<Latencies> RunAsync(Load load) => load.Visits is null ? CallListedAsync(load) : VisitAsync(load);
+    public Task<Latencies> RunAsync(Load load)
+    {
+        if (load.Orders > 0) return RunListsAsync(load);
+        return load.Visits is null ? CallListedAsync(load) : VisitAsync(load);
+    }
+
+    private async Task<Latencies> RunListsAsync(Load load)
+    {
+        int[] histogram = new int[Latencies.Buckets];
+        long start = Stopwatch.GetTimestamp();
+        await services.GetRequiredService<OrderLists>().RunAsync(load, histogram);
+        return Summarize(start, histogram);
+    }
 
     private async Task<Latencies> VisitAsync(Load load)
     {

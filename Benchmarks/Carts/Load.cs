@@ -68,6 +68,9 @@ internal sealed record Load(Work Work, int Callers, TimeSpan Time = default, boo
     /// <summary>Whether the states are orders, which have the member types of ordinary applications.</summary>
     public bool IsOrdinary { get; init; }
 
+    /// <summary>The number of orders that a load of lists writes, or reads pages of; 0 for a load of carts.</summary>
+    public int Orders { get; init; }
+
     /// <summary>Null if the callers keep a list of their carts.</summary>
     public Visits? Visits { get; init; }
 }

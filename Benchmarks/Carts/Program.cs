@@ -42,6 +42,7 @@ builder.UseOrleans(silo =>
         silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
     }
 
+    if (settings.GetValue<bool>("Lists")) OrderLists.AddTo(silo);
     if (settings["PrimarySilo"] is { } primary) silo.UseDevelopmentClustering(IPEndPoint.Parse(primary));
     // The mere presence of this class lets the autopilot create further groups.
     if (!settings.GetValue<bool>("Placement"))

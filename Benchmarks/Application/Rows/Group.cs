@@ -7,7 +7,7 @@ internal static class Group
     public const string Events = "events", Puts = "puts", Transactions = "transactions", Deadlines = "deadlines";
     public const string Cluster = "cluster", Cold = "cold", Single = "single", Leases = "leases", Streams = "streams";
     public const string Start = "start", Reads = "reads", Idle = "idle", Ordinary = "ordinary", Defaults = "defaults";
-    public const string Growth = "growth", Cache = "cache", Settings = "settings";
+    public const string Growth = "growth", Cache = "cache", Settings = "settings", Lists = "lists";
 
     /// <summary>Stands for the groups <see cref="OfTargets"/>.</summary>
     public const string Targets = "targets";
@@ -17,5 +17,8 @@ internal static class Group
     public static string[] Standard => [Baseline, Small, Medium, Large, Cloud, Far, Events, Puts, Transactions];
 
     public static string[] All =>
-        [.. Standard, Cluster, Cold, Single, Leases, Streams, Deadlines, Growth, Cache, Settings, Targets, .. OfTargets.Except(Standard)];
+    [
+        .. Standard, Cluster, Cold, Single, Leases, Streams, Lists, Deadlines, Growth, Cache, Settings, Targets,
+        .. OfTargets.Except(Standard),
+    ];
 }
