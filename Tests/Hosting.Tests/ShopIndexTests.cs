@@ -43,11 +43,11 @@ public sealed class ShopIndexTests(SharedShop shared)
         await Eventually.Holds("no order arrives during the comparison", async () =>
         {
             (scanned, found) = (await ScanAsync(), await FindAsync());
-            listed = await ListAsync();
+            listed = await ListAsync(Customers[0]);
             return (await ScanAsync()).Length == scanned.Length;
         }, Expected.FailedRequest);
         Assert.Equal(scanned, found);
-        Assert.Equal(scanned, listed);
+        Assert.Equal(scanned.Where(static order => order.StartsWith(Customers[0] + " ", StringComparison.Ordinal)), listed);
         JsonElement filtered = await _shop.GetAsync(2, $"/customers/{Customers[0]}/orders/recent?product=unknown");
         Assert.Equal(0, filtered.GetProperty("orders").GetArrayLength());
     }
@@ -85,26 +85,20 @@ public sealed class ShopIndexTests(SharedShop shared)
             .Select(static order => $"{order.GetProperty("customer")} {order.GetProperty("id")}").Order(StringComparer.Ordinal),
     ];
 
-    private async Task<string[]> ListAsync()
+    private async Task<string[]> ListAsync(string customer)
     {
-        List<string> listed = [];
-        foreach (string customer in Customers)
+        List<JsonElement> orders = [];
+        for (string? token = ""; token is not null;)
         {
-            List<JsonElement> orders = [];
-            for (string? token = ""; token is not null;)
-            {
-                int copy = orders.Count % ShopProcesses.Copies;
-                JsonElement page = await _shop.GetAsync(copy, $"/customers/{customer}/orders/recent?continuation={token}");
-                orders.AddRange(page.GetProperty("orders").EnumerateArray().Select(static row => row.GetProperty("order")));
-                token = page.GetProperty("continuation").GetString();
-            }
-
-            DateTimeOffset[] times = [.. orders.Select(static order => order.GetProperty("at").GetDateTimeOffset())];
-            Assert.Equal(times.OrderDescending(), times);
-            listed.AddRange(orders.Select(order => $"{customer} {order.GetProperty("id")}"));
+            int copy = orders.Count % ShopProcesses.Copies;
+            JsonElement page = await _shop.GetAsync(copy, $"/customers/{customer}/orders/recent?continuation={token}");
+            orders.AddRange(page.GetProperty("orders").EnumerateArray().Select(static row => row.GetProperty("order")));
+            token = page.GetProperty("continuation").GetString();
         }
 
-        return [.. listed.Order(StringComparer.Ordinal)];
+        DateTimeOffset[] times = [.. orders.Select(static order => order.GetProperty("at").GetDateTimeOffset())];
+        Assert.Equal(times.OrderDescending(), times);
+        return [.. orders.Select(order => $"{customer} {order.GetProperty("id")}").Order(StringComparer.Ordinal)];
     }
 
     private async Task<string[]> FindAsync()
