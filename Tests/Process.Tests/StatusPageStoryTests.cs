@@ -46,7 +46,9 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
         Assert.Equal("", await page.EvaluateAsync("faults.join()"));
         Assert.Equal("true", await page.EvaluateAsync("performance.getEntriesByType('resource').every(e => e.name.startsWith(origin))"));
         await RecoveredAsync();
+        string shard = await AddGroupOnLastNodeAsync();
         await OwnNodeDiesAsync();
+        await WaitingMoveAsync(shard);
     }
 
     private static string Values(JsonNode line, params string[] members) =>
@@ -77,14 +79,7 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
     private async Task ShardMoveAsync()
     {
         await _screen.FollowAsync("Shards");
-        // A move takes a fraction of a second, so an observer keeps what the page has shown.
-        await _screen.Page.EvaluateAsync("""
-            new MutationObserver(() => window.seenMove ??= document.querySelector('.shard.leaving small')?.textContent)
-              .observe(document.body, { childList: true, subtree: true })
-            """);
-        await RunAsync("join", "2", "n1,n2,n3", "--no-wait");
-        await Eventually.Holds("the map has shown a move", async () => await _screen.Page.EvaluateAsync("window.seenMove") == "→g2");
-        await _screen.LookAsync("move");
+        await RunAsync("join", "2", "n1,n2,n3");
         await _screen.ShowsAsync("#shards", "none on its way");
         await _screen.AgreesAsync("All shards", ["Shard", "Group", "Keys"], async () =>
             (await LinesAsync("shards")).Select(static line => Values(line, "shard", "owner", "keys")));
@@ -206,6 +201,24 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
         await _screen.LookAsync("stale");
         await _screen.Page.LeaveAsync(() => _screen.Page.EvaluateAsync("setTimeout(() => document.querySelector('#tolerance a').click())"));
         await _screen.ShowsAsync("#alarms", "n3");
+    }
+
+    /// <returns>A shard that stays in g1.</returns>
+    private async Task<string> AddGroupOnLastNodeAsync()
+    {
+        await RunAsync("join", "3", "n3");
+        JsonNode[] shards = await LinesAsync("shards");
+        return Values(shards.First(static line => Values(line, "owner") == "g1"), "shard");
+    }
+
+    // A move can begin and end between two of the page's requests. This one lasts, because the only node of g3 is down.
+    private async Task WaitingMoveAsync(string shard)
+    {
+        await _screen.FollowAsync("Shards");
+        await RunAsync("move", shard, "3", "--no-wait");
+        await _screen.ShowsAsync($".shard.leaving[data-key=\"{shard}\"]", "→g3");
+        await _screen.ShowsAsync("#shards", "1 on its way");
+        await _screen.LookAsync("move");
     }
 
     private async Task OverviewAgreesAsync()
