@@ -6,17 +6,22 @@ namespace Quorleans.Providers.Lists;
 
 /// <summary>Fills one page of a query with the states that its entries name. An instance is used once.</summary>
 /// <remarks>
-/// A state is read after its entry, and may have changed in between. The page takes it only if it still has the entry's value. So each
-/// state matches the query, and the page is in order.
+/// A state is read after its entry, and may have changed in between. The page then takes it at the place of its new value, if that
+/// belongs to the page. So each state matches the query, the page is in order, and it keeps the states that are written most often.
 /// </remarks>
+/// <param name="range">The range of the cursor.</param>
 /// <param name="skip">The matching states to leave out first.</param>
 internal sealed class PageReader<TState>(
-    GrainStates states, GrainQuery<TState> query, GrainPageOptions<TState> options, EntryCursor cursor, int skip,
+    GrainStates states, GrainQuery<TState> query, GrainPageOptions<TState> options, EntryCursor cursor, EntryRange range, int skip,
     CancellationToken cancellationToken)
 {
     // A record has up to 1 MiB. Larger states are in parts, and are read one at a time.
     private const int RecordsAtOnce = 32, EntriesAtOnce = 1_000;
-    private readonly List<StoredState<TState>> _items = [];
+    private readonly SortedList<string, StoredState<TState>> _items = new(StringComparer.Ordinal);
+
+    // The changed states whose new positions the page has not reached yet.
+    private readonly PriorityQueue<StoredState<TState>, string> _ahead = new(StringComparer.Ordinal);
+    private EntryRange _afterSkipped = range;
     private int _toSkip = skip;
     private int _rejected;
     private long _bytes;
@@ -31,7 +36,8 @@ internal sealed class PageReader<TState>(
         if (options.Where is null)
         {
             // Each entry matches, so the skipped states need not be read.
-            await cursor.ReadAsync(_toSkip, cancellationToken).ConfigureAwait(false);
+            List<IndexEntry> skipped = await cursor.ReadAsync(_toSkip, cancellationToken).ConfigureAwait(false);
+            if (skipped.Count > 0) _afterSkipped = _afterSkipped.StartAfter(skipped[^1].Position);
             _toSkip = 0;
         }
 
@@ -41,12 +47,15 @@ internal sealed class PageReader<TState>(
             int wanted = Math.Min(options.Limit - _items.Count + _toSkip + _rejected, EntriesAtOnce);
             List<IndexEntry> entries = await cursor.ReadAsync(wanted, cancellationToken).ConfigureAwait(false);
             bool hasHandledAll = await HandleAsync(entries).ConfigureAwait(false);
-            if (hasHandledAll && !await cursor.HasMoreAsync(cancellationToken).ConfigureAwait(false)) return new(_items, null);
+            if (!hasHandledAll || await cursor.HasMoreAsync(cancellationToken).ConfigureAwait(false)) continue;
+
+            OfferStatesAhead(query.Range.To);
+            if (_ahead.Count == 0) return new([.. _items.Values], null);
         }
         while (!MustEnd);
 
         string token = new PageToken(_position, _toSkip).Encode(Indexes.Queries.DefinitionOf(query.Index), query.Range);
-        return new(_items, token) { IsPartial = _items.Count < options.Limit };
+        return new([.. _items.Values], token) { IsPartial = _items.Count < options.Limit };
     }
 
     /// <returns>False if the page has ended before the last entry.</returns>
@@ -61,6 +70,7 @@ internal sealed class PageReader<TState>(
             await Task.WhenAll(reading, cursor.ConfirmAsync(cancellationToken)).ConfigureAwait(false);
             foreach (Candidate candidate in await reading.ConfigureAwait(false))
             {
+                OfferStatesAhead(candidate.Entry.Position);
                 if (MustEnd) return false;
                 await HandleAsync(candidate).ConfigureAwait(false);
                 _position = candidate.Entry.Position;
@@ -90,25 +100,67 @@ internal sealed class PageReader<TState>(
 
         StoredState<TState> stored =
             await states.ParseAsync<TState>(candidate.Grain, candidate.Key, bytes, etag, cancellationToken).ConfigureAwait(false);
-        if (!HasValueOfEntry(candidate, stored.State))
+        string[] values = Indexes.Functions.TryValuesOf(query.Index, stored.State, out string? failure)
+            ?? throw IndexQueries.CannotIndex(query.Index, candidate.Key, failure);
+        if (HasValueOfEntry(candidate, values))
         {
-            // Usually a write has replaced the entry. If none has, the function has changed, and the list must not hide the state.
-            if (await Indexes.HasOtherEntriesAsync(query.Index, cursor.IndexId, candidate.Key, cancellationToken).ConfigureAwait(false))
-                throw IndexQueries.Mismatch(query.Index, candidate.Key);
+            Offer(candidate.Entry.Position, stored, bytes.Length);
+            return;
+        }
+
+        // Usually a write has replaced the entry. If none has, the function has changed, and the list must not hide the state.
+        if (await Indexes.HasOtherEntriesAsync(query.Index, cursor.IndexId, candidate.Key, cancellationToken).ConfigureAwait(false))
+            throw IndexQueries.Mismatch(query.Index, candidate.Key);
+        HandleChanged(candidate, values, stored, bytes.Length);
+    }
+
+    private void HandleChanged(Candidate candidate, string[] values, StoredState<TState> stored, int bytes)
+    {
+        int prefixLength = IndexKeys.Entries(cursor.IndexId).Length;
+        IEnumerable<string> positions = values.Select(value => IndexKeys.Entry(cursor.IndexId, value, candidate.Key)[prefixLength..]);
+        if (positions.Where(query.Range.Contains).ToList() is not [string position])
+        {
+            // The state has left the query, or it is unknown which of its values has replaced the entry.
             _rejected++;
         }
-        else if (options.Where?.Invoke(stored.State) == false)
+        else if (string.CompareOrdinal(position, candidate.Entry.Position) < 0)
+        {
+            Offer(position, stored, bytes);
+        }
+        else
+        {
+            // The state counts towards the page's bounds now, so that they limit this queue, too.
+            _ahead.Enqueue(stored, position);
+            _bytes += bytes;
+            _rejected++;
+        }
+    }
+
+    private void OfferStatesAhead(string end)
+    {
+        while (!MustEnd && _ahead.TryPeek(out _, out string? position) && string.CompareOrdinal(position, end) <= 0)
+        {
+            Offer(position, _ahead.Dequeue(), bytes: 0);
+            _position = position;
+        }
+    }
+
+    private void Offer(string position, StoredState<TState> stored, int bytes)
+    {
+        bool isNew = _afterSkipped.Contains(position) && !_items.ContainsKey(position);
+        if (!isNew || options.Where?.Invoke(stored.State) == false)
         {
             _rejected++;
         }
         else if (_toSkip > 0)
         {
             _toSkip--;
+            _afterSkipped = _afterSkipped.StartAfter(position);
         }
         else
         {
-            _items.Add(stored);
-            _bytes += bytes.Length;
+            _items.Add(position, stored);
+            _bytes += bytes;
         }
     }
 
@@ -120,15 +172,12 @@ internal sealed class PageReader<TState>(
         return (record.ETag(candidate.Version), record.Content);
     }
 
-    private bool HasValueOfEntry(Candidate candidate, TState state)
+    private bool HasValueOfEntry(Candidate candidate, string[] values)
     {
-        GrainIndex index = query.Index;
-        string[] values = Indexes.Functions.TryValuesOf(index, state, out string? failure)
-            ?? throw IndexQueries.CannotIndex(index, candidate.Key, failure);
         string stored = candidate.Entry.Value;
         if (values.Contains(stored)) return true;
 
-        string corrected = index.Comparable(stored);
+        string corrected = query.Index.Comparable(stored);
         return values.Contains(corrected) && query.Range.Contains(corrected + IndexKeys.ValueEnd);
     }
 

@@ -37,7 +37,7 @@ public sealed partial class GrainStates
         return Indexes.Queries.ReadAsync(query.Index, rest, ReadPageAsync, cancellationToken);
 
         Task<GrainPage<StoredState<TState>>> ReadPageAsync(EntryCursor cursor) =>
-            new PageReader<TState>(this, query, options, cursor, skip, cancellationToken).ReadAsync();
+            new PageReader<TState>(this, query, options, cursor, rest, skip, cancellationToken).ReadAsync();
     }
 
     /// <summary>Counts the items of all pages of a query. It reads no state, but each entry of the index that it counts.</summary>

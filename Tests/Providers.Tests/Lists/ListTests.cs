@@ -54,21 +54,29 @@ public sealed class ListTests(OneNode node)
     {
         await FillAsync();
         var writer = _application.Start(writerHasIndex ? [Oldest] : []);
-        Lazy<Task> change = new(async () =>
+        GrainStates states = ChangingAfterTheScan(async () =>
         {
             await writer.PutAsync("a4", new() { Mail = "b", Age = 4 });
             await writer.ClearAsync("a3", await writer.ReadAsync("a3"));
         });
-        ObservedClerk clerk = new(node.Clerk)
-        {
-            Calling = async (_, key) =>
-            {
-                if (key.StartsWith("$grains/", StringComparison.Ordinal)) await change.Value;
-                return Loss.None;
-            },
-        };
-        GrainStates states = new Indexes.Silo(_application, clerk, new(), Oldest).States;
         Assert.Equal("a2 a1", KeysOf(await states.QueryAsync(OfA, new() { Limit = 2 })));
+    }
+
+    [Theory]
+    [InlineData("a4", 9, 0, 2, "a4 a3 a2 a1")]
+    [InlineData("a3", 9, 0, 2, "a3 a4 a2 a1")]
+    [InlineData("a4", 2, 0, 9, "a3 a2 a4 a1")]
+    [InlineData("a4", 2, 0, 3, "a3 a2 a4 a1")]
+    [InlineData("a4", 0, 0, 9, "a3 a2 a1 a4")]
+    [InlineData("a4", 0, 0, 3, "a3 a2 a1 a4")]
+    [InlineData("a4", 0, 0, 1, "a3 a2 a1 a4")]
+    [InlineData("a2", 9, 1, 9, "a3 a1")]
+    public async Task State_ThatMovesAfterTheScan_IsListedAtItsNewPlace(string key, int age, int skip, int limit, string expected)
+    {
+        var writer = await FillAsync();
+        GrainStates states = ChangingAfterTheScan(() => writer.PutAsync(key, new() { Mail = "a", Age = age }));
+        List<StoredState<User>> found = await states.WalkAsync(OfA, new() { Skip = skip, Limit = limit });
+        Assert.Equal(expected, KeysOf(new(found, null)));
     }
 
     [Fact]
@@ -215,6 +223,20 @@ public sealed class ListTests(OneNode node)
     {
         var error = await Assert.ThrowsAsync<ArgumentException>(() => states.QueryAsync(query, new() { Continuation = token }));
         Assert.Contains("damaged, or belongs to another query", error.Message);
+    }
+
+    private GrainStates ChangingAfterTheScan(Func<Task> write)
+    {
+        Lazy<Task> change = new(write);
+        ObservedClerk clerk = new(node.Clerk)
+        {
+            Calling = async (_, key) =>
+            {
+                if (key.StartsWith("$grains/", StringComparison.Ordinal)) await change.Value;
+                return Loss.None;
+            },
+        };
+        return new Indexes.Silo(_application, clerk, new(), Oldest).States;
     }
 
     private async Task<Indexes.Silo> FillAsync()
