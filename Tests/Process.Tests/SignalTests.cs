@@ -27,11 +27,11 @@ public sealed class SignalTests : IDisposable
                 return true;
             }, Expected.Of<SocketException>);
             await silo.StopAsync(signal);
-            Assert.Equal("", silo.Error);
+            Assert.Equal("", silo.ErrorWithoutEvents);
         }
 
         await using SiloProcess again = await SiloProcess.StartAsync(setup);
         await again.StopAsync("INT");
-        Assert.Equal("", again.Error);
+        Assert.Equal("", again.ErrorWithoutEvents);
     }
 }

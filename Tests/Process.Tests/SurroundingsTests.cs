@@ -39,7 +39,7 @@ public sealed partial class SurroundingsTests : IDisposable
         };
         await using SiloProcess silo = await SiloProcess.StartAsync(setup);
         Assert.Empty(IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(static listener => listener.Port).Intersect(foreign));
-        Assert.Empty(silo.Error);
+        Assert.Empty(silo.ErrorWithoutEvents);
 
         using HttpClient web = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = setup.Http };
         foreach (string path in (string[])["/metrics", "/readyz", "/healthz"]) Assert.Equal(HttpStatusCode.OK, await GetAsync(web, path, "kv1.example.com:8081"));

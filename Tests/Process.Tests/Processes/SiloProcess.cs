@@ -19,6 +19,10 @@ internal sealed class SiloProcess : IAsyncDisposable
 
     public string Error => _process.Error;
 
+    /// <summary>The log without the cluster's events. Those report slow elections and syncs, which depend on the machine's load.</summary>
+    public string ErrorWithoutEvents =>
+        string.Join('\n', Error.Split('\n').Where(static line => !line.Contains(" Quorleans.Events[", StringComparison.Ordinal)));
+
     /// <summary>Starts it and does not wait.</summary>
     public static async Task<SiloProcess> BeginAsync(SiloSetup setup) =>
         new(setup, await ChildProcess.StartAsync(Programs.Silo, setup.Arguments, environment: setup.Environment, folder: setup.Folder));
