@@ -19,6 +19,15 @@ public sealed class BindingTests
         Assert.Matches(pattern, Fails<Tipped>(input, format));
 
     [Fact]
+    public void Bytes_AreAListOfNumbers_OrBase64()
+    {
+        Assert.Equal("07FF", Convert.ToHexString(Read<Outer<byte[]>>("""{"inner":[7,255]}""").Inner));
+        Assert.Equal("07FF", Convert.ToHexString(Read<Outer<byte[]>>("""{"inner":"B/8="}""").Inner));
+        Assert.Matches(@"inner \(column 1\)", Fails<Outer<byte[]>>("""{"inner":[256]}""", "jsonl"));
+        Assert.Matches(@"inner \(column 1\)", Fails<Outer<byte[]>>("""{"inner":7}""", "jsonl"));
+    }
+
+    [Fact]
     public void Property_GetsItsColumn_OrAWarning()
     {
         Assert.Equal(2, Read<Tipped>("City,Amount,Tip\nBerlin,10,2\n", "csv").Tip);

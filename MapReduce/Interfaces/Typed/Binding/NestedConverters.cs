@@ -12,12 +12,13 @@ internal sealed class NestedConverters : JsonConverterFactory
     public override bool CanConvert(Type type)
     {
         if (Nullable.GetUnderlyingType(type) is not null || type.IsDefined(typeof(JsonConverterAttribute), inherit: false)) return false;
-        if (FieldParsers.For(type) is not null) return true;
+        if (type == typeof(byte[]) || FieldParsers.For(type) is not null) return true;
         return !typeof(IEnumerable).IsAssignableFrom(type) && !JsonFields.TakesAnyString(type) && !JsonFields.IsPolymorphic(type);
     }
 
     public override JsonConverter CreateConverter(Type type, JsonSerializerOptions options)
     {
+        if (type == typeof(byte[])) return new BytesReader();
         Type converter = FieldParsers.For(type) is null ? typeof(ObjectReader<>) : typeof(ScalarReader<>);
         return (JsonConverter)Activator.CreateInstance(converter.MakeGenericType(type))!;
     }
@@ -25,6 +26,16 @@ internal sealed class NestedConverters : JsonConverterFactory
     private abstract class Reader<T> : JsonConverter<T>
     {
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => throw new NotSupportedException();
+    }
+
+    // The serializer takes only Base64 for this type. A list of numbers must work, too, as it does for every other array.
+    private sealed class BytesReader : Reader<byte[]>
+    {
+        public override byte[] Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options)
+        {
+            if (reader.TokenType != JsonTokenType.StartArray) return reader.GetBytesFromBase64();
+            return [.. JsonSerializer.Deserialize<List<byte>>(ref reader, options)!];
+        }
     }
 
     private sealed class ObjectReader<T> : Reader<T>
