@@ -21,24 +21,22 @@ internal sealed record Batch(ObjectHeader Header, List<Block> Blocks)
 /// I/O, and is not thread-safe.
 /// </summary>
 /// <remarks>
-/// The changes come from the shards' tails. Before cluster version 8 they come from the nodes' windows for watches, and such a run goes
-/// over to the tails at its first cut that has them.
+/// The changes come from a <see cref="TailSource"/>. Before cluster version 8 they come from a <see cref="WindowSource"/>, and such a run
+/// switches to the tails after its first cut that has them.
 /// </remarks>
-internal sealed partial class ChangeCollector
+internal sealed class ChangeCollector
 {
     /// <summary>The time between two cuts of a store that changes, and of one that does not.</summary>
     public const int CutEveryMs = 1_000, IdleCutEveryMs = 60_000;
 
-    private const int WindowAnswerBytes = 1 << 20, BatchBytes = 4 << 20;
-    private readonly KeyRules _rules;
-    private readonly AreaSet _areas;
-    private readonly PayloadWriter[] _changes;
-    private readonly long[] _positions, _lastIncluded;
+    private readonly CollectedChanges _changes;
     private readonly CutQueue _cuts;
+    private readonly NodeChooser _nodes;
+    private IChangeSource _source;
     private ObjectHeader _sealed;
     private long[] _lastCut;
-    private long _bytes, _patchedBytes, _lastCutAtMs;
-    private bool _wantsCut = true;
+    private long _lastCutAtMs;
+    private bool _wantsCut = true; // even if no change after the last cut is known
 
     /// <summary>Begins or continues a run.</summary>
     /// <param name="last">Its newest segment, or the result of <see cref="NewRun"/>.</param>
@@ -47,21 +45,32 @@ internal sealed partial class ChangeCollector
     /// <param name="nowMs">A monotonic time.</param>
     public ChangeCollector(ObjectHeader last, string self, KeyRules rules, long nowMs)
     {
-        (_sealed, _rules, _positions, _patchedBytes) = (last, rules, [.. last.To], last.PatchedBytes);
-        _lastIncluded = last.HasLaterChanges ? [.. last.To] : new long[last.To.Length];
-        (_areas, _cuts) = (new AreaSet(rules, last.Areas), new CutQueue(last));
-        _changes = [.. last.To.Select(static _ => new PayloadWriter(0))];
-        (_lastCut, _lastCutAtMs) = (last.To, nowMs - CutEveryMs);
-        Sources = new ChangeSources(self, last.To.Length);
-        if (last.Chains is { } chains) BeginTails(chains);
+        _changes = new CollectedChanges(last, rules);
+        _cuts = new CutQueue(last);
+        _nodes = new NodeChooser(self, last.To.Length);
+        _source = last.Chains is { } chains ? new TailSource(_changes, _cuts, chains) : new WindowSource(_changes);
+        _sealed = last;
+        _lastCut = last.To;
+        _lastCutAtMs = nowMs - CutEveryMs;
     }
 
-    public ChangeSources Sources { get; }
+    /// <inheritdoc cref="NodeChooser.Nodes"/>
+    public IReadOnlyList<string> Nodes
+    {
+        get => _nodes.Nodes;
+        set => _nodes.Nodes = value;
+    }
+
+    /// <summary>The size of the tails' answers of one round together.</summary>
+    public int AnswerBytes { get; init; } = CollectedChanges.BatchBytes;
+
+    /// <summary>Whether the changes come from tails.</summary>
+    public bool UsesTails => _source is TailSource;
 
     public Guid Run => _sealed.Run;
 
     /// <summary>The revision of each shard up to which the changes are known.</summary>
-    public IReadOnlyList<long> Positions => _positions;
+    public IReadOnlyList<long> Positions => _changes.Positions;
 
     /// <summary>The number of cuts that were added.</summary>
     public long OwnCuts => _cuts.Completed + _cuts.Waiting;
@@ -70,11 +79,7 @@ internal sealed partial class ChangeCollector
     public bool HasWaitingCut => _cuts.Waiting > 0;
 
     /// <summary>The reason why the run cannot go on; null while it can.</summary>
-    public string? Gap
-    {
-        get => field ?? (Sources.HasGap ? "the nodes no longer have the changes that follow it" : null);
-        private set;
-    }
+    public string? Gap => _changes.Gap;
 
     /// <summary>The start of a run at its first cut.</summary>
     /// <param name="first">The cut.</param>
@@ -83,19 +88,27 @@ internal sealed partial class ChangeCollector
         new() { Run = Guid.NewGuid(), To = first.Revisions, Chains = first.Digests is null ? null : [], Gap = gap };
 
     /// <summary>The time until the next cut is due; zero or less if it is.</summary>
-    public long TimeUntilCut(long nowMs) =>
-        _cuts.HasRoomForCut ? _lastCutAtMs + (_wantsCut ? CutEveryMs : IdleCutEveryMs) - nowMs : CutEveryMs;
+    public long TimeUntilCut(long nowMs)
+    {
+        if (!_cuts.HasRoomForCut) return CutEveryMs;
+        bool isIdle = !_wantsCut && !_changes.HasAnyAfter(_lastCut);
+        return _lastCutAtMs + (isIdle ? IdleCutEveryMs : CutEveryMs) - nowMs;
+    }
 
     /// <summary>Makes the next requests. Each needs a call of <see cref="Take"/> before the next round.</summary>
-    public List<Question> Ask(long nowMs) => UsesTails ? AskTails(nowMs) :
-    [
-        .. from shard in Enumerable.Range(0, _positions.Length)
-           group shard by Sources.Of(shard, nowMs) into shards
-           let positions = shards.Select(
-               shard => new ShardPosition(new(shard), PositionKind.After, _positions[shard]) { AnyReplica = true })
-           select new Question(
-               shards.Key, [.. shards], ChangesRequest.Encode(WindowAnswerBytes, KeyRanges.Of([KeyRange.All]), [.. positions])),
-    ];
+    public List<Question> Ask(long nowMs)
+    {
+        IGrouping<string, int>[] shardsByNode = [.. _source.ShardsToAsk().GroupBy(shard => _nodes.Of(shard, nowMs))];
+        _source.BeginRound(shardsByNode.Length, AnswerBytes);
+        List<Question> questions = new(shardsByNode.Length);
+        foreach (IGrouping<string, int> ofNode in shardsByNode)
+        {
+            int[] shards = [.. ofNode];
+            questions.Add(new Question(ofNode.Key, shards, _source.EncodeRequest(shards)));
+        }
+
+        return questions;
+    }
 
     /// <summary>Takes an answer.</summary>
     /// <param name="question">The request.</param>
@@ -105,19 +118,20 @@ internal sealed partial class ChangeCollector
     /// <returns>Whether the node has more.</returns>
     public bool Take(Question question, ReadOnlyMemory<byte> answer, long nowMs, long askedMs)
     {
-        bool hasMore = answer.Length > (UsesTails ? _askedBytes : WindowAnswerBytes);
-        Dictionary<int, (ChangesEnd End, bool HasAdvanced)> ends =
-            answer.IsEmpty ? [] : UsesTails ? TakeTails(answer) : TakeWindow(answer, askedMs);
+        bool hasMore = answer.Length > _source.AnswerLimit;
+        Dictionary<int, ShardProgress> answered = answer.IsEmpty ? [] : _source.Read(answer, askedMs);
         foreach (int shard in question.Shards)
         {
-            bool isAnswered = ends.TryGetValue(shard, out (ChangesEnd End, bool HasAdvanced) part);
-            if (!isAnswered && hasMore) continue;
-            bool isOverdue = _cuts.Awaits(shard, _tails?[shard].Read ?? _positions[shard], nowMs - (CutEveryMs / 2));
-            Sources.Take(shard, isAnswered ? part.End : null, part.HasAdvanced, isOverdue, nowMs);
-            // Until a cut has shown that the replica has caught up, it may lack the changes from before a restart.
-            if (isAnswered && part.End is { Status: ChangesStatus.Ok, HasMore: false } && !hasMore
-                && _cuts is { Completed: > 0, Waiting: 0 })
-                _cuts.NoteLastChange(shard, _lastIncluded[shard], askedMs);
+            if (answered.TryGetValue(shard, out ShardProgress progress))
+            {
+                ChooseNextNode(shard, progress.End, progress.HasAdvanced, nowMs);
+                if (progress.IsAtEnd && !hasMore) NoteCaughtUp(shard, askedMs);
+            }
+            else if (!hasMore)
+            {
+                // The answer had room for the shard, so the node lacks it, or the call has failed.
+                ChooseNextNode(shard, end: null, hasAdvanced: false, nowMs);
+            }
         }
 
         _wantsCut |= hasMore;
@@ -131,77 +145,64 @@ internal sealed partial class ChangeCollector
     /// <param name="calendarMs">The calendar time.</param>
     public void Add(Cut cut, long beganMs, long nowMs, long calendarMs)
     {
-        if (UsesTails && cut.Digests is null) Gap ??= NoTail;
-        _cuts.Add(cut with { TimeMs = calendarMs, Changed = UsesTails ? cut.Changed : null }, nowMs);
-        (_lastCut, _lastCutAtMs, _wantsCut) = (cut.Revisions, beganMs, HasChangesAfter(cut));
+        _cuts.Add(_source.Admit(cut) with { TimeMs = calendarMs }, nowMs);
+        _lastCut = cut.Revisions;
+        _lastCutAtMs = beganMs;
+        _wantsCut = false;
     }
 
     /// <summary>Returns the changes so far, if a cut is complete or they are many; otherwise null.</summary>
     public Batch? TrySeal()
     {
-        if (Gap is not null || !IsProven) return null;
-        List<Cut> cuts = _cuts.TakeComplete(_tails?.Select(static tail => tail.Read).ToArray() ?? _positions, _lastIncluded);
-        if (cuts.Count == 0 && _bytes < BatchBytes) return null;
+        if (Gap is not null || !_source.IsProven) return null;
+        List<Cut> cuts = _cuts.TakeComplete(_source.ReadThrough, _changes.LastIncluded);
+        if (cuts.Count == 0 && !_changes.FillsBatch) return null;
 
-        BlockBuilder builder = new();
-        for (int shard = 0; shard < _changes.Length; shard++)
-        {
-            if (_changes[shard].Length > 0) builder.Add(shard, _changes[shard].Written);
-            _changes[shard].Clear(keepAtMost: 2 * BatchBytes / _changes.Length);
-        }
+        List<Block> blocks = _changes.TakeBlocks();
+        if (cuts.Count > 0) blocks.Add(_source.EncodeCuts(cuts));
+        _sealed = NextHeader(cuts);
+        Batch batch = new(_sealed, blocks) { OwnCuts = _cuts.Completed, Trim = _source.TrimAfter(cuts) };
 
-        List<Block> blocks = builder.Take();
-        _bytes = 0;
-        _sealed = _sealed with
+        bool storeHasTails = _cuts.Last.Digests is not null;
+        if (storeHasTails && !UsesTails) SwitchToTails();
+        return batch;
+    }
+
+    // The switch follows a batch, so that each batch has one format. Say that a shard's tail began at revision 5, the last cut is at 7,
+    // and the windows were read up to 9. The new source adopts the chain at 9 and reads on from 7; changes 8 and 9 are not stored again.
+    private void SwitchToTails()
+    {
+        _source = new TailSource(_changes, _cuts, chains: []);
+        _wantsCut = true;
+    }
+
+    private ObjectHeader NextHeader(List<Cut> cuts)
+    {
+        ObjectHeader header = _sealed with
         {
-            From = _sealed.To, To = [.. _positions], Areas = _areas.All,
+            From = _sealed.To,
+            To = [.. _changes.Positions],
+            Areas = _changes.Areas,
             Times = TimeRange.Join(cuts.SelectMany(static cut => (TimeRange[])[cut.Before, new(cut.TimeMs, cut.TimeMs)])),
-            HasLaterChanges = cuts.Count == 0 || HasChangesAfter(cuts[^1]),
-            PatchedBytes = _patchedBytes, Chains = _tails?.Select(static tail => tail.Chain!.Value).ToArray(),
+            HasLaterChanges = cuts.Count == 0 || _changes.HasAnyAfter(cuts[^1].Revisions),
+            PatchedBytes = _changes.PatchedBytes,
+            Chains = _source.CopyChains(),
         };
-        if (cuts is [.., var last])
-        {
-            blocks.Add(Block.Of(UsesTails ? cuts : cuts.Select(static cut => cut with { Digests = null })));
-            _sealed = _sealed with { LastCut = last.Number, LastCutMs = last.TimeMs, LastCutRevisions = last.Revisions };
-        }
-
-        long[]? trim = UsesTails && cuts.Exists(static cut => cut.HasRecords) ? _cuts.Last.Revisions : null;
-        if (!UsesTails && _cuts.Last.Digests is not null) BeginTails([]);
-        return new Batch(_sealed, blocks) { OwnCuts = _cuts.Completed, Trim = trim };
+        if (cuts is not [.., var last]) return header;
+        return header with { LastCut = last.Number, LastCutMs = last.TimeMs, LastCutRevisions = last.Revisions };
     }
 
-    private bool HasChangesAfter(Cut cut) => _lastIncluded.Zip(cut.Revisions).Any(static pair => pair.First > pair.Second);
-
-    private Dictionary<int, (ChangesEnd, bool)> TakeWindow(ReadOnlyMemory<byte> answer, long calendarMs)
+    private void ChooseNextNode(int shard, ChangesEnd? end, bool hasAdvanced, long nowMs)
     {
-        Dictionary<int, (ChangesEnd, bool)> ends = [];
-        ChangesAnswerReader reader = new(answer);
-        while (reader.TryReadPart(out ShardId id))
-        {
-            (int shard, long before) = (id.Value, _positions[id.Value]);
-            while (reader.TryReadChange(out ShardChange one))
-                Add(new Change(shard, one.Kind, one.Revision, one.Key, one.Value, one.LifetimeMs == 0 ? 0 : calendarMs + one.LifetimeMs));
-            ChangesEnd end = reader.End();
-            if (end.Status == ChangesStatus.Ok) _positions[shard] = Math.Max(_positions[shard], end.To);
-            ends[shard] = (end, _positions[shard] > before);
-        }
-
-        return ends;
+        bool isOverdue = _cuts.Awaits(shard, _source.ReadThrough[shard], nowMs - (CutEveryMs / 2));
+        _nodes.Take(shard, end, hasAdvanced, isOverdue, nowMs);
+        if (_nodes.HasGap) _changes.NoteGap("the nodes no longer have the changes that follow it");
     }
 
-    private void Add(in Change change)
+    private void NoteCaughtUp(int shard, long askedMs)
     {
-        int shard = change.Shard;
-        if (change.Revision <= _positions[shard]) return;
-        _positions[shard] = change.Revision;
-        if (!_rules.Includes(change.Key.Span)) return;
-        _areas.Add(change.Key.Span);
-        PayloadWriter writer = _changes[shard];
-        _bytes -= writer.Length;
-        change.WriteTo(writer);
-        (_bytes, _lastIncluded[shard]) = (_bytes + writer.Length, change.Revision);
-        if (change.Kind == TailRecord.Patch) _patchedBytes += new ValuePatch(change.Value.Span).Length;
-        _wantsCut |= change.Revision > _lastCut[shard];
+        // Until a cut has shown that the replica has caught up, it may lack the changes from before a restart.
+        if (_cuts is { Completed: > 0, Waiting: 0 }) _cuts.NoteLastChange(shard, _changes.LastIncluded[shard], askedMs);
     }
 
     /// <summary>A request for changes.</summary>

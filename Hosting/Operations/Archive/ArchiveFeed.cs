@@ -106,7 +106,7 @@ internal sealed partial class ArchiveFeed
         lock (_lock)
         {
             collector = _spoolBytes < _site.Store.SpoolBytes ? _collector : null;
-            collector?.Sources.Nodes = _site.Store.Nodes;
+            collector?.Nodes = _site.Store.Nodes;
             questions = collector?.Ask(NowMs) ?? [];
         }
 

@@ -82,7 +82,7 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
 
     private ChangeCollector Collect(ObjectHeader last) =>
         new(last, random.Of(Cluster.Base.Nodes).Name, AllKeys, NowMs)
-            { AnswerBytes = random.Of([2_000, 1 << 20]), Sources = { Nodes = [.. Cluster.Base.Nodes.Select(static node => node.Name)] } };
+            { AnswerBytes = random.Of([2_000, 1 << 20]), Nodes = [.. Cluster.Base.Nodes.Select(static node => node.Name)] };
 
     private async Task LoopAsync(Tenure tenure, Func<Tenure, Task> step)
     {

@@ -11,7 +11,7 @@ namespace Quorleans.Archive;
 /// </remarks>
 /// <param name="self">The own node.</param>
 /// <param name="shardCount">The number of shards.</param>
-internal sealed class ChangeSources(string self, int shardCount)
+internal sealed class NodeChooser(string self, int shardCount)
 {
     private const int ReturnAfterMs = 10_000, LostAfterMs = 3_000;
     private readonly Source[] _sources = [.. Enumerable.Repeat(new Source(self, 0), shardCount)];
