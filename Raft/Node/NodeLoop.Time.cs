@@ -18,6 +18,12 @@ internal sealed partial class NodeLoop
 
     internal long Ticks => Clock.Ticks;
 
+    /// <inheritdoc/>
+    public TimeSpan LeaseTime => Options.LeaseReads ? Options.LeaseClock() : TimeSpan.Zero;
+
+    /// <summary>The <see cref="LeaseTime"/> of the node's start.</summary>
+    internal TimeSpan Started { get; }
+
     /// <summary>Starts the scheduler's clock, if it has one.</summary>
     /// <returns>False if the caller must provide the ticks by <see cref="NodeInbox.Tick"/>.</returns>
     internal bool TryStartClock()
@@ -39,7 +45,7 @@ internal sealed partial class NodeLoop
         bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal || DiskHealth.IsInUse;
         int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
-        if (_sendsPulses) idle = (int)Math.Clamp(_nextPulse - Ticks, 1, idle);
+        if (Pulses.DueAt is { } nextPulse) idle = (int)Math.Clamp(nextPulse - Ticks, 1, idle);
         _plannedTicks = idle;
         _loopClock.Sleep(idle);
     }
@@ -74,7 +80,7 @@ internal sealed partial class NodeLoop
         // Each deletion causes a snapshot, which may fail or free no space. While clients delete, MakesSpace alone would delay the transfer forever.
         bool full = IsLogFull && (!MakesSpace || _fullTicks > DiskQuota.ElectionsWithoutSpace * Options.Raft.ElectionTicks);
         CleanRetired();
-        SendPulses();
+        Pulses.SendIfDue();
         bool heartbeats = false;
         for (int i = 0; i < _due.Length; i++)
         {

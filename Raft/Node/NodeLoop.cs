@@ -14,7 +14,7 @@ namespace Quorleans.Raft.Node;
 /// therefore cannot delay heartbeats, votes or the log's next batch. Scans (<see cref="IStateMachine.Detach"/>) and work with snapshot
 /// files run on other threads.
 /// </remarks>
-internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
+internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDisposable
 {
     private const int MaximumEventsPerTurn = 4096;
     private const int MaximumBriefTurns = 3;
@@ -50,6 +50,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         Clock = new TurnClock(options.Raft, options.Time);
         Watchdog = new DiskWatchdog(Clock);
         Memory = new NodeMemory(options);
+        Pulses = new NodePulses(this, options, Clock, transport, inbox);
         Started = LeaseTime;
         if (options.MaxGather > TimeSpan.Zero) _gatherTimer = options.Time.CreateTimer(OnGathered, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         log.Completed = _ => OnLogCompleted();
@@ -62,6 +63,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
     internal SnapshotStore Snapshots { get; }
 
     internal NodeJobs Jobs { get; } = new();
+
+    internal NodePulses Pulses { get; }
 
     internal ILogger Logger => _logger;
 
@@ -89,8 +92,12 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
 
     internal bool IsTurnOver => Clock.IsTurnOver;
 
+    ReadOnlySpan<Replica> IPulseHost.Replicas => _replicas;
+
     /// <summary>The part of a replica that only the loop may use. Nothing else converts a port: so only turns reach a replica.</summary>
     private static Replica Open(ReplicaPort port) => (Replica)port;
+
+    Replica IPulseHost.Open(ReplicaPort port) => Open(port);
 
     /// <summary>Describes a replica, also a failed one.</summary>
 #pragma warning disable CA1822 // Not static, because only a turn has the loop.
@@ -289,6 +296,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IDisposable
         if (replica.Failure is { } failure) next.Abandon(replica, failure);
         else Guard(replica, static (r, work) => work.Run(r), next);
     }
+
+    void IPulseHost.Guard<T>(Replica replica, Action<Replica, T> action, T argument) => Guard(replica, action, argument);
 
     private void Guard<T>(Replica replica, Action<Replica, T> action, T argument)
     {

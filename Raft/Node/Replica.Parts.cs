@@ -72,7 +72,7 @@ internal sealed partial class Replica
         Guard = new(core, Peers, _checkups, clock, options.Node);
         _slowDiskHandover = new(core, _checkups, node.DiskHealth, node.Watchdog, clock, _logger);
         Lease = new(core, options, node.Started);
-        Quiet = new(core, node.Links, clock, options.Raft.TickMilliseconds);
+        Quiet = new(core, node.Pulses.Links, clock, options.Raft.TickMilliseconds);
 
         _disk?.Start(_io);
         if (core.Snapshot is { } snapshot && snapshotFile is not null)

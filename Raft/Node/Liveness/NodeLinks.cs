@@ -32,13 +32,33 @@ internal sealed class NodeLinks
     {
         internal string Node => node;
 
-        internal bool IsUp { get; set; }
+        internal bool IsUp { get; private set; }
 
         /// <summary>The pulse that is being put together.</summary>
         internal Round? Next { get; set; }
 
         /// <summary>The pulse that waits for its answer.</summary>
         internal Round? InFlight { get; set; }
+
+        /// <summary>Notes that the next pulse is being sent, and returns it.</summary>
+        internal Round BeginRound(TimeSpan leaseTime)
+        {
+            Round round = Next!;
+            round.Sent = leaseTime;
+            InFlight = round;
+            Next = null;
+            return round;
+        }
+
+        /// <summary>Notes the outcome of a pulse.</summary>
+        /// <returns>False if the pulse has expired before. A late answer does not count.</returns>
+        internal bool TryEndRound(Round round, bool isAnswered)
+        {
+            if (InFlight != round) return false;
+            InFlight = null;
+            IsUp = isAnswered;
+            return true;
+        }
     }
 
     /// <summary>One pulse, and the quiet followers for which it stands.</summary>

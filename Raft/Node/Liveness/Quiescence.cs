@@ -2,7 +2,7 @@ namespace Quorleans.Raft.Node;
 
 /// <summary>
 /// A replica's side of a quiet group. The leader of an idle group marks a heartbeat as its last one. A follower that has nothing to report
-/// agrees. From then on, the pulses between their nodes take the place of heartbeats (<see cref="NodeLinks"/>).
+/// agrees. From then on, the pulses between their nodes take the place of heartbeats (<see cref="NodePulses"/>).
 /// </summary>
 /// <remarks>
 /// No timer stops. If the two sides disagree or a pulse is lost, the leader sends heartbeats again, and if it is dead, the follower's
