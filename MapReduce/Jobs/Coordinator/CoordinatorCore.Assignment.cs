@@ -54,9 +54,15 @@ public sealed partial class CoordinatorCore
     {
         if (!IsBad(job, task, tracker)) return false;
         foreach (TrackerState other in _trackers.Values)
-            if (other != tracker && other.CanWork && !IsBad(job, task, other) && !IsOutdated(job, other)) return true;
+        {
+            bool isAlternative = other != tracker && other.CanWork;
+            if (isAlternative && IsSuitable(job, task, other)) return true;
+        }
+
         return false;
     }
+
+    private bool IsSuitable(JobState job, TaskState task, TrackerState tracker) => !IsBad(job, task, tracker) && !IsOutdated(job, tracker);
 
     // During an upgrade, an older engine ignores new settings when it plans, and may read, partition or write a user's types differently.
     private bool IsOutdated(JobState job, TrackerState tracker)
