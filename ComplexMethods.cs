@@ -27,9 +27,6 @@
     Target = "~M:Quorleans.KeyValue.Members.MembersStateMachine.Execute(Quorleans.KeyValue.Members.MembersState@,"
         + "Quorleans.KeyValue.Members.MembersCommand)")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
-    Target = "~M:Quorleans.KeyValue.Store.Shard.Apply(Quorleans.KeyValue.ClientId,Quorleans.KeyValue.WriteOperationView@,System.Int64,"
-        + "Quorleans.KeyValue.KeyValueLimits,System.Int32,Quorleans.KeyValue.Store.IGroupCommit)")]
-[assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
     Target = "~M:Quorleans.KeyValue.Store.WatchDesk.AddPart(Quorleans.KeyValue.ChangesRequest,Quorleans.KeyValue.ShardPosition@,"
         + "System.Collections.Generic.IReadOnlyList{Quorleans.KeyValue.Store.ShardHeads},System.Boolean)")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",

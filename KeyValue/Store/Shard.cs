@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Quorleans.Raft;
 using static Quorleans.KeyValue.Store.CachedResult;
 
 namespace Quorleans.KeyValue.Store;
@@ -12,6 +11,7 @@ namespace Quorleans.KeyValue.Store;
 /// Each part uses only those below it:
 /// <code>
 /// Shard                ClientSessions, CommitWaiters
+/// ShardWrite           checks, plans and runs one write of any kind
 /// CommitParticipant    the steps of transactions over several shards
 /// TransactionExecutor  plans and runs a transaction
 /// KeySpace             operations on keys, expiry and leases
@@ -114,20 +114,10 @@ internal sealed class Shard(KeySpace keys, ClientSessions sessions)
         ClientId client, in WriteOperationView operation, long nowMs, KeyValueLimits limits, int version, IGroupCommit? group = null)
     {
         KeySpace.TimeMs = nowMs;
-        if (operation.Kind == OperationKind.PassTime)
-        {
-            var reader = new PayloadReader(operation.Value);
-            KeySpace.PassTime(nowMs, TimePassed.Read(ref reader), (int)operation.Number);
-            return default;
-        }
+        if (operation.Kind == OperationKind.PassTime) return PassTime(operation, nowMs);
+        if (operation.Kind == OperationKind.Fence) return Fence(operation);
 
-        if (operation.Kind == OperationKind.Fence)
-        {
-            // The operation is idempotent, so it needs no session of its sender, and no limit can refuse it.
-            _sessions.Fence(operation.Value);
-            return Done(OperationStatus.Ok, 0);
-        }
-
+        // A retry gets its first result, even if the deadline has passed or the client was fenced since.
         ref Session session = ref _sessions.FindForUpdate(client);
         bool isNew = Unsafe.IsNullRef(in session);
         if (!isNew)
@@ -137,57 +127,24 @@ internal sealed class Shard(KeySpace keys, ClientSessions sessions)
             if (session.TryGet(operation.Sequence, out CachedResult before)) return before;
         }
 
+        // The session does not keep the following refusals, so a retry is checked again.
         long deadline = operation.DeadlineMs == 0 ? Session.NoDeadline : operation.DeadlineMs;
-        if (nowMs > deadline)
-        {
-            // The result would still be stored, so its absence proves that the operation was not executed.
-            bool wouldBeHere = deadline >= nowMs - limits.ResultRetentionMs;
-            return Done(wouldBeHere ? OperationStatus.DeadlinePassed : OperationStatus.Stale, 0);
-        }
+        if (nowMs > deadline) return RefuseLate(deadline, nowMs, limits);
 
-        TransactionExecutor executor = new(KeySpace, limits);
-        CommitParticipant participant = new(KeySpace, limits);
-        bool isLocked = false;
-        CommitStep step = default;
-        bool isStep = operation.Kind == OperationKind.CommitStep;
-        if (isStep)
-            Invariant.Check(CommitStep.Read(operation.Operation, out step) is null, "a committed step of a transaction is malformed");
-        // A write from before the fence has returned its result above. The steps after a decision only finish a transaction.
-        if (step.Phase <= CommitPhase.Decide && _sessions.IsFenced(client)) return Done(OperationStatus.Evicted, 0);
-        if (KeySpace.Locks.FindLock(operation, step, Expiry) is { } held
-            && !(step.Phase == CommitPhase.Decide && participant.IsAborted(step)))
-        {
-            if (step.Phase != CommitPhase.TryPrepare) return Done(OperationStatus.Busy, 0) with { Body = held };
-            isLocked = true;
-        }
+        ShardWrite write = new(KeySpace, limits, client, operation, group);
+        if (!write.FollowsDecision && _sessions.IsFenced(client)) return Done(OperationStatus.Evicted, 0);
+        if (write.CheckLocks() is { } holder) return Done(OperationStatus.Busy, 0) with { Body = holder };
 
-        bool isTransaction = operation.Kind == OperationKind.Transaction;
-        bool isOfGroup = operation.Kind == OperationKind.GroupTransaction;
-        ReadOnlySpan<byte> body = operation.Value;
-        TransactionPlan plan = isLocked ? default
-            : isStep ? participant.Plan(step, ref body)
-            : isTransaction ? executor.Plan(operation.Value)
-            : isOfGroup ? group?.Plan(client, operation.Value) ?? default
-            : OperationTable.Of(operation.Kind).ReturnsValue ? executor.Plan(operation.Operation)
-            : default;
-        if (isStep && Transactions?.HasRoomFor(step.Phase) == false) return Done(OperationStatus.Busy, 0);
-        if (isNew)
-        {
-            if (_sessions.Count - _sessions.Fences >= limits.MaxSessionsPerShard) return Done(OperationStatus.Busy, 0);
-            session = ref _sessions.Add(client, operation.Floor);
-        }
-        else if (session.Count >= limits.MaxSessionResults
-            || !executor.Fits(body, ref plan, limits.MaxSessionResultBytes - session.BodyBytes))
-        {
-            return Done(OperationStatus.Busy, 0);
-        }
+        write.Plan();
+        if (!write.FitsTransactionTable) return Done(OperationStatus.Busy, 0);
+        bool hasRoomForResult = isNew ? HasRoomForSession(limits) : write.FitsSession(session);
+        if (!hasRoomForResult) return Done(OperationStatus.Busy, 0);
 
-        CachedResult done = plan.Problem != OperationStatus.None ? Done(plan.Problem, 0)
-            : isLocked ? Done(OperationStatus.NotFound, 0)
-            : isStep ? TellWaiters(step, participant.Take(step, body, plan, client, version))
-            : isTransaction ? executor.Run(operation.Value, plan)
-            : isOfGroup ? group?.Run(client, operation.Value, plan) ?? IGroupCommit.Decline(Id)
-            : Execute(operation, limits);
+        // The write is accepted. Its result is final, also if that is an error or a declined transaction.
+        if (isNew) session = ref _sessions.Add(client, operation.Floor);
+        CachedResult done = write.Run(version);
+        if (write.TakesStep) TellWaiters(write.Step, done);
+
         CachedResult result = done with { Sequence = operation.Sequence, DeadlineMs = deadline };
         _sessions.AddResult(client, ref session, result);
         Items.SealTail();
@@ -207,17 +164,32 @@ internal sealed class Shard(KeySpace keys, ClientSessions sessions)
     /// <summary>Whether this shard can still deliver the results. A shard from a snapshot or from another group cannot.</summary>
     public bool Delivers(AwaitedCommit commit) => _waiters?.Contains(commit) == true;
 
-    private CachedResult TellWaiters(in CommitStep step, CachedResult result)
+    private CachedResult PassTime(in WriteOperationView operation, long nowMs)
+    {
+        var reader = new PayloadReader(operation.Value);
+        KeySpace.PassTime(nowMs, TimePassed.Read(ref reader), (int)operation.Number);
+        return default;
+    }
+
+    // The operation is idempotent, so it needs no session of its sender, and no limit can refuse it.
+    private CachedResult Fence(in WriteOperationView operation)
+    {
+        _sessions.Fence(operation.Value);
+        return Done(OperationStatus.Ok, 0);
+    }
+
+    private static CachedResult RefuseLate(long deadlineMs, long nowMs, KeyValueLimits limits)
+    {
+        // If a result would still be stored, its absence proves that the operation was not executed.
+        bool wouldBeHere = deadlineMs >= nowMs - limits.ResultRetentionMs;
+        return Done(wouldBeHere ? OperationStatus.DeadlinePassed : OperationStatus.Stale, 0);
+    }
+
+    private bool HasRoomForSession(KeyValueLimits limits) => _sessions.Count - _sessions.Fences < limits.MaxSessionsPerShard;
+
+    private void TellWaiters(in CommitStep step, CachedResult result)
     {
         _waiters?.OnStep(step, result, Transactions);
         if (_waiters is { IsEmpty: true }) _waiters = null;
-        return result;
-    }
-
-    private CachedResult Execute(in WriteOperationView operation, KeyValueLimits limits)
-    {
-        OperationReply reply = KeySpace.Execute(operation.Operation, limits.MaxValueBytes);
-        bool returnsValue = reply.Status == OperationStatus.Ok && OperationTable.Of(operation.Kind).ReturnsValue;
-        return new CachedResult(0, reply.Version, 0, reply.Status, returnsValue ? reply.Value.ToArray() : null);
     }
 }

@@ -31,7 +31,7 @@ public sealed class PartTests
     {
         using ModuleDefinition module = Read("Quorleans.KeyValue.Store");
         TypeDefinition[] parts = [.. UsedBy(module.GetType("Quorleans.KeyValue.Store.Shard"))];
-        Assert.Contains(parts, static part => part.Name == "CommitParticipant");
+        Assert.Contains(parts.SelectMany(UsedBy), static part => part.Name == "CommitParticipant");
         Assert.Empty(FindViolations(parts, "Shard", "StoreState"));
     }
 
