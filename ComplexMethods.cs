@@ -4,8 +4,6 @@
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
     Target = "~M:Program.<Main>$(System.String[])")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
-    Target = "~M:Quorleans.Clerk.ClerkCore.OnReply(Quorleans.Clerk.ClerkAttempt,Quorleans.Clerk.ClerkReply@,System.Int64)")]
-[assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
     Target = "~M:Quorleans.Clerk.ClerkCore.Settle(Quorleans.Clerk.ClerkOperation,Quorleans.Clerk.ClerkAttempt,"
         + "Quorleans.KeyValue.OperationResult@,System.Int64)")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",

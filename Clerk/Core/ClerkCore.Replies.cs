@@ -19,66 +19,8 @@ public sealed partial class ClerkCore
         bool awaited = attempt.IsLive;
         if (!End(attempt)) return;
         attempt.MayBeCopy = reply.MayBeCopy;
-        Replica replica = attempt.Replica;
-        LeaderLocator locator = attempt.Group.Locator;
-        if (reply.Status == OutcomeStatus.Ok)
-        {
-            if (attempt.Kind == AttemptKind.Map && !_maps.ReadMap(attempt, reply.Result, nowMs)) return;
-            if (attempt.Count > 0 && !ReadResults(attempt, reply.Result, nowMs)) return;
-            if (reply.LeaderHint is null || reply.LeaderHint == replica.Node) OnLeaderAnswered(attempt, reply, nowMs);
-
-            // A follower also answers reads, after it asked the leader. It gets no writes, and its log time may be old.
-            else locator.Denied(replica, reply.LeaderHint, Describe(OutcomeStatus.NotLeader), nowMs);
-            return;
-        }
-
-        string problem = reply.Error is null ? Describe(reply.Status) : $"{Describe(reply.Status)} ({reply.Error})";
-        bool didNothing = reply.Status != OutcomeStatus.Unknown;
-
-        // A refused one-phase commit may be repeated in two phases, so the refusal of a second copy must not hide the first.
-        bool isOnePhase = GroupTransaction.MayBeIn(attempt.Payload);
-        if (isOnePhase && reply.MayBeCopy) didNothing = false;
-        if (didNothing) CloseAttempts(attempt);
-        switch (reply.Status)
-        {
-            case OutcomeStatus.Busy:
-                if (replica == locator.Leader) locator.Trust(nowMs);
-                Requeue(attempt, problem, nowMs, ClerkError.Busy);
-                if (awaited) BackOff(attempt, reply.RetryAfterMs, nowMs);
-                return;
-            case OutcomeStatus.DiskFull when attempt.Kind == AttemptKind.Write && MemoryRefusal.Is(reply.Error):
-                // Only the replica knows which writes add data. It accepts the others when they come alone.
-                SendSeparately(attempt, ClerkError.MemoryFull, reply.Error!, nowMs);
-                return;
-            case OutcomeStatus.DiskFull when attempt.Kind == AttemptKind.Write:
-                foreach (ClerkOperation operation in attempt.Operations)
-                {
-                    if (!IsCarriedBy(operation, attempt)) continue;
-                    // The replica accepts deletions, but not together with other writes.
-                    if (attempt.Count > 1 && FreesSpace(operation)) operation.Alone = true;
-                    else Fail(operation, ClerkError.DiskFull, reply.Error ?? $"{replica.Address} has no space left on its disk for writes. Free some, or add a disk.");
-                }
-
-                Requeue(attempt, problem, nowMs);
-                break;
-            case OutcomeStatus.Invalid when attempt.Count == 0 && reply.IsForbidden:
-                // The cluster refuses even probes, so the Clerk cannot find a leader. Retries would only use up the user's login attempts.
-                FailAll(ClerkError.Invalid, reply.Error ?? "The cluster refuses this user.");
-                return;
-            case OutcomeStatus.Invalid when isOnePhase && ClusterFormats.IsRefusal(reply.Error):
-                // The home shard has moved to a group that is about to raise its version. Only its session knows the outcome.
-                goto default;
-            case OutcomeStatus.Invalid when attempt.Count > 0:
-                ClerkError refusal = LossRefusal.Is(reply.Error) ? ClerkError.DataLost : ClerkError.Invalid;
-                SendSeparately(attempt, refusal, reply.Error ?? "The replica refused the batch as invalid.", nowMs);
-                return;
-            default:
-                locator.Denied(replica, reply.LeaderHint, problem, nowMs);
-                Requeue(attempt, $"{replica.Node}: {problem}", nowMs);
-                break;
-        }
-
-        if (awaited) IncreasePause(attempt, nowMs);
+        if (reply.Status == OutcomeStatus.Ok) OnServed(attempt, reply, nowMs);
+        else OnRejected(attempt, reply, awaited, nowMs);
     }
 
     /// <summary>Records that an attempt ended without an answer.</summary>
@@ -107,6 +49,70 @@ public sealed partial class ClerkCore
     {
         foreach (GroupState group in _groups) SendAgain(group, way, nowMs);
         if (_controller is not null) SendAgain(_controller, way, nowMs);
+    }
+
+    private void OnServed(ClerkAttempt attempt, in ClerkReply reply, long nowMs)
+    {
+        if (attempt.Kind == AttemptKind.Map && !_maps.ReadMap(attempt, reply.Result, nowMs)) return;
+        if (attempt.Count > 0 && !ReadResults(attempt, reply.Result, nowMs)) return;
+
+        // A follower also answers reads, after it asked the leader. It gets no writes, and its log time may be old.
+        bool isLeader = reply.LeaderHint is null || reply.LeaderHint == attempt.Replica.Node;
+        if (isLeader) OnLeaderAnswered(attempt, reply, nowMs);
+        else attempt.Group.Locator.Denied(attempt.Replica, reply.LeaderHint, Describe(OutcomeStatus.NotLeader), nowMs);
+    }
+
+    private void OnRejected(ClerkAttempt attempt, in ClerkReply reply, bool awaited, long nowMs)
+    {
+        Rejection rejection = Rejection.Of(attempt, reply);
+        if (rejection.ProvesNoEffect) CloseAttempts(attempt);
+
+        Replica replica = attempt.Replica;
+        LeaderLocator locator = attempt.Group.Locator;
+        string problem = reply.Error is null ? Describe(reply.Status) : $"{Describe(reply.Status)} ({reply.Error})";
+        switch (rejection.Cause)
+        {
+            case RejectionCause.Overloaded:
+                if (replica == locator.Leader) locator.Trust(nowMs);
+                Requeue(attempt, problem, nowMs, ClerkError.Busy);
+                if (awaited) BackOff(attempt, reply.RetryAfterMs, nowMs);
+                break;
+            case RejectionCause.MemoryFull:
+                // Only the replica knows which writes add data. It accepts the others when they come alone.
+                SendSeparately(attempt, ClerkError.MemoryFull, reply.Error!, nowMs);
+                break;
+            case RejectionCause.DiskFull:
+                FailWritesThatNeedSpace(attempt, reply.Error);
+                Requeue(attempt, problem, nowMs);
+                if (awaited) IncreasePause(attempt, nowMs);
+                break;
+            case RejectionCause.UserRefused:
+                // Retries would only use up the user's login attempts.
+                FailAll(ClerkError.Invalid, reply.Error ?? "The cluster refuses this user.");
+                break;
+            case RejectionCause.InvalidOperation:
+                ClerkError error = LossRefusal.Is(reply.Error) ? ClerkError.DataLost : ClerkError.Invalid;
+                SendSeparately(attempt, error, reply.Error ?? "The replica refused the batch as invalid.", nowMs);
+                break;
+            case RejectionCause.CannotServe:
+                locator.Denied(replica, reply.LeaderHint, problem, nowMs);
+                Requeue(attempt, $"{replica.Node}: {problem}", nowMs);
+                if (awaited) IncreasePause(attempt, nowMs);
+                break;
+        }
+    }
+
+    private void FailWritesThatNeedSpace(ClerkAttempt attempt, string? error)
+    {
+        error ??= $"{attempt.Replica.Address} has no space left on its disk for writes. Free some, or add a disk.";
+        foreach (ClerkOperation operation in attempt.Operations)
+        {
+            if (!IsCarriedBy(operation, attempt)) continue;
+
+            // The replica accepts deletions, but not together with other writes.
+            if (attempt.Count > 1 && FreesSpace(operation)) operation.Alone = true;
+            else Fail(operation, ClerkError.DiskFull, error);
+        }
     }
 
     private void SendAgain(GroupState group, object? way, long nowMs)
