@@ -60,10 +60,6 @@
     Target = "~M:Quorleans.Providers.Storage.Json.PlainWriter.WriteValue(System.Object,Quorleans.Providers.Storage.Json.PlainSlot,"
         + "Quorleans.Providers.Storage.Json.PlainWriter.Initial)")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
-    Target = "~M:Quorleans.Providers.Storage.StateStore.SettleAsync(Quorleans.Providers.Storage.StateKey,System.Object,"
-        + "Quorleans.Providers.Storage.StateETag,Quorleans.Providers.Indexes.StateChange,Quorleans.Providers.Storage.StateFlags,"
-        + "System.Threading.CancellationToken)")]
-[assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
     Target = "~M:Quorleans.Providers.Tests.Storage.Json.RandomValues.Make(System.Type,System.Int32)")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
     Target = "~M:Quorleans.Raft.Tests.MessageCodecTests.Build(System.Int32,System.ValueTuple{System.Int64,System.Int64,System.Int64,"

@@ -15,14 +15,8 @@ namespace Quorleans.Providers.Storage;
 /// <para>Every write keeps all indexes right, also those whose functions the caller does not have: see <see cref="IndexPlanner"/>.
 /// An ETag must come from a read or a write, because it shows whether the record is indexed.</para>
 /// </remarks>
-internal sealed class StateStore
+internal sealed partial class StateStore
 {
-    /// <summary>How often a write is sent, at most. Each attempt may take the Clerk's whole timeout.</summary>
-    private const int MaxAttempts = 3;
-
-    /// <summary>How often a write is planned, at most. Builds, other holders of unique values and new indexes make plans fail.</summary>
-    private const int MaxPlans = 30;
-
     /// <summary>How often a large state is read again because a writer replaced it, at most.</summary>
     private const int MaxReads = 20;
 
@@ -240,113 +234,6 @@ internal sealed class StateStore
         }
     }
 
-    /// <summary>Sends a change until its outcome is known.</summary>
-    /// <param name="key">The state's key.</param>
-    /// <param name="holder">The object that holds the state and its ETag in the grain.</param>
-    /// <param name="etag">The ETag that the record must have.</param>
-    /// <param name="change">The change.</param>
-    /// <param name="flags">The flags of the new record, unless the state is in parts.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <returns>The record's new ETag, without the mark for parts. Its version is 0 when the record was deleted.</returns>
-    private async Task<StateETag> SettleAsync(
-        StateKey key, object holder, StateETag etag, StateChange change, StateFlags flags, CancellationToken cancellationToken)
-    {
-        WriteId? write = change.Write;
-        bool isOpen = false, isCommitted = false;
-        try
-        {
-            if (change.Mail is { } mail) await mail.PrepareAsync(cancellationToken).ConfigureAwait(false);
-            RecordBasis basis = await Planner.BasisAsync(key, holder, etag, cancellationToken).ConfigureAwait(false);
-            for (int attempts = 0, plans = 0; ;)
-            {
-                ClerkException? problem = null;
-                UniqueIndexException? violation = null;
-                string? token = Planner.Catalogs.Current.Token;
-                try
-                {
-                    WritePlan plan = await Planner.PlanAsync(key, basis, change, plans++ > 0, cancellationToken).ConfigureAwait(false);
-                    if (change.Mail is not null) plan = await AddMailAsync(key, change, plan, cancellationToken).ConfigureAwait(false);
-                    if (await SendAsync(key, change, flags, plan, cancellationToken).ConfigureAwait(false) is { } version)
-                    {
-                        isCommitted = true;
-                        StateETag written = Settled(holder, version, plan.Sections is null ? null : write);
-                        if (plan.Sections is { } entries) Planner.Remember(holder, written, entries);
-                        return written;
-                    }
-                }
-                catch (ClerkException e) when (e.Outcome == OperationOutcome.Unknown)
-                {
-                    isOpen = true;
-                    problem = e;
-                }
-                catch (UniqueIndexException e)
-                {
-                    // The value may be that of this write's earlier attempt, or be left from a removed index. Both are checked below.
-                    violation = e;
-                }
-
-                GetResult now = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
-                StateRecord record = now.Found ? StateRecord.Decode(key, now.Value) : default;
-
-                // The deletion of a state that expires must leave a record. A missing one would accept the ETag of a stale activation.
-                if (record.Write == (write ?? Deletion)
-                    && (now.Found || !await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
-                {
-                    return Settled(holder, now.Version, record.IsIndexed ? write : null);
-                }
-
-                if (now.Version != basis.Version)
-                {
-                    basis = await ContinueAsync(key, holder, etag, now.Version, record, cancellationToken).ConfigureAwait(false);
-                }
-                else if (violation is not null
-                    && (await Planner.Catalogs.LoadAsync(cancellationToken).ConfigureAwait(false)).Token == token)
-                {
-                    throw isOpen ? Failed(key, holder, change, isOpen, ClerkError.DeadlineExceeded, Unanswered(violation)) : violation;
-                }
-                else if (problem is null
-                    && (change.Mail is null || !await change.Mail.RefreshAsync(cancellationToken).ConfigureAwait(false))
-                    && (await Planner.Catalogs.RefreshAsync(key, cancellationToken).ConfigureAwait(false)).Token is null
-                    && ++attempts >= MaxAttempts)
-                {
-                    // Without indexes, other writers created and deleted the record in between, each time.
-                    throw Conflict(key, record.ETag(now.Version), etag, record.Write);
-                }
-
-                if (problem is not null && ++attempts >= MaxAttempts)
-                    throw Failed(key, holder, change, isOpen, problem.Error, problem.Message);
-                if (plans >= MaxPlans) throw Failed(key, holder, change, isOpen, ClerkError.Busy, "Its indexes keep changing. Try again.");
-            }
-        }
-        catch (ClerkException e)
-        {
-            throw Failed(key, holder, change, isOpen, e.Error, e.Message);
-        }
-        catch (InterceptedWriteException e)
-        {
-            throw Failed(key, holder, change, isOpen || e.WasSent, ClerkError.DeadlineExceeded, e.Message);
-        }
-        catch (QuorleansStorageException e) when (isOpen && e.Outcome == OperationOutcome.DidNotHappen)
-        {
-            // The record cannot be decoded, so it does not tell whether the write took effect before.
-            throw Failed(key, holder, change, isOpen, e.Error, e.Message);
-        }
-        catch (InconsistentStateException) when (isOpen && change.Mail is not null)
-        {
-            // A conflict promises that no event was sent.
-            throw Failed(key, holder, change, isOpen, ClerkError.DeadlineExceeded, "An attempt got no response, and then it changed.");
-        }
-        catch (OperationCanceledException)
-        {
-            Remember(holder, change);
-            throw;
-        }
-        finally
-        {
-            change.Mail?.End(isCommitted);
-        }
-    }
-
     /// <summary>Sends a change with a plan. Returns the new version, or null when a condition is false.</summary>
     private Task<long?> SendAsync(
         StateKey key, StateChange change, StateFlags flags, WritePlan plan, CancellationToken cancellationToken) =>
@@ -381,37 +268,6 @@ internal sealed class StateStore
         return change.Mail!.AddToAsync(plan, operations, bytes, cancellationToken);
     }
 
-    /// <summary>Returns the basis for the next attempt if a record is still the state that an ETag stands for.</summary>
-    /// <exception cref="InconsistentStateException">Another writer has changed the state.</exception>
-    private async Task<RecordBasis> ContinueAsync(
-        StateKey key, object holder, StateETag etag, long version, StateRecord record, CancellationToken cancellationToken)
-    {
-        IndexSections? sections = record.IsIndexed ? await Planner.ReadSectionsAsync(key, cancellationToken).ConfigureAwait(false) : null;
-        bool isOwn = _failures.TryGetValue(holder, out Failures? own) && own.Unsettled.Contains(record.Write);
-        bool isRewritten = (version != 0 && record.Write == etag.Write)
-            || (etag.Version != 0 && sections?.FormerVersionOf(record.Write) == etag.Version);
-        bool isSame = version == etag.Version || isOwn || isRewritten || (record.IsDeleted && etag.Version == 0);
-
-        // After expiry the write creates the record, so it cannot replace a state that another activation has written since.
-        if (isSame || (version == 0 && await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
-            return new(version, sections);
-        throw Conflict(key, record.ETag(version), etag, record.Write);
-    }
-
-    private StateETag Settled(object holder, long version, WriteId? indexed)
-    {
-        if (_hasFailures) _failures.Remove(holder);
-        _removals.Retry();
-        return new StateETag(version, false) { Write = indexed };
-    }
-
-    // A write with events may arrive late, too. The next one must then conflict with it, and not replace the state behind those events.
-    private void Remember(object holder, StateChange change)
-    {
-        if (change.Mail is { } mail) mail.IsInDoubt = true;
-        else FailuresOf(holder).Unsettled.Add(change.Write ?? Deletion);
-    }
-
     private bool HasLeftParts(object holder) => _hasFailures && _failures.TryGetValue(holder, out Failures? found) && found.LeftParts;
 
     private Failures FailuresOf(object holder)
@@ -419,17 +275,6 @@ internal sealed class StateStore
         _hasFailures = true;
         return _failures.GetOrCreateValue(holder);
     }
-
-    private QuorleansStorageException Failed(StateKey key, object holder, StateChange change, bool isOpen, ClerkError error, string problem)
-    {
-        if (isOpen) Remember(holder, change);
-        OperationOutcome outcome = isOpen ? OperationOutcome.Unknown : OperationOutcome.DidNotHappen;
-        return WriteFailure.Create(error, outcome, $"Cannot write {key}: {problem}");
-    }
-
-    // The attempt without a response may still arrive after the owner has released the value.
-    private static string Unanswered(UniqueIndexException violation) =>
-        $"One attempt got no response, and the grain {violation.Owner} has the same value in the unique index '{violation.IndexName}'.";
 
     private static StateETag Parse(StateKey key, string? etag) =>
         StateETag.TryParse(etag, out StateETag parsed)
