@@ -18,16 +18,13 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     private readonly OutboxOrder _order = OutboxOrder.Of(grain, key);
     private readonly List<OutboxEvent> _events = [];
     private KeyValueLimits? _limits;
-    private long _bytes, _confirmed;
+    private long _bytes;
 
     /// <summary>The number of unsaved events.</summary>
     public int Count => _events.Count;
 
     /// <summary>Their bytes.</summary>
     public long Bytes => _bytes;
-
-    /// <summary>The number of all events that were added.</summary>
-    public long Added { get; private set; }
 
     /// <summary>Finds a stream provider whose queues are in the state's store.</summary>
     /// <exception cref="NotSupportedException">It is of another kind, or uses another store.</exception>
@@ -55,7 +52,7 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
 
     /// <summary>Adds an event to the next write.</summary>
     /// <param name="at">The time of a timed event; null for any other.</param>
-    public void Add<T>(string providerName, StreamId stream, T item, DateTimeOffset? at, StateUse? caller)
+    public void Add<T>(string providerName, StreamId stream, T item, DateTimeOffset? at)
     {
         StreamAdapter provider = FindProvider(providerName);
         StreamRecord record;
@@ -80,17 +77,8 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
             record.Postpone(dueMs.Value);
         }
 
-        Add(new OutboxEvent(provider, record) { Caller = caller, DueMs = dueMs });
+        Add(new OutboxEvent(provider, record) { DueMs = dueMs });
     }
-
-    /// <summary>Counts the events up to a value of <see cref="Added"/>, and those of one call that follow them directly.</summary>
-    public int CountThrough(long last, StateUse caller) => _events.TakeWhile(one => one.Number <= last || one.Caller == caller).Count();
-
-    /// <summary>Counts the events before the first one of a call.</summary>
-    public int CountBefore(StateUse caller) => _events.TakeWhile(one => one.Caller != caller).Count();
-
-    /// <summary>Whether no event of another call follows one of this call.</summary>
-    public bool EndsWithEventsOf(StateUse caller) => _events.Skip(CountBefore(caller)).All(one => one.Caller == caller);
 
     /// <summary>Returns the mail with the oldest events, for a state that is serialized in the same turn.</summary>
     public Mail Collect(int count, InboxChange? mark) => new(
@@ -106,32 +94,9 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
     /// <summary>Drops all events, because a read has replaced the state.</summary>
     public void Reset()
     {
-        _events.ForEach(static one => one.Caller?.HasLostEvents = true);
         Remove(Count);
         _order.Reset();
     }
-
-    /// <summary>Whether a call has added an unsaved event.</summary>
-    public bool HasEventsOf(StateUse caller) => _events.Exists(one => one.Caller == caller);
-
-    /// <summary>Drops the events of a handler that has failed. No write in flight has them.</summary>
-    public void RemoveEventsOf(StateUse caller)
-    {
-        _bytes -= _events.Where(one => one.Caller == caller).Sum(static one => (long)one.Record.Value.Length);
-        _events.RemoveAll(one => one.Caller == caller);
-    }
-
-    /// <summary>Whether the change that belongs to an event may be missing in the state.</summary>
-    /// <param name="clearing">The calls that clear the state, whose changes do not matter.</param>
-    public bool HasLostChanges(IEnumerable<StateUse> clearing) =>
-        Count > 0 && _events.Where(one => one.Number > _confirmed).Select(static one => one.Caller).Except(clearing)
-            .Any(static caller => caller?.HasLostChanges() == true);
-
-    /// <summary>Records that the state's new object has the changes of all events.</summary>
-    public void ConfirmChanges() => _confirmed = Added;
-
-    /// <summary>Undoes <see cref="ConfirmChanges"/>, because a read or a clear has replaced the state's object.</summary>
-    public void ForgetConfirmation() => _confirmed = 0;
 
     /// <summary>The events, for a migration of the activation.</summary>
     public (string Provider, byte[] Record)[] Export() => [.. _events.Select(static one => (one.Provider.Name, one.Record.Value))];
@@ -164,7 +129,6 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
 
     private void Add(OutboxEvent added)
     {
-        added.Number = ++Added;
         _events.Add(added);
         _bytes += added.Record.Value.Length;
     }
@@ -173,12 +137,6 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
 /// <summary>An unsaved event.</summary>
 internal sealed record OutboxEvent(StreamAdapter Provider, StreamRecord Record)
 {
-    /// <summary>Its place among all events of the activation's state.</summary>
-    public long Number { get; set; }
-
     /// <summary>The time of a timed event, in milliseconds since 1970; null for any other.</summary>
     public long? DueMs { get; init; }
-
-    /// <summary>The call that has added it; null if it has come with a migration.</summary>
-    public StateUse? Caller { get; init; }
 }

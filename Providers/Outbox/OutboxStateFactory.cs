@@ -5,11 +5,15 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Core;
+using Quorleans.Providers.Outbox.Persistent;
 
 namespace Quorleans.Providers.Outbox;
 
 /// <summary>Puts a <see cref="StateFront{T}"/> before Orleans' states of Quorleans providers, in silos with Quorleans streams.</summary>
-/// <remarks>The application's own factories and state classes stay as they are.</remarks>
+/// <remarks>
+/// The application's own factories and state classes stay as they are. This class is the only entry to the folder <c>Persistent</c>, which
+/// has the outbox and inbox of <c>IPersistentState</c>. Its full name is a log category, and must not change.
+/// </remarks>
 internal sealed class OutboxStateFactory(IServiceProvider services)
     : PersistentStateFactory, IPersistentStateFactory, IAttributeToFactoryMapper<PersistentStateAttribute>
 {
@@ -42,6 +46,9 @@ internal sealed class OutboxStateFactory(IServiceProvider services)
             services.AddSingleton(role, static provider => provider.GetRequiredService<OutboxStateFactory>());
         }
     }
+
+    /// <inheritdoc cref="GrainCall.InvokeAsync"/>
+    public static Task InvokeAsync(IIncomingGrainCallContext call) => GrainCall.InvokeAsync(call);
 
     /// <summary>The outbox and inbox of a state.</summary>
     /// <exception cref="NotSupportedException">The state can have neither.</exception>

@@ -1,5 +1,6 @@
 using Quorleans.Providers;
 using Quorleans.Providers.Outbox;
+using Quorleans.Providers.Outbox.Persistent;
 
 namespace Orleans.Streams;
 

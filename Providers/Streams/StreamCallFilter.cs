@@ -29,8 +29,8 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         DeliverBatch when Declares(context) && DeliveriesOf(context.Request.GetArgument(2)) is [_, ..] deliveries =>
             StreamTracing.ProcessAsync(
             ((QualifiedStreamId)context.Request.GetArgument(1)!).ProviderName, deliveries,
-            () => context.TargetContext?.GetComponent<DeadLetters>()?.DeliverAsync(context, deliveries) ?? GrainCall.InvokeAsync(context)),
-        _ => GrainCall.InvokeAsync(context),
+            () => ReceiveAsync(context, deliveries)),
+        _ => OutboxStateFactory.InvokeAsync(context),
     };
 
     /// <inheritdoc/>
@@ -43,6 +43,11 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
             ShakeHandsAsync(context, receiver),
         _ => context.Invoke(),
     };
+
+    private static Task ReceiveAsync(IIncomingGrainCallContext context, StreamDelivery[] deliveries) =>
+        context.TargetContext?.GetComponent<DeadLetters>() is { } letters
+            ? letters.DeliverAsync(context, deliveries, OutboxStateFactory.InvokeAsync)
+            : OutboxStateFactory.InvokeAsync(context);
 
     private static Task Skip(IGrainCallContext context)
     {

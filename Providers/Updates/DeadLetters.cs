@@ -51,12 +51,13 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     }
 
     /// <summary>Runs a delivery, and sets its events aside if they have reached no handler.</summary>
-    public async Task DeliverAsync(IIncomingGrainCallContext call, StreamDelivery[] deliveries)
+    public async Task DeliverAsync(
+        IIncomingGrainCallContext call, StreamDelivery[] deliveries, Func<IIncomingGrainCallContext, Task> invoke)
     {
         Guid id = ((GuidId)call.Request.GetArgument(0)!).Guid;
         QualifiedStreamId stream = (QualifiedStreamId)call.Request.GetArgument(1)!;
         int reads = deliveries[0].Reads;
-        await GrainCall.InvokeAsync(call);
+        await invoke(call);
         Followed followed = StreamOf(stream);
 
         // A result is the subscriber's own position: it has a handler, and asks for other events.

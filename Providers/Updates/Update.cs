@@ -66,6 +66,6 @@ internal sealed class Update<T>() : TaskCompletionSource(TaskCreationOptions.Run
     {
         ArgumentNullException.ThrowIfNull(stream);
         (_mailbox ?? throw new InvalidOperationException("The outbox is valid only while the function of its update runs."))
-            .Add(stream.ProviderName, stream.StreamId, item, at, caller: null);
+            .Add(stream.ProviderName, stream.StreamId, item, at);
     }
 }

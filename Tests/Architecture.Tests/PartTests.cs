@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Quorleans.Architecture.Tests;
 
-/// <summary>The parts of a replica and of a shard can be built and understood without their owner, and each without its users.</summary>
+/// <summary>The parts of a replica, a shard and the outbox can be understood without their owner, and each without its users.</summary>
 public sealed class PartTests
 {
     [Fact]
@@ -42,6 +42,26 @@ public sealed class PartTests
         TypeDefinition[] adapter = [module.GetType("Quorleans.Raft.Node.ReplicaIo")];
         Assert.Contains("ReplicaIo -> Replica", FindViolations(adapter, "Replica"));
         Assert.Contains(FindViolations(adapter), static path => path.EndsWith("Replica -> ReplicaIo", StringComparison.Ordinal));
+    }
+
+    // IAtomicState and the shared Mailbox must work without it. The lists are exact, so a check that finds nothing fails, too.
+    [Fact]
+    public void OutboxOfPersistentStates_IsReachedOnlyThroughItsFactory()
+    {
+        using ModuleDefinition module = Read("Quorleans.Providers");
+        Assert.Equal(["OutboxStateFactory", "QuorleansOutboxExtensions"], OutsideUsersOf(IsInside));
+        Assert.Equal(
+            ["QuorleansOutboxExtensions", "QuorleansStreamExtensions", "StreamCallFilter"],
+            OutsideUsersOf(static type => type.Name == "OutboxStateFactory"));
+        Assert.Empty(OutsideUsersOf(static type => type.Name == "QuorleansOutboxExtensions"));
+
+        static bool IsInside(TypeDefinition type) => type.Namespace == "Quorleans.Providers.Outbox.Persistent";
+
+        string[] OutsideUsersOf(Func<TypeDefinition, bool> isTarget) =>
+        [
+            .. module.Types.Where(type => !IsInside(type) && UsedBy(type).Any(isTarget))
+                .Select(static type => type.Name).Order(StringComparer.Ordinal),
+        ];
     }
 
     private static ModuleDefinition Read(string name) => ModuleDefinition.ReadModule(Path.Combine(AppContext.BaseDirectory, name + ".dll"));

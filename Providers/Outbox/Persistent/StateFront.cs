@@ -2,7 +2,7 @@ using Orleans.Core;
 using Orleans.Storage;
 using Quorleans.Providers.Storage;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>Passes everything to Orleans' own state, until the activation first uses that state's outbox or inbox.</summary>
 /// <remarks>The base class serves applications that cast their state. It shares the holder of Orleans' state.</remarks>

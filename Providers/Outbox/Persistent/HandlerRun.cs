@@ -1,4 +1,4 @@
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>One run of an event's handler.</summary>
 /// <param name="call">Its identity.</param>

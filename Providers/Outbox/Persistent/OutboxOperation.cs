@@ -1,6 +1,6 @@
 using Quorleans.Providers.Storage;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>A read, a write or a clear of an <see cref="OutboxState{T}"/> that a call waits for.</summary>
 internal sealed class OutboxOperation(StateOperation kind, StateUse use, CancellationToken cancellation)

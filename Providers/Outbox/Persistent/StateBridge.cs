@@ -7,7 +7,7 @@ using Quorleans.Clerk;
 using Quorleans.Providers.Migration;
 using Quorleans.Providers.Storage;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>The parts of one of Orleans' states. Orleans keeps them private, and reveals them only in a write.</summary>
 internal static class StateBridge<T>

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Quorleans.Clerk;
 using Quorleans.Providers.Storage;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>The handlers of events. They run one at a time, and other calls may interleave with them.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>Tells a running handler's changes of a state from those of the calls that interleave with it.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>One call's use of one state. It detects that another call has replaced the object which this one has changed.</summary>
 /// <param name="call">The call; null if there is none.</param>

@@ -1,6 +1,6 @@
 using Orleans.CodeGeneration;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>One call, timer tick or event handler in an activation. It tells a state which of several interleaving calls uses it.</summary>
 internal sealed class GrainCall

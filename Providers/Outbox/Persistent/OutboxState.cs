@@ -5,7 +5,7 @@ using Orleans.Streams;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams.Delivery;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>An <c>IPersistentState</c> that has used its outbox or inbox. All its members run on the grain's scheduler.</summary>
 /// <remarks>
@@ -21,7 +21,7 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
     private readonly QuorleansGrainStorage _storage;
     private readonly StateKey _key;
     private readonly StateMemory<T> _memory;
-    private readonly Mailbox _mailbox;
+    private readonly CallMailbox _mailbox;
 
     // The state if no StateFront reports its accesses, as with a class of the application; otherwise null.
     private readonly IStorage? _foreign;
@@ -46,7 +46,7 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
         (_grain, IGrainStorage provider, _, string name) = StateBridge<T>.Of(memory.Bridge);
         (_memory, _foreign, _storage, _key) = (memory, foreign, memory.Storage, memory.Key);
         _factory = _grain.ActivationServices.GetRequiredService<OutboxStateFactory>();
-        _mailbox = new Mailbox(_grain, _storage, _key);
+        _mailbox = new CallMailbox(new Mailbox(_grain, _storage, _key));
         _inner = new StateStorageBridge<T>(name, _grain, provider);
         _link = new StateLink(_innerHolder = StateBridge<T>.HolderOf(_inner));
         _calls = GrainCalls.Of(_grain);
@@ -55,7 +55,7 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
         if (!memory.Passed.IsCompleted) Ended(memory.Passed).GetAwaiter().UnsafeOnCompleted(Schedule);
     }
 
-    public Mailbox Mailbox => _mailbox;
+    public CallMailbox Mailbox => _mailbox;
 
     /// <summary>Records that a call gets the object.</summary>
     public void Accessed(StateUse use) => _handler?.Show(use);

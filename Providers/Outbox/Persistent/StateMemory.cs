@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Orleans.Core;
 using Quorleans.Providers.Storage;
 
-namespace Quorleans.Providers.Outbox;
+namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>The object of a state in an activation, and the calls that have accessed it.</summary>
 /// <remarks>Before the state's first event it only takes notes: that event may belong to a change which a read has dropped.</remarks>
