@@ -31,7 +31,8 @@ internal sealed class GrowthCommand : RootCommand
 
     private async Task<int> RunAsync(ParseResult parsed)
     {
-        Container container = await Container.CreateAsync(parsed.GetValue(_memory) ?? 512);
+        using Cgroups cgroups = new();
+        Container container = await Container.CreateAsync(parsed.GetValue(_memory) ?? 512, cgroups);
         long budgetBytes = container.HeapBytes / 5 * 2;
         int orders = parsed.GetValue(_orders) ?? (int)(10 * budgetBytes / Order.TextLength);
         DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-growth-");
