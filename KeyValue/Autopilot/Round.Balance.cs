@@ -84,21 +84,6 @@ internal sealed partial class Round
         : after != before ? "the last two nodes hold its majority, and a scale-down would stop both"
         : $"{from} has {LoadOf(from)} replicas with data and {to} has {LoadOf(to)}";
 
-    // Groups with data cause the load, so they are spread first. The planner's own group stays: its move would begin all durations again.
-    private MoveLeader? PlanLeader() =>
-        (from one in _view.Groups
-         let leader = one.Leader!
-         where one.Name != _view.HomeGroup && !Record.Has(MarkKind.Lead, one.Name, leader) && !Record.Has(MarkKind.Keep)
-         from voter in one.Voters
-         where IsCurrent(voter) && _nodes[voter.Node] is { HasRoom: true, HasSlowDisk: false }
-         let data = one.HoldsData ? LeadersOn(leader, onlyData: true) - LeadersOn(voter.Node, onlyData: true) : 1
-         let all = LeadersOn(leader, onlyData: false) - LeadersOn(voter.Node, onlyData: false)
-         where data >= LeastDifference || (data == 1 && all >= LeastDifference)
-         orderby data descending, all descending
-         let isOfData = data >= LeastDifference
-         select new MoveLeader(one, voter.Node, $"{leader} leads {LeadersOn(leader, isOfData)} groups{(isOfData ? " with data" : "")} "
-             + $"and {voter.Node} leads {LeadersOn(voter.Node, isOfData)}")).FirstOrDefault();
-
     private void WarnOfRisks()
     {
         GroupView[] onLast =
@@ -125,9 +110,6 @@ internal sealed partial class Round
     private bool TakesLoad(NodeView node) => IsSteady(node) && node.HasRoom && !_history.IsShunned(node.Name) && !IsAvoided(node.Name);
 
     private int LoadOf(string node) => _view.Groups.Count(group => group.HoldsData && group.Voters.Any(voter => voter.Node == node));
-
-    private int LeadersOn(string node, bool onlyData) =>
-        _view.Groups.Count(group => group.Leader == node && (group.HoldsData || !onlyData));
 
     private sealed record Move(GroupView Group, MemberView From, string To, (int Risk, int Load, bool KeepsLeader) Gain, string Reason);
 }
