@@ -6,7 +6,7 @@ namespace Quorleans.Growth;
 internal sealed class GrowthCommand : RootCommand
 {
     private readonly Option<int?> _memory = Number("--memory", "The MiB of each container. Default: 512.", least: 128);
-    private readonly Option<int?> _orders = Number("--orders", "The orders of 1 kB. Default: ten times the memory budget.", least: 1);
+    private readonly Option<int?> _orders = Number("--orders", "The number of orders. Default: ten times the memory budget.", least: 1);
     private readonly Option<int?> _kept = Number("--keep", "The MiB of own objects that each process gathers meanwhile.", least: 0);
 
     public GrowthCommand()
@@ -34,7 +34,7 @@ internal sealed class GrowthCommand : RootCommand
         using Cgroups cgroups = new();
         Container container = await Container.CreateAsync(parsed.GetValue(_memory) ?? 512, cgroups);
         long budgetBytes = container.HeapBytes / 5 * 2;
-        int orders = parsed.GetValue(_orders) ?? (int)(10 * budgetBytes / Order.TextLength);
+        int orders = parsed.GetValue(_orders) ?? (int)(10 * budgetBytes / Order.MeanLength);
         DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-growth-");
         Console.WriteLine($"{orders} orders in {container}. Data and logs are in {folder}, and stay there after a failure.");
         try

@@ -6,8 +6,12 @@ namespace Quorleans.Growth;
 [GenerateSerializer]
 public sealed record Order
 {
-    public const int TextLength = 1000;
+    public const int MeanLength = ShortLength + ((LongLength - ShortLength) / LongEvery);
     public const int Customers = 1000;
+
+    private const int ShortLength = 1000;
+    private const int LongLength = 13_000;
+    private const int LongEvery = 20;
 
     [Id(0)]
     public string Customer { get; set; } = "";
@@ -17,7 +21,11 @@ public sealed record Order
 
     public static string CustomerOf(int number) => $"c{number % Customers}";
 
-    public static Order Of(int number) => new() { Customer = CustomerOf(number), Text = new Random(number).GetHexString(TextLength) };
+    public static Order Of(int number)
+    {
+        int length = number % LongEvery == 0 ? LongLength : ShortLength;
+        return new Order { Customer = CustomerOf(number), Text = new Random(number).GetHexString(length) };
+    }
 }
 
 public interface IOrderGrain : IGrainWithIntegerKey
