@@ -13,11 +13,21 @@ public sealed class MergePolicyTests
     [InlineData(new long[] { 300, 20, 20, 2, 20, 20, 2000 }, 1, 5)]
     [InlineData(new long[] { 20, 20, 100, 20, 20, 1000 }, 0, 0)]
     [InlineData(new long[] { 499, 1000 }, 0, 0)]
-    [InlineData(new long[] { 100, 400, 1000 }, 0, 3)]
+    [InlineData(new long[] { 999, 1000 }, 0, 0)]
+    [InlineData(new long[] { 100, 900, 1000 }, 0, 3)]
     public void Plan_FollowsTheTiers(long[] lengths, int start, int count) =>
         Assert.Equal(
             count == 0 ? null : new MergePlan(start, count, count == lengths.Length),
             MergePolicy.Choose([.. lengths.Select(Shape)], lengths.Sum()));
+
+    [Fact]
+    public void Overwrites_CauseAWholeMerge_EarlierThanNewKeys()
+    {
+        RunShape[] runs = [Shape(100), Shape(400), Shape(1000)];
+
+        Assert.Null(MergePolicy.Choose(runs, liveBytes: 1450));
+        Assert.Equal(new MergePlan(0, 3, IsWhole: true), MergePolicy.Choose(runs, liveBytes: 1400));
+    }
 
     [Fact]
     public void Deletions_CauseAWholeMerge_UnlessItIsPostponed()

@@ -68,9 +68,19 @@ internal static class MergePolicy
     {
         if (runs is [{ Marks: 0 }]) return false;
         long length = 0, bytes = 0;
-        foreach (RunShape run in runs) (length, bytes) = (length + run.Length, bytes + run.Bytes);
+        foreach (RunShape run in runs)
+        {
+            length += run.Length;
+            bytes += run.Bytes;
+        }
+
         // Keys and values are compared, because the files of very small items are always longer than 1.5 times their live bytes.
-        return 2 * (length - runs[^1].Length) >= runs[^1].Length || 2 * bytes >= 3 * liveBytes;
+        if (2 * bytes >= 3 * liveBytes) return true;
+
+        // In a shard that only grows, a merge frees nothing. Waiting until the shard has doubled saves a quarter of all merging.
+        bool onlyGrows = bytes - liveBytes < liveBytes / 16;
+        long oldest = runs[^1].Length;
+        return onlyGrows ? length >= 2 * oldest : 2 * length >= 3 * oldest;
     }
 
     /// <summary>Finds four runs of one tier with no larger run between them. Adjacent smaller runs are merged, too.</summary>
