@@ -1,33 +1,42 @@
 namespace Quorleans.KeyValue.Autopilot;
 
-// Groups with data cause the load, so their leaders are spread. Every node that leads any group sends pulses to the others, so no node
-// should lead only groups without data.
+// Groups with data cause the load, so their leaders are spread. Every node that leads any group sends pulses to the others, so the idle
+// groups share a leader.
 internal sealed partial class Round
 {
-    private MoveLeader? PlanLeader() => SpreadDataLeaders() ?? GatherLeaders();
+    /// <summary>The leader of the planner's own group. It stays, because its move would begin all durations again.</summary>
+    private string? HomeNode => _view.Groups.FirstOrDefault(group => group.Name == _view.HomeGroup)?.Leader;
 
+    private MoveLeader? PlanLeader() => SpreadDataLeaders() ?? GatherIdleLeaders();
+
+    // The home node also writes the archive. If the groups do not divide evenly, it therefore gets the smaller share.
     private MoveLeader? SpreadDataLeaders() =>
         (from one in _view.Groups
          where one.HoldsData
          from node in PossibleLeadersOf(one)
          let here = DataLeadersOn(one.Leader!)
          let there = DataLeadersOn(node)
-         where here - there >= LeastDifference
-         orderby here - there descending
-         select new MoveLeader(one, node, $"{one.Leader} leads {here} groups with data and {node} leads {there}")).FirstOrDefault();
+         let leastDifference = one.Leader == HomeNode ? 1 : LeastDifference
+         where here - there >= leastDifference
+         orderby here - there descending, node == HomeNode
+         select new MoveLeader(one, node, DescribeLeaders(one.Leader!, node))).FirstOrDefault();
 
-    // A move of the planner's own group would begin all durations again, and interrupt the archive. The others therefore come to its node.
-    private MoveLeader? GatherLeaders()
+    private MoveLeader? GatherIdleLeaders()
     {
-        string? home = _view.Groups.FirstOrDefault(group => group.Name == _view.HomeGroup)?.Leader;
-        if (home is null) return null;
-
+        if (HomeNode is not { } home) return null;
         GroupView? next = _view.Groups
-            .Where(group => group.Leader != home && PossibleLeadersOf(group).Contains(home))
-            .FirstOrDefault(SavesPulses);
+            .Where(group => group.Leader != home && DataLeadersOn(group.Leader!) == 0)
+            .FirstOrDefault(group => PossibleLeadersOf(group).Contains(home));
         return next is null ? null : new MoveLeader(next, home, $"{home} leads {_view.HomeGroup}, and fewer leading nodes use less CPU");
+    }
 
-        bool SavesPulses(GroupView group) => DataLeadersOn(group.HoldsData ? home : group.Leader!) == 0;
+    private string DescribeLeaders(string from, string to)
+    {
+        int here = DataLeadersOn(from);
+        int there = DataLeadersOn(to);
+        return here - there >= LeastDifference
+            ? $"{from} leads {here} groups with data and {to} leads {there}"
+            : $"{from} also leads {_view.HomeGroup}, and {to} leads fewer groups with data";
     }
 
     private IEnumerable<string> PossibleLeadersOf(GroupView group)

@@ -303,24 +303,25 @@ public sealed class PlannerTests
         Assert.Equal(nodes, replicas.Length);
         // The last two of five nodes share no group, so they have five of the fifteen replicas.
         Assert.InRange(replicas.Max() - replicas.Min(), 0, nodes == 5 ? 2 : 1);
-        Assert.InRange(cluster.Groups.Values.CountBy(static group => group.Leader!).Max(static one => one.Value), 1, 2);
-        Assert.Contains(data, group => group.Leader == cluster.Groups["ctl"].Leader);
+        Assert.InRange(cluster.Groups.Values.CountBy(static group => group.Leader!).Max(static one => one.Value), 1, nodes == 3 ? 1 : 2);
         Assert.Empty(cluster.Last.Waits);
     }
 
     [Theory]
-    [InlineData("n1", "n1", 0)]
-    [InlineData("n1", "n2", 1)]
-    [InlineData("n2", "n1", 1)]
-    [InlineData("n2", "n2", 2)]
-    [InlineData("n2", "n3", 2)]
-    public void Leaders_OfThreeNodes_GatherOnThePlannersNode(string dataLeader, string idleLeader, int moves)
+    [InlineData("n2", "n1", 0)]
+    [InlineData("n2", "n2", 0)]
+    [InlineData("n2", "n3", 1)]
+    [InlineData("n1", "n1", 1)]
+    [InlineData("n1", "n3", 2)]
+    public void TwoOfThreeNodes_Lead_AndThePlannersNodeLeadsNoData(string dataLeader, string idleLeader, int moves)
     {
         ModelCluster cluster = new(3);
         cluster.Groups["g1"] = cluster.Groups["g1"] with { Leader = dataLeader };
         cluster.Groups["idle"] = cluster.Groups["ctl"] with { Name = "idle", Leader = idleLeader };
         cluster.Settle();
-        Assert.All(cluster.Groups.Values, static group => Assert.Equal("n1", group.Leader));
+        Assert.Equal("n1", cluster.Groups["ctl"].Leader);
+        Assert.Equal("n2", cluster.Groups["g1"].Leader);
+        Assert.NotEqual("n3", cluster.Groups["idle"].Leader);
         Assert.Equal(moves, cluster.Taken.OfType<MoveLeader>().Count());
     }
 
@@ -328,7 +329,6 @@ public sealed class PlannerTests
     public void Leaders_DoNotMoveToASlowDisk()
     {
         ModelCluster cluster = new(3);
-        cluster.Groups["ctl"] = cluster.Groups["ctl"] with { Leader = "n2" };
         foreach (string node in (string[])["n2", "n3"]) cluster.Change(node, static view => view with { HasSlowDisk = true });
         cluster.Settle();
         Assert.Empty(cluster.Taken.OfType<MoveLeader>());
