@@ -10,7 +10,7 @@ internal sealed record HeapAllowance(long Bytes, HeapShortage? Shortage)
 
 /// <summary>The cause of a tight heap.</summary>
 /// <param name="OtherBytes">The live objects beside the store's caches and logs.</param>
-/// <param name="HeapBytes">The heap's limit.</param>
+/// <param name="HeapBytes">The heap's limit, or the smaller room that native memory leaves for it.</param>
 internal sealed record HeapShortage(long OtherBytes, long HeapBytes)
 {
     public const string Remedy =

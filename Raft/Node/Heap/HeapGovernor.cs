@@ -16,6 +16,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
     private readonly Dictionary<object, NodeUse> _nodes = [];
     private HeapReading _reading;
     private long _collectedAt = time.GetTimestamp();
+    private long _usableBytes = heap.LimitBytes;
     private long _storeBytes;
     private long _storeBytesInCollection;
     private long _otherBytes;
@@ -28,9 +29,9 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
     public HeapAllowance Allowance { get; private set; } = HeapAllowance.Unlimited;
 
     /// <summary>The room for young objects, old garbage and the gaps between large objects.</summary>
-    private long CollectorBytes => Math.Min((heap.LimitBytes / 4) + (40 * MiB), heap.LimitBytes / 5 * 2);
+    private long CollectorBytes => Math.Min((_usableBytes / 4) + (40 * MiB), _usableBytes / 5 * 2);
 
-    private long MostLiveBytes => heap.LimitBytes - CollectorBytes;
+    private long MostLiveBytes => _usableBytes - CollectorBytes;
 
     private long StoreRoom => MostLiveBytes - _otherBytes;
 
@@ -53,7 +54,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
             _nodes[node] = new NodeUse(usedBytes, budgetBytes);
             Measure(storeBytesBefore);
             long bytes = Math.Max(StoreRoom, LeastStoreBytes) / _nodes.Count;
-            Allowance = new HeapAllowance(bytes, _isTight ? new HeapShortage(_otherBytes, heap.LimitBytes) : null);
+            Allowance = new HeapAllowance(bytes, _isTight ? new HeapShortage(_otherBytes, _usableBytes) : null);
             CollectIfOutdated();
             return Allowance;
         }
@@ -82,8 +83,12 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
         _collectedAt = time.GetTimestamp();
         _otherBytes = Math.Max(0, _reading.LiveBytes - _storeBytesInCollection);
 
+        // .NET leaves a quarter of a container for native memory. In 512 MiB, a silo needs more, so the kernel would kill the process
+        // before its heap is full.
+        if (heap.MeasureRoom() is { } room) _usableBytes = Math.Clamp(room, LeastStoreBytes, heap.LimitBytes);
+
         // In a tight heap, recent changes and the bases of patches shrink, too. The memory that they free must not end the shortage.
-        long margin = _isTight ? heap.LimitBytes / 16 : 0;
+        long margin = _isTight ? _usableBytes / 16 : 0;
         bool looksTight = StoreRoom < LeastStoreBytes + margin;
 
         // A background collection also counts the objects that die while it runs, so a second one must confirm a shortage.
@@ -98,7 +103,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
     private void CollectIfOutdated()
     {
         long step = CollectorBytes / 6;
-        long nearlyFull = Math.Min(MostLiveBytes + (2 * step), heap.LimitBytes / 5 * 4);
+        long nearlyFull = Math.Min(MostLiveBytes + (2 * step), _usableBytes / 5 * 4);
         long knownBytes = Math.Min(_reading.LiveBytes, _otherBytes + _storeBytes);
         long threshold = Math.Max(nearlyFull, knownBytes + step);
         bool canShrink = StoreRoom > LeastStoreBytes;

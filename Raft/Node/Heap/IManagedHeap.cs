@@ -8,6 +8,9 @@ internal interface IManagedHeap
 
     HeapReading Read();
 
+    /// <summary>The bytes that the process's native memory leaves for the heap in its container or machine; null if unknown.</summary>
+    long? MeasureRoom();
+
     /// <summary>Collects the youngest generation.</summary>
     void CollectYoung();
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime;
 
 namespace Quorleans.Raft.Node;
@@ -26,6 +27,18 @@ internal sealed class ProcessHeap : IManagedHeap
     }
 
     /// <inheritdoc/>
+    public long? MeasureRoom()
+    {
+        if (ReadResidentBytes() is not { } residentBytes) return null;
+        GCMemoryInfo last = GC.GetGCMemoryInfo(GCKind.Any);
+        long heapBytes = Math.Max(last.TotalCommittedBytes, GC.GetTotalMemory(forceFullCollection: false));
+        long nativeBytes = Math.Max(0, residentBytes - heapBytes);
+
+        // Above this threshold, 90 % of the container, the collector stops all threads to compact the heap.
+        return last.HighMemoryLoadThresholdBytes - nativeBytes;
+    }
+
+    /// <inheritdoc/>
     public void CollectYoung()
     {
         if (CollectsInBackground) GC.Collect(0, GCCollectionMode.Forced, blocking: false);
@@ -35,5 +48,22 @@ internal sealed class ProcessHeap : IManagedHeap
     public void BeginFullCollection()
     {
         if (CollectsInBackground) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+    }
+
+    // The working set would also count mapped files, which the kernel can drop. The runtime keeps compiled code in shared memory.
+    private static long? ReadResidentBytes()
+    {
+        if (!OperatingSystem.IsLinux()) return null;
+        try
+        {
+            return File.ReadLines("/proc/self/status")
+                .Select(static line => line.Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
+                .Where(static words => words is ["RssAnon:" or "RssShmem:", _, "kB"])
+                .Sum(static words => 1024 * long.Parse(words[1], CultureInfo.InvariantCulture));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 }

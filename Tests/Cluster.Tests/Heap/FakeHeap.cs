@@ -11,6 +11,8 @@ internal sealed class FakeHeap(long limitBytes) : IManagedHeap
 
     public long ApplicationBytes { get; set; }
 
+    public long? RoomBytes { get; set; }
+
     public Func<long> StoreBytes { get; set; } = static () => 0;
 
     public long YoungGarbageBytes { get; set; }
@@ -34,6 +36,8 @@ internal sealed class FakeHeap(long limitBytes) : IManagedHeap
 
         return _reading with { OccupiedBytes = Math.Max(_reading.RetainedBytes, LiveBytes) + YoungGarbageBytes };
     }
+
+    public long? MeasureRoom() => RoomBytes;
 
     public void CollectYoung()
     {

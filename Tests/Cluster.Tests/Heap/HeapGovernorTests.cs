@@ -82,6 +82,25 @@ public sealed class HeapGovernorTests
         Assert.Equal(process.NodeBudget, process.StoreBytes);
     }
 
+    [Fact]
+    public void NativeMemory_ShrinksTheStore_UntilItIsFreed()
+    {
+        Model process = new(768 * MiB);
+        process.Heap.ApplicationBytes = 100 * MiB;
+        process.Heap.RoomBytes = 400 * MiB;
+        process.Heap.BeginFullCollection();
+        process.Run(steps: 1);
+        Assert.Equal(new HeapAllowance(160 * MiB, Shortage: null), process.Governor.Allowance);
+
+        process.Heap.RoomBytes = 200 * MiB;
+        process.Wait();
+        Assert.Equal(new HeapShortage(100 * MiB, 200 * MiB), process.Governor.Allowance.Shortage);
+
+        process.Heap.RoomBytes = 900 * MiB;
+        process.Wait();
+        Assert.Equal(new HeapAllowance(436 * MiB, Shortage: null), process.Governor.Allowance);
+    }
+
     /// <summary>A process whose nodes take all the memory that they may.</summary>
     private sealed class Model
     {
