@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using Quorleans.KeyValue;
 using ZstdSharp;
@@ -21,7 +22,9 @@ internal sealed record Block(BlockInfo Info, byte[] Bytes)
     public static byte[] Compress(ReadOnlySpan<byte> content)
     {
         using Compressor zstd = new(level: 1);
-        return zstd.Wrap(content).ToArray();
+        using IMemoryOwner<byte> buffer = MemoryPool<byte>.Shared.Rent(Compressor.GetCompressBound(content.Length));
+        int length = zstd.Wrap(content, buffer.Memory.Span);
+        return buffer.Memory[..length].ToArray();
     }
 
     public static byte[] Decompress(ReadOnlySpan<byte> frame)

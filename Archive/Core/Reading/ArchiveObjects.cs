@@ -15,7 +15,10 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
     /// <summary>The number of reads that are under way at once, because each may take long in a cloud.</summary>
     public const int ReadsAtOnce = 16;
 
-    private const int FirstReadBytes = 8 << 10, MostReadBytes = 2 << 20, SmallBytes = 512 << 10, CacheBytes = 32 << 20;
+    /// <summary>The <see cref="ObjectBytes"/> of a node with enough memory.</summary>
+    public const int MostObjectBytes = 16 << 20;
+
+    private const int FirstReadBytes = 8 << 10, MostReadBytes = 2 << 20, SmallBytes = 512 << 10;
     private readonly ConcurrentDictionary<string, StoredObject> _headers = new();
     private readonly ConcurrentDictionary<string, byte[]> _contents = new();
     private long _cachedBytes;
@@ -29,6 +32,15 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
 
     /// <summary>The object that the storage has overwritten in the last probe of <see cref="LogWriter"/>, if any.</summary>
     public (string Name, byte[] Bytes)? Overwritten { get; set; }
+
+    /// <summary>
+    /// The size at which a new object is full. Only a single large batch exceeds it. Cache, packs and bases together take up to six times
+    /// this much memory.
+    /// </summary>
+    public int ObjectBytes { get; init; } = MostObjectBytes;
+
+    // The segments of one pack stay cached while those of the next one arrive.
+    private int CacheBytes => 2 * ObjectBytes;
 
     /// <summary>Starts some tasks ahead, and returns their results in order. It cancels those that the caller leaves.</summary>
     public static async IAsyncEnumerable<TResult> ReadAhead<T, TResult>(

@@ -10,7 +10,6 @@ namespace Quorleans.Archive;
 /// <param name="rules">The rules for keys.</param>
 internal sealed class BaseWriter(ArchiveObjects objects, long firstSegment, ShardFunction shards, KeyValueLimits limits, KeyRules rules)
 {
-    private const int PartBytes = LogWriter.ObjectBytes / 2;
     private readonly BlockBuilder _builder = new(isSorted: true);
     private readonly AreaSet _areas = new(rules, []);
     private readonly List<BlockInfo> _parts = [];
@@ -24,7 +23,7 @@ internal sealed class BaseWriter(ArchiveObjects objects, long firstSegment, Shar
     public bool HasTails { get; init; }
 
     /// <summary>Whether <see cref="FlushAsync"/> is due.</summary>
-    public bool IsFull => _open is not null || _builder.Bytes >= PartBytes;
+    public bool IsFull => _open is not null || _builder.Bytes >= objects.ObjectBytes / 2;
 
     private BaseInfo Info => new(ObjectName.Data + Name.Text[ObjectName.Bases.Length..], [.. _parts], _keys, _bytes, shards.Name, limits)
     {

@@ -21,9 +21,6 @@ internal interface IWriterRegistry
 /// </summary>
 internal sealed class LogWriter
 {
-    /// <summary>The size in bytes at which an object is full. Only a single large batch exceeds it.</summary>
-    public const int ObjectBytes = 16 << 20;
-
     private readonly ArchiveObjects _objects;
     private readonly IWriterRegistry _registry;
     private (ObjectHeader Header, byte[] Bytes, int Batches)? _open;
@@ -104,7 +101,7 @@ internal sealed class LogWriter
     private (ObjectHeader Header, byte[] Bytes, int Batches) Build(string name, ObjectHeader last, IReadOnlyList<Batch> batches)
     {
         long size = 0;
-        Batch[] taken = [.. batches.TakeWhile((batch, i) => (size += batch.Bytes) <= ObjectBytes || i == 0)];
+        Batch[] taken = [.. batches.TakeWhile((batch, i) => (size += batch.Bytes) <= _objects.ObjectBytes || i == 0)];
         ObjectHeader header = taken[^1].Header with
         {
             Cluster = last.Cluster, Writer = last.Writer, Takeovers = [], From = taken[0].Header.From,

@@ -87,7 +87,7 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         {
             if (segment is null) continue;
             bool continues = group is [.., var last] && segment.Continues(last)
-                && group.Count < 2 * PackSegments && group.Sum(static one => one.Length) + segment.Length <= LogWriter.ObjectBytes;
+                && group.Count < 2 * PackSegments && group.Sum(static one => one.Length) + segment.Length <= objects.ObjectBytes;
             if (!continues) await WritePackAsync(group, cancellationToken);
             group.Add(segment);
         }

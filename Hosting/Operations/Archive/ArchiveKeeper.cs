@@ -73,7 +73,7 @@ internal sealed partial class ArchiveKeeper
     }
 
     private bool FillsPack(LogWriter.Position last) =>
-        last.Number - _packed.Number >= Upkeep.PackSegments || last.Bytes - _packed.Bytes >= LogWriter.ObjectBytes;
+        last.Number - _packed.Number >= Upkeep.PackSegments || last.Bytes - _packed.Bytes >= _site.Objects.ObjectBytes;
 
     private async Task<TimeSpan> KeepAsync(CancellationToken stopping)
     {

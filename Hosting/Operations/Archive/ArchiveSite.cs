@@ -20,7 +20,10 @@ internal sealed partial class ArchiveSite : IDisposable
     {
         (Store, Options, _storage, Time, _logger) = (store, options, storage, time, logger);
         _logged = new RepeatedProblem(TimeSpan.FromMinutes(1), time);
-        Objects = new ArchiveObjects(new RetryingStorage(storage, TimeSpan.Zero, time), new ArchiveKeys(options.Key));
+        Objects = new ArchiveObjects(new RetryingStorage(storage, TimeSpan.Zero, time), new ArchiveKeys(options.Key))
+        {
+            ObjectBytes = store.ObjectBytes,
+        };
     }
 
     /// <summary>The host's loops; null in a simulation, whose loops stay on its thread.</summary>

@@ -15,6 +15,7 @@ namespace Quorleans.Hosting;
 internal sealed class ArchivedStore : IArchivedStore
 {
     private const long MostSpoolBytes = 64 << 20, LeastTailBytes = 16 << 20, UsualTailBytes = 1 << 30;
+    private const int LeastObjectBytes = 2 << 20;
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
     private readonly NodeHost _host;
     private readonly NodeService _node;
@@ -47,7 +48,11 @@ internal sealed class ArchivedStore : IArchivedStore
 
     public IClerk Clerk => SystemKeys.ForSystemKeys(_clerk!);
 
-    public long SpoolBytes => Math.Min(MostSpoolBytes, _node.MemoryBudgetBytes / 4);
+    // Without tails, the spool alone bridges an outage of the archive.
+    public long SpoolBytes => Math.Min(MostSpoolBytes, _node.MemoryBudgetBytes / (MayHaveTails ? 8 : 4));
+
+    // A node that becomes the writer takes these buffers within a second, before its caches can yield.
+    public int ObjectBytes => (int)Math.Clamp(_node.MemoryBudgetBytes / 36, LeastObjectBytes, ArchiveObjects.MostObjectBytes);
 
     public bool HasStoppingSilos => _host.StopNotices.FindStopping().Length > 0;
 

@@ -22,6 +22,9 @@ internal interface IArchivedStore
     /// <summary>The compressed bytes of changes that may wait for their upload.</summary>
     long SpoolBytes { get; }
 
+    /// <inheritdoc cref="ArchiveObjects.ObjectBytes"/>
+    int ObjectBytes { get; }
+
     /// <summary>Whether other silos are stopping, and may still write their last states.</summary>
     bool HasStoppingSilos { get; }
 

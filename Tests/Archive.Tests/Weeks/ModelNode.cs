@@ -19,6 +19,8 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
 
     public long SpoolBytes => 32 << 10;
 
+    public int ObjectBytes => ArchiveObjects.MostObjectBytes;
+
     public bool HasStoppingSilos => false;
 
     public bool MayHaveTails => cluster.MayHaveTails;
