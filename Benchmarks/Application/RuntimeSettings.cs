@@ -17,5 +17,8 @@ internal enum RuntimeSettings
     NoSpinning = 4,
 
     /// <summary>Those that Packages/Quorleans/RuntimeSettings.targets sets.</summary>
-    Template = NoProfiles | LateRecompilation | NoSpinning,
+    All = NoProfiles | LateRecompilation | NoSpinning,
+
+    /// <summary>The template turns <c>TieredPGO</c> on again.</summary>
+    Template = LateRecompilation | NoSpinning,
 }

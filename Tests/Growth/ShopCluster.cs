@@ -18,7 +18,8 @@ internal sealed class ShopCluster : IAsyncDisposable
     {
         _folder = folder;
         _places = [.. NodePlace.OnLoopback(3).Select(place => place with { Wrapper = container.Wrapper, Log = LogOf(place.Name) })];
-        Dictionary<string, string> variables = new(container.Variables);
+        // The template has profile-guided optimization, whose further code takes memory. Other tests' processes start without it.
+        Dictionary<string, string> variables = new(container.Variables) { ["DOTNET_TieredPGO"] = "1" };
         _processes = new ClusterProcesses(folder, _places) { Timeout = Timeout, Command = CommandOf, Environment = _ => variables };
         _processes.UseSecret();
         variables["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));

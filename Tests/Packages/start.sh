@@ -102,7 +102,7 @@ backups=$(mktemp -d -p /dev/shm)
 follow 'dotnet publish'
 cd bin/Release/net10.0/publish
 [ ! -e quorleans ] && [ ! -e quorleans-archive ] || fail "The published application contains data."
-[ "$(grep -cE 'TieredPGO": false|CallCountThreshold": 1000|SpinLimit": 0' Shop.runtimeconfig.json)" = 3 ] || fail "No runtime settings."
+[ "$(grep -cE 'TieredPGO": true|CallCountThreshold": 1000|SpinLimit": 0' Shop.runtimeconfig.json)" = 3 ] || fail "No runtime settings."
 mkdir "$folder/shop-1" && mv "$folder/single" "$folder/shop-1/data"
 secret=$($(line openssl)) omit=MayCreateStore
 for i in 1 2 3; do machines $i; ready $i; counts $i $((i + 1)); done

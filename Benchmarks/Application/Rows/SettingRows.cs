@@ -2,40 +2,39 @@ using Quorleans.Benchmarks.Carts;
 
 namespace Quorleans.Benchmarks.Application;
 
-/// <summary>Each runtime setting alone, and <c>SpareThreads</c>, beside Quorleans and Redis with .NET's defaults.</summary>
+/// <summary>All runtime settings beside a cluster that lacks one of them, and the template's beside Redis with .NET's defaults.</summary>
 internal sealed class SettingRows(Setup setup, Turns turns, CancellationToken cancellationToken)
 {
-    private const string Defaults = "Quorleans with .NET's defaults";
-
     private static readonly Variant[] Variants =
     [
-        new("TieredPGO=false", RuntimeSettings.NoProfiles, []),
-        new("CallCountThreshold=1000", RuntimeSettings.LateRecompilation, []),
-        new("UnfairSemaphoreSpinLimit=0", RuntimeSettings.NoSpinning, []),
-        new("SpareThreads=0", RuntimeSettings.None, ["--Orleans:Quorleans:SpareThreads=0"]),
-        new("the template's settings", RuntimeSettings.Template, [], WritesTarget: 0.85),
+        new("with spinning", RuntimeSettings.All & ~RuntimeSettings.NoSpinning, []),
+        new("with TieredPGO", RuntimeSettings.All & ~RuntimeSettings.NoProfiles, []),
+        new("with CallCountThreshold=30", RuntimeSettings.All & ~RuntimeSettings.LateRecompilation, []),
+        new("with SpareThreads=0", RuntimeSettings.All, ["--Orleans:Quorleans:SpareThreads=0"]),
     ];
 
-    private TimeSpan FirstSeconds => TimeSpan.FromSeconds(Math.Min(40, turns.WarmUp.TotalSeconds));
+    private TimeSpan FirstSeconds => TimeSpan.FromSeconds(Math.Min(20, turns.WarmUp.TotalSeconds));
 
     public async Task MeasureAsync()
     {
-        await using Stage stage = new(setup, cancellationToken) { RuntimeSettings = RuntimeSettings.None };
-        List<Started> peers = [];
-        foreach (string store in setup.Stores)
-        {
-            Deployment peer = await stage.StartAsync(store);
-            peers.Add(await WarmAsync(store == Store.Quorleans ? peer with { Name = Defaults } : peer));
-        }
-
-        foreach (Variant variant in Variants.Where(variant => turns.Wants(variant.Name)))
-            await turns.TryAsync(variant.Name, () => CompareAsync(variant, peers));
+        await MeasureAsync(RuntimeSettings.All, Variants);
+        await MeasureAsync(RuntimeSettings.Template, [new Variant(Store.Redis, RuntimeSettings.None, [], WritesTarget: 0.85)]);
     }
 
-    private async Task CompareAsync(Variant variant, List<Started> peers)
+    private async Task MeasureAsync(RuntimeSettings settings, Variant[] others)
+    {
+        Variant[] wanted = Array.FindAll(others, variant => turns.Wants(variant.Name));
+        if (wanted.Length == 0) return;
+
+        await using Stage stage = new(setup, cancellationToken) { RuntimeSettings = settings };
+        Started ours = await WarmAsync(await stage.StartAsync(Store.Quorleans));
+        foreach (Variant variant in wanted) await turns.TryAsync(variant.Name, () => CompareAsync(variant, ours));
+    }
+
+    private async Task CompareAsync(Variant variant, Started ours)
     {
         await using Stage stage = new(setup, cancellationToken) { RuntimeSettings = variant.Settings };
-        Started[] started = [await WarmAsync(await stage.StartAsync(Store.Quorleans, variant.Features)), .. peers];
+        Started[] started = [ours, await WarmAsync(await stage.StartAsync(variant.Name, variant.Features))];
         Figure first = new($"{variant.Name}: writes in the first {FirstSeconds.TotalSeconds:F0} s");
         turns.Figures.Add(first, started.Select(static one => (one.Deployment.Name, (double[])[one.FirstRate])));
 
@@ -52,7 +51,7 @@ internal sealed class SettingRows(Setup setup, Turns turns, CancellationToken ca
     private async Task CompareIdleAsync(Variant variant, Deployment[] all)
     {
         // After a load, the JIT compiler and the checkpoints go on for a while.
-        await Task.Delay(turns.WarmUp / 3, cancellationToken);
+        await Task.Delay(turns.WarmUp / 12, cancellationToken);
         TimeSpan time = turns.Slice * turns.Rounds;
         turns.Figures.Add(new Figure($"{variant.Name}: idle CPU", Unit: "%"), await Task.WhenAll(all.Select(async one =>
         {
