@@ -17,6 +17,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     private readonly int _firstPort = Ports.FindRun(count * PortsOfOne);
     private readonly List<ChildProcess> _processes = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
+    private readonly string _secret = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+    private Func<CancellationToken, Task>? _startAgain;
 
     /// <inheritdoc/>
     public string Endpoints => Address(0, Web);
@@ -32,6 +34,9 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     /// <summary>The settings in which the processes differ from .NET's defaults.</summary>
     public RuntimeSettings RuntimeSettings { get; init; }
 
+    /// <inheritdoc cref="Stage.ContainerMebibytes"/>
+    public int? ContainerMebibytes { get; set; }
+
     public ChildProcess this[int process] => _processes[process];
 
     /// <summary>Starts the processes, and waits until they form one cluster.</summary>
@@ -43,6 +48,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     public async Task StartAsync(
         string program, DirectoryInfo folder, string? database, string[] features, CancellationToken cancellationToken)
     {
+        _startAgain = token => StartAsync(program, folder, database, features, token);
+
         // These are .NET's defaults, which QuickStart has changed.
         Dictionary<string, string> environment = new(Variables)
         {
@@ -56,8 +63,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
 
         // perf cannot name the methods in doubly mapped code.
         if (Environment.GetEnvironmentVariable("DOTNET_PerfMapEnabled") is not null) environment["DOTNET_EnableWriteXorExecute"] = "0";
-        if (database is null && count > 1)
-            environment["Orleans__Quorleans__Secret"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+        if (database is null && count > 1) environment["Orleans__Quorleans__Secret"] = _secret;
+        if (ContainerMebibytes is { } mebibytes) environment["DOTNET_GCHeapHardLimit"] = $"{((long)mebibytes << 20) / 4 * 3:x}";
         foreach (int i in All)
         {
             string[] storage = database is not null ? [database, $"--PrimarySilo={Address(0, Silo)}"]
@@ -74,6 +81,15 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         }
 
         foreach (int i in All) await WaitForSilosAsync(i, count, cancellationToken);
+    }
+
+    /// <summary>Ends the processes, and starts them with their data in the heaps of other containers.</summary>
+    public async Task ResizeAsync(int mebibytes, CancellationToken cancellationToken)
+    {
+        foreach (ChildProcess process in _processes) await process.DisposeAsync();
+        _processes.Clear();
+        ContainerMebibytes = mebibytes;
+        await _startAgain!(cancellationToken);
     }
 
     /// <summary>Spreads a load's callers over the processes.</summary>

@@ -66,8 +66,10 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
             _ => null,
         };
         if (store == Store.PostgreSQL) await PostgresStreams.CreateAsync(database!.Endpoints);
-        if (ContainerMebibytes is { } mebibytes) variables["DOTNET_GCHeapHardLimit"] = $"{((long)mebibytes << 20) / 4 * 3:x}";
-        CartProcesses carts = Keep(new CartProcesses(Processes) { Variables = variables, RuntimeSettings = RuntimeSettings });
+        CartProcesses carts = Keep(new CartProcesses(Processes)
+        {
+            Variables = variables, RuntimeSettings = RuntimeSettings, ContainerMebibytes = ContainerMebibytes,
+        });
         string? setting = database is null ? null : $"--{store}={database.Endpoints}";
         await carts.StartAsync(program, NewFolder(), setting, features ?? [], cancellationToken);
         return new Deployment(store, carts, database, _relay, cancellationToken);

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Runtime;
+using System.Security.Cryptography;
 using System.Text;
+using Orleans.Storage;
 using Quorleans.Clerk;
 
 namespace Quorleans.Benchmarks.Carts;
@@ -11,6 +13,7 @@ internal sealed class Callers(IGrainFactory grains, IServiceProvider services)
     // A single caller takes these in turn, so its figure does not depend on the group of one key.
     private const int CartsOfSingleCaller = 32;
     private readonly Guid _owner = Guid.NewGuid();
+    private readonly int _port = services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint.Port;
     private long _compiled;
 
     public Task<Latencies> RunAsync(Load load)
@@ -41,18 +44,30 @@ internal sealed class Callers(IGrainFactory grains, IServiceProvider services)
             for (int next = caller; GoesOn(next); next += load.Callers)
             {
                 long sent = Stopwatch.GetTimestamp();
-                await grains.GetGrain<ICartGrain>(GrainId.Create("localcart", KeyOf(load, next))).RunAsync(load.Work, load.Lines);
+                GrainId cart = GrainId.Create("localcart", KeyOf(load, next).ToString("N"));
+                if (load.Visits == Visits.Each) await StoreAsync(cart, load.Lines);
+                else await grains.GetGrain<ICartGrain>(cart).RunAsync(load.Work, load.Lines);
                 Interlocked.Increment(ref histogram[Latencies.BucketOf(Stopwatch.GetElapsedTime(sent))]);
             }
         }
     }
 
-    private string KeyOf(Load load, int next) => load.Visits switch
+    private Task StoreAsync(GrainId grain, int lines)
     {
-        Visits.Each => $"{next}-{_owner:N}",
-        Visits.Random => $"{Random.Shared.Next(load.ColdCarts)}-{_owner:N}",
-        _ => Guid.NewGuid().ToString("N"),
+        Cart cart = new() { Customer = grain.Key.ToString()!, Changed = DateTime.UtcNow };
+        while (cart.Lines.Count < lines) cart.Lines.Add(CartGrain.NewLine());
+        return services.GetRequiredService<IGrainStorage>().WriteStateAsync("cart", grain, new GrainState<Cart>(cart));
+    }
+
+    private Guid KeyOf(Load load, int next) => load.Visits switch
+    {
+        Visits.Each => StoredKeyOf(next),
+        Visits.Random => StoredKeyOf(Random.Shared.Next(load.ColdCarts)),
+        _ => Guid.NewGuid(),
     };
+
+    // The keys look random, and a process finds its own again after a restart.
+    private Guid StoredKeyOf(int number) => new(SHA256.HashData(BitConverter.GetBytes(((long)_port << 32) + number)).AsSpan(0, 16));
 
     private Latencies Summarize(long start, int[] histogram)
     {

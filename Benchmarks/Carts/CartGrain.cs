@@ -62,7 +62,7 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
         if (work == Work.SendInMemory) await SendInMemoryAsync(NextEvent());
     }
 
-    private static CartLine NewLine()
+    internal static CartLine NewLine()
     {
         Span<byte> product = stackalloc byte[16];
         Random random = Random.Shared;

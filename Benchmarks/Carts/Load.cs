@@ -49,7 +49,7 @@ internal enum Visits
     /// <summary>A cart that has no state yet.</summary>
     New,
 
-    /// <summary>Each of the <see cref="Load.ColdCarts"/> once, however long that takes.</summary>
+    /// <summary>Each of the <see cref="Load.ColdCarts"/> once. The provider writes its first state, without an activation.</summary>
     Each,
 
     /// <summary>Any of the <see cref="Load.ColdCarts"/>, for the load's duration.</summary>

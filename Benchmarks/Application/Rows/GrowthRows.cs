@@ -9,33 +9,35 @@ internal sealed class GrowthRows(Setup setup, Turns turns, CancellationToken can
 
     public async Task MeasureAsync()
     {
-        foreach (int mebibytes in (int[])[512, 2048])
-            await turns.TryAsync($"{mebibytes} MiB", () => MeasureAsync(mebibytes));
+        int[] sizes = [2048, 512];
+        await using Stage stage = new(setup, cancellationToken) { ContainerMebibytes = sizes[0] };
+        List<Deployment> all = await StartAsync(stage);
+
+        Turns.Say($"Storing {setup.StoredGrains:N0} states in each storage.");
+        Load fill = new(Work.Write, 3 * Deployment.Callers, ColdCarts: setup.StoredGrains) { Visits = Visits.Each };
+        await Task.WhenAll(all.Select(one => one.Carts.RunAsync(fill, cancellationToken)));
+
+        foreach (int mebibytes in sizes)
+        {
+            foreach (Deployment one in all)
+            {
+                if (one.Carts.ContainerMebibytes != mebibytes) await one.Carts.ResizeAsync(mebibytes, cancellationToken);
+                await turns.WarmAsync(one.With(NewGrains));
+            }
+
+            await CompareAsync(all, $"{mebibytes} MiB");
+        }
     }
 
-    private async Task MeasureAsync(int mebibytes)
+    private async Task CompareAsync(List<Deployment> all, string size)
     {
-        Figure created = new($"{mebibytes} MiB: new grains", 0.8) { HasLatencyRow = true };
-        Figure read = new($"{mebibytes} MiB: reads of random grains of {setup.StoredGrains:N0}") { HasLatencyRow = true };
-        Figure written = new($"{mebibytes} MiB: writes of random grains of {setup.StoredGrains:N0}") { HasLatencyRow = true };
-        bool wantsRandom = turns.Wants(read.Name) || turns.Wants(written.Name);
-        if (!wantsRandom && !turns.Wants(created.Name)) return;
+        Load random = NewGrains with { Visits = Visits.Random, ColdCarts = setup.StoredGrains };
+        await CompareRowAsync("new grains", NewGrains, target: 0.8);
+        await CompareRowAsync($"reads of random grains of {setup.StoredGrains:N0}", random with { Work = Work.ActivateAndLeave });
+        await CompareRowAsync($"writes of random grains of {setup.StoredGrains:N0}", random);
 
-        await using Stage stage = new(setup, cancellationToken) { ContainerMebibytes = mebibytes };
-        List<Deployment> all = await StartAsync(stage);
-        await turns.CompareAsync(created, all.Select(static one => one.With(NewGrains)));
-        if (!wantsRandom) return;
-
-        Load fill = NewGrains with { Visits = Visits.Each, ColdCarts = setup.StoredGrains };
-        foreach (Deployment one in all)
-        {
-            Turns.Say($"Storing {setup.StoredGrains:N0} grains in {one.Name}.");
-            await one.Carts.RunAsync(fill, cancellationToken);
-        }
-
-        Load random = fill with { Visits = Visits.Random };
-        await turns.CompareAsync(read, all.Select(one => one.With(random with { Work = Work.ActivateAndLeave })));
-        await turns.CompareAsync(written, all.Select(one => one.With(random)));
+        Task CompareRowAsync(string row, Load load, double? target = null) =>
+            turns.CompareAsync(new Figure($"{size}: {row}", target) { HasLatencyRow = true }, all.Select(one => one.With(load)));
     }
 
     private async Task<List<Deployment>> StartAsync(Stage stage)
@@ -47,10 +49,6 @@ internal sealed class GrowthRows(Setup setup, Turns turns, CancellationToken can
             await AddAsync("a budget of 64 MiB", [sizedDirectory, $"--Orleans:Quorleans:MemoryBudgetBytes={64 << 20}"]);
         return all;
 
-        async Task AddAsync(string store, string[] features)
-        {
-            all.Add(await stage.StartAsync(store, features));
-            await turns.WarmAsync(all[^1].With(NewGrains));
-        }
+        async Task AddAsync(string store, string[] features) => all.Add(await stage.StartAsync(store, features));
     }
 }
