@@ -105,6 +105,19 @@ public static class QuorleansHostingExtensions
         return silo;
     }
 
+    /// <summary>
+    /// Lowers the limit of the process's heap in a container of less than 1 GiB, so that 150 MiB and a tenth of the container remain for
+    /// native memory. With .NET's own limit, the kernel may kill a silo in 512 MiB before the garbage collector frees anything.
+    /// </summary>
+    /// <remarks>It takes effect at once. It never raises a limit, and sets none where the heap has none.</remarks>
+    /// <exception cref="ClusterException">The heap already exceeds the lower limit.</exception>
+    public static ISiloBuilder UseQuorleansHeapLimit(this ISiloBuilder silo)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        ContainerHeap.FitProcess();
+        return silo;
+    }
+
     /// <summary>Lets a client of the application find the silos by the same table. <see cref="IClerk"/> comes along.</summary>
     /// <param name="configure">Sets options; they win over the section <c>Orleans:Quorleans</c> of the configuration. The nodes must be named.</param>
     public static IClientBuilder UseQuorleansClustering(this IClientBuilder client, Action<QuorleansOptions>? configure = null)

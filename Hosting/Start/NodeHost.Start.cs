@@ -221,6 +221,7 @@ internal sealed partial class NodeHost
         NodeServiceOptions options = new() { Node = self.Name, DataDirectory = self.Data, LeaseReads = Plan.Configuration.LeaseReads };
         long? budget = Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes;
         options = Plan.Profile.Memory.Apply(options, budget);
+        if (Plan.Profile.Memory.HasApplication && ContainerHeap.OfProcess.RisksKill) LogSmallContainer(_logger);
         // The next writer of the archive must find the changes that were made during a failover.
         if (Plan.Archive is not null)
             options = options with { WatchWindowBytes = Math.Min(ArchiveWindowBytes, options.MemoryBudgetBytes / 8) };
@@ -356,6 +357,10 @@ internal sealed partial class NodeHost
         int wanted = Environment.ProcessorCount + Plan.SpareThreads;
         if (Plan.SpareThreads > 0 && workers < wanted) ThreadPool.SetMinThreads(wanted, completions);
     }
+
+    [LoggerMessage(522, LogLevel.Warning, "This container has no room for a full heap beside the runtime's native memory. "
+        + "The kernel may kill the process under load. Call silo.UseQuorleansHeapLimit(), or give the container 1 GiB.")]
+    private static partial void LogSmallContainer(ILogger logger);
 
     [LoggerMessage(54, LogLevel.Warning, "{Problem}")]
     private static partial void LogProblem(ILogger logger, string problem);

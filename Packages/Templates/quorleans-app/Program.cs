@@ -13,6 +13,9 @@ builder.UseOrleans(silo =>
     // After a change of a class, only names and attributes decide where a stored value belongs. Tests/ClassTests.cs checks them.
     silo.UseQuorleansStrictClasses();
 
+    // In a small container, .NET's limit for the heap leaves too little for the rest of the process.
+    silo.UseQuorleansHeapLimit();
+
     // Orleans would cache the addresses of a million grains, which alone can fill a small container. These take 5 % of the heap.
     long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));

@@ -35,6 +35,9 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
 
     private long StoreRoom => MostLiveBytes - _otherBytes;
 
+    /// <summary>A small heap that is more than half full is compacted every few seconds, which costs more than a cache saves.</summary>
+    private long ComfortableStoreBytes => _usableBytes - Math.Min(_usableBytes / 2, 192 * MiB) - _otherBytes;
+
     /// <summary>With less memory, the store would do little else than write checkpoints.</summary>
     private long LeastStoreBytes => Math.Clamp(32 * MiB, heap.LimitBytes / 20, heap.LimitBytes / 10);
 
@@ -53,7 +56,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
             _storeBytes += usedBytes - _nodes.GetValueOrDefault(node).UsedBytes;
             _nodes[node] = new NodeUse(usedBytes, budgetBytes);
             Measure(storeBytesBefore);
-            long bytes = Math.Max(StoreRoom, LeastStoreBytes) / _nodes.Count;
+            long bytes = Math.Max(Math.Min(StoreRoom, ComfortableStoreBytes), LeastStoreBytes) / _nodes.Count;
             Allowance = new HeapAllowance(bytes, _isTight ? new HeapShortage(_otherBytes, _usableBytes) : null);
             CollectIfOutdated();
             return Allowance;

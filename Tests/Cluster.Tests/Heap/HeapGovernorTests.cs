@@ -90,7 +90,7 @@ public sealed class HeapGovernorTests
         process.Heap.RoomBytes = 400 * MiB;
         process.Heap.BeginFullCollection();
         process.Run(steps: 1);
-        Assert.Equal(new HeapAllowance(160 * MiB, Shortage: null), process.Governor.Allowance);
+        Assert.Equal(new HeapAllowance(108 * MiB, Shortage: null), process.Governor.Allowance);
 
         process.Heap.RoomBytes = 200 * MiB;
         process.Wait();

@@ -31,7 +31,7 @@ internal static class ShopHost
         builder.Logging.AddSimpleConsole(static console => console.TimestampFormat = "HH:mm:ss.f ");
         builder.UseOrleans(static silo =>
         {
-            silo.UseQuorleans().AddQuorleansIndex(ByCustomer).AddQuorleansStreams(AuditGrain.Streams);
+            silo.UseQuorleans().UseQuorleansHeapLimit().AddQuorleansIndex(ByCustomer).AddQuorleansStreams(AuditGrain.Streams);
             long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
             silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
         });

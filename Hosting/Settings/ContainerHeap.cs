@@ -1,0 +1,50 @@
+namespace Quorleans.Hosting;
+
+/// <summary>The limit of an application's heap, in relation to its container (decision 0064).</summary>
+/// <param name="LimitBytes">The heap's limit. .NET makes it 75 % of a container, and all the memory of a machine.</param>
+/// <param name="HighLoadBytes">The use at which the collector regards the container or machine as full: 90 % of it.</param>
+internal readonly record struct ContainerHeap(long LimitBytes, long HighLoadBytes)
+{
+    // The compiled code, type data and native buffers of a web application with a silo.
+    private const long NativeBytes = 150 << 20;
+
+    public static ContainerHeap OfProcess
+    {
+        get
+        {
+            GCMemoryInfo memory = GC.GetGCMemoryInfo();
+            return new ContainerHeap(memory.TotalAvailableMemoryBytes, memory.HighMemoryLoadThresholdBytes);
+        }
+    }
+
+    /// <summary>The lower limit that leaves room for the native memory; null if the present one does.</summary>
+    public long? SafeLimitBytes
+    {
+        get
+        {
+            bool hasOwnLimit = LimitBytes < HighLoadBytes;
+            long room = Math.Max(HighLoadBytes - NativeBytes, HighLoadBytes / 2);
+            return hasOwnLimit && room < LimitBytes ? room : null;
+        }
+    }
+
+    /// <summary>Whether the container has no room for a full heap beside the native memory.</summary>
+    public bool RisksKill => SafeLimitBytes is not null && LimitBytes + NativeBytes > HighLoadBytes / 9 * 10;
+
+    /// <summary>Lowers the limit of this process's heap to <see cref="SafeLimitBytes"/>.</summary>
+    /// <exception cref="ClusterException">The heap is larger already.</exception>
+    public static void FitProcess()
+    {
+        if (OfProcess.SafeLimitBytes is not { } bytes) return;
+        AppContext.SetData("GCHeapHardLimit", (ulong)bytes);
+        try
+        {
+            GC.RefreshMemoryLimit();
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new ClusterException(ClusterError.Configuration, FormattableString.Invariant(
+                $"UseQuorleansHeapLimit cannot limit the heap to {bytes >> 20} MiB. {e.Message} Give the container more memory."));
+        }
+    }
+}
