@@ -96,7 +96,7 @@ internal sealed partial class ArchiveFeed
 
     private ChangeCollector Collect(ObjectHeader last) => new(last, _site.Store.Node, ArchiveContent.Rules, NowMs)
     {
-        AnswerBytes = (int)Math.Max(LeastAnswerBytes, _site.Store.SpoolBytes / 4),
+        AnswerBytes = Math.Max(LeastAnswerBytes, _site.Objects.ObjectBytes),
     };
 
     private async Task<TimeSpan> CollectAsync(CancellationToken stopping)

@@ -48,8 +48,7 @@ internal sealed class ArchivedStore : IArchivedStore
 
     public IClerk Clerk => SystemKeys.ForSystemKeys(_clerk!);
 
-    // Without tails, the spool alone bridges an outage of the archive.
-    public long SpoolBytes => Math.Min(MostSpoolBytes, _node.MemoryBudgetBytes / (MayHaveTails ? 8 : 4));
+    public long SpoolBytes => Math.Min(MostSpoolBytes, _node.MemoryBudgetBytes / 4);
 
     // A node that becomes the writer takes these buffers within a second, before its caches can yield.
     public int ObjectBytes => (int)Math.Clamp(_node.MemoryBudgetBytes / 36, LeastObjectBytes, ArchiveObjects.MostObjectBytes);

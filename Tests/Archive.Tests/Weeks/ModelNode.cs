@@ -19,7 +19,7 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
 
     public long SpoolBytes => 32 << 10;
 
-    public int ObjectBytes => ArchiveObjects.MostObjectBytes;
+    public int ObjectBytes => 2 << 20;
 
     public bool HasStoppingSilos => false;
 
