@@ -95,12 +95,15 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
         if (lane.Queue.Head is null || group.Locator.Leader is not { } leader || lane.NotBeforeMs > nowMs) return;
         while (lane.Queue.Head is not null && CanSend(group, lane))
         {
+            // In a full heap, encoding may throw. The operations therefore stay in their queue until their attempt exists.
+            _batch.Clear();
             byte[] payload = lane.Kind == AttemptKind.Write ? GatherWrites(group, lane) : GatherReads(lane);
             ClerkOperation[] operations = _batch.ToArray();
             _batch.Clear();
             ClerkAttempt attempt = new(clerk.NextAttempt(), lane.Kind, group, leader, payload, operations, nowMs);
             foreach (ClerkOperation operation in operations)
             {
+                lane.Queue.Remove(operation);
                 operation.State = OperationState.InFlight;
                 operation.Current = attempt;
                 operation.OpenAttempts++;
@@ -132,7 +135,8 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
                 Number = operation.Number,
             };
             if (!_writeBuilder.TryAdd(write)) break;
-            bytes += Take(lane, operation);
+            _batch.Add(operation);
+            bytes += operation.Bytes;
         }
 
         return _writeBuilder.ToArray();
@@ -152,7 +156,8 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
                 _ => ReadOperation.Get(operation.Key),
             };
             if (!_readBuilder.TryAdd(read)) break;
-            bytes += Take(lane, operation);
+            _batch.Add(operation);
+            bytes += operation.Bytes;
         }
 
         return _readBuilder.ToArray();
@@ -168,17 +173,10 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
 
     private ClerkOperation? Next(Lane lane, int bytes)
     {
-        ClerkOperation? next = lane.Queue.Head;
-        if (next is null || _batch.Count == 0) return next;
+        if (_batch.Count == 0) return lane.Queue.Head;
+        if (_batch[^1].QueueNext is not { } next) return null;
         if (!options.Batching || next.Alone || _batch[0].Alone) return null;
         return _batch.Count < options.MaxBatchOperations && bytes + next.Bytes <= options.MaxBatchBytes ? next : null;
-    }
-
-    private int Take(Lane lane, ClerkOperation operation)
-    {
-        lane.Queue.Remove(operation);
-        _batch.Add(operation);
-        return operation.Bytes;
     }
 
     internal long GatesOpenAtMs()
