@@ -102,6 +102,8 @@ internal sealed class QuorleansGrainStorage(
         try
         {
             write.Error?.Throw();
+            using IDisposable? turn =
+                await WriteLimiter.OfProcess.EnterAsync(key, write.Content.Length, cancellationToken).ConfigureAwait(false);
             if (Own?.Recorder is { } shapes)
                 await shapes.BeforeWriteAsync(grainId.Type, typeof(T), cancellationToken).ConfigureAwait(false);
             StateETag etag;
