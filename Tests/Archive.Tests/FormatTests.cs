@@ -44,6 +44,27 @@ public sealed class FormatTests : IDisposable
     }
 
     [Fact]
+    public async Task Packs_OfASmallNode_StayWithinItsLimit_AndRestore()
+    {
+        const int objectBytes = 64 << 10;
+        ModelStore store = new(_storage) { Objects = new(_storage, new ArchiveKeys(null)) { ObjectBytes = objectBytes } };
+        await store.TakeOverAsync();
+        await store.WriteBaseAsync();
+        for (int second = 0; second < 40; second++)
+        {
+            store.Change(20, valueBytes: 1_000);
+            await store.CutAsync();
+        }
+
+        await store.KeepAsync();
+        await store.KeepAsync();
+        string[] packs = [.. _storage.Objects.Keys.Where(static name => name.StartsWith(ObjectName.Packs, StringComparison.Ordinal))];
+        Assert.True(packs.Length > 1);
+        Assert.All(packs, name => Assert.InRange(_storage.Objects[name].Length, 1, objectBytes));
+        Assert.Equal(store.Cuts.Last().Value, await ModelStore.RestoreAsync(_storage, null));
+    }
+
+    [Fact]
     public async Task Times_BeforeTheFirstBase_InAGap_AndAfterTheEnd_AreRefused()
     {
         ModelStore store = new(_storage);
