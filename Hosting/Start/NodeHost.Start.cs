@@ -359,7 +359,8 @@ internal sealed partial class NodeHost
     }
 
     [LoggerMessage(522, LogLevel.Warning, "This container has no room for a full heap beside the runtime's native memory. "
-        + "The kernel may kill the process under load. Call silo.UseQuorleansHeapLimit(), or give the container 1 GiB.")]
+        + "The kernel may kill the process under load. Call silo.UseQuorleansHeapLimit(), lower the heap's limit in your own settings, "
+        + "or give the container 1 GiB.")]
     private static partial void LogSmallContainer(ILogger logger);
 
     [LoggerMessage(54, LogLevel.Warning, "{Problem}")]
