@@ -74,7 +74,7 @@ internal sealed class ApplicationCommand : Command
             Turns.Say((await Repository.RunAsync([setup.Redis ?? RedisServer.Program, "--version"], cancellationToken)).Trim());
         (PostgresRows postgres, CartRows carts) = (new(setup, turns, cancellationToken), new(setup, turns, cancellationToken));
         TargetRows targets = new(setup, turns, cancellationToken);
-        await RunAsync(targets.MeasureAsync, Group.Start, Group.Reads, Group.Idle, Group.Ordinary, Group.Defaults);
+        await RunAsync(targets.MeasureAsync, Group.Start, Group.Writes, Group.Reads, Group.Idle, Group.Ordinary, Group.Defaults);
         await RunAsync(new SizeRows(setup, turns, cancellationToken).MeasureAsync, Group.Baseline, Group.Small, Group.Medium, Group.Large);
         await RunAsync(postgres.MeasureDelaysAsync, Group.Cloud, Group.Far);
         await RunAsync(postgres.MeasureEventsAsync, Group.Events, Group.Streams);
@@ -121,7 +121,7 @@ internal sealed class ApplicationCommand : Command
     private Setup Choose(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)
     {
         string? redis = parsed.GetValue(_redis)?.FullName;
-        IEnumerable<string> groups = parsed.GetValue(_only)!.SelectMany(static one => one == Group.Targets ? Group.OfTargets : [one]);
+        IEnumerable<string> groups = parsed.GetValue(_only)!.SelectMany(Group.Expand);
         return new Setup(folder, cancellationToken)
         {
             Groups = [.. groups, .. parsed.GetValue(_chart) is null ? [] : (string[])[Group.Cluster]],

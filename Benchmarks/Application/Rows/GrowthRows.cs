@@ -44,7 +44,7 @@ internal sealed class GrowthRows(Setup setup, Turns turns, CancellationToken can
     {
         const string sizedDirectory = "--SizedDirectory=true";
         List<Deployment> all = [];
-        foreach (string store in setup.Stores) await AddAsync(store, [sizedDirectory]);
+        foreach (string store in (string[])[Store.Quorleans, Store.Redis, Store.PostgreSQL]) await AddAsync(store, [sizedDirectory]);
         if (setup.Wants(Group.Cache))
             await AddAsync("a budget of 64 MiB", [sizedDirectory, $"--Orleans:Quorleans:MemoryBudgetBytes={64 << 20}"]);
         return all;

@@ -47,13 +47,17 @@ internal sealed class PostgresRows(Setup setup, Turns turns, CancellationToken c
         if (!setup.Wants(Group.Events)) return;
         Deployment peer = await stage.StartAsync(Store.PostgreSQL, streams);
         await turns.WarmAsync(peer.With(Work.WriteThenSend));
-        Deployment held = await stage.StartAsync(TransactionRows.Held, [.. streams, TransactionRows.Hold]);
-        await turns.WarmAsync(held.With(Work.WriteWithOutbox));
+        List<Deployment> withOutbox = [ours];
+        if (setup.Wants(Group.Transactions))
+        {
+            withOutbox.Add(await stage.StartAsync(TransactionRows.Held, [.. streams, TransactionRows.Hold]));
+            await turns.WarmAsync(withOutbox[^1].With(Work.WriteWithOutbox));
+        }
+
         await CompareAsync(new Figure("writes with a delivered event, 64 callers", 2, peer.Name) { Kilobytes = (8, null) }, 64);
         await CompareAsync(new Figure("writes with a delivered event, 1,000 callers", 2, peer.Name), 1000);
 
         Task CompareAsync(Figure figure, int callers) => turns.CompareAsync(
-            figure,
-            ours.With(Work.WriteWithOutbox, callers), peer.With(Work.WriteThenSend, callers), held.With(Work.WriteWithOutbox, callers));
+            figure, [.. withOutbox.Select(one => one.With(Work.WriteWithOutbox, callers)), peer.With(Work.WriteThenSend, callers)]);
     }
 }

@@ -23,6 +23,12 @@ internal sealed class TargetRows(Setup setup, Turns turns, CancellationToken can
             await turns.WarmAsync(all[^1].With(Work.Write));
         }
 
+        if (setup.Wants(Group.Writes))
+        {
+            await turns.CompareAsync(new Figure("small writes, 64 callers"), all.Select(static one => one.With(Work.Write)));
+            await turns.CompareAsync(new Figure("small writes, one caller"), all.Select(static one => one.With(Work.Write, 1)));
+        }
+
         if (setup.Wants(Group.Reads))
         {
             await turns.CompareAsync(new Figure("reads, 64 callers", 1.5), all.Select(static one => one.With(Work.Read)));
