@@ -13,6 +13,9 @@ internal readonly record struct MemoryBudget(long HeapBytes, bool HasApplication
     /// <summary>The smallest budget. A smaller number is probably meant in another unit.</summary>
     public const long LeastBytes = 16 << 20;
 
+    /// <summary>See <see cref="ContainerHeap.RisksKill"/>, which knows only the native memory of an application.</summary>
+    public bool RisksKill => HasApplication && ContainerHeap.OfProcess.RisksKill;
+
     /// <summary>Sets a node's budget.</summary>
     /// <param name="node">The node's options.</param>
     /// <param name="configured">The budget of all nodes in the process; null for the default.</param>

@@ -221,7 +221,7 @@ internal sealed partial class NodeHost
         NodeServiceOptions options = new() { Node = self.Name, DataDirectory = self.Data, LeaseReads = Plan.Configuration.LeaseReads };
         long? budget = Plan.MemoryBudgetBytes ?? self.MemoryBudgetBytes ?? Plan.Configuration.MemoryBudgetBytes;
         options = Plan.Profile.Memory.Apply(options, budget);
-        if (Plan.Profile.Memory.HasApplication && ContainerHeap.OfProcess.RisksKill) LogSmallContainer(_logger);
+        if (Plan.Profile.Memory.RisksKill) LogSmallContainer(_logger);
         // The next writer of the archive must find the changes that were made during a failover.
         if (Plan.Archive is not null)
             options = options with { WatchWindowBytes = Math.Min(ArchiveWindowBytes, options.MemoryBudgetBytes / 8) };
