@@ -10,7 +10,7 @@ namespace Quorleans.Runs.Tests;
 /// </summary>
 public sealed class CrashPointTests
 {
-    private const int Rounds = 10;
+    private const int Rounds = 12;
 
     public static MatrixTheoryData<CrashMoment, UnsyncedFate> Crashes => new(Enum.GetValues<CrashMoment>(), Enum.GetValues<UnsyncedFate>());
 
