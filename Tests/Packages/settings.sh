@@ -15,6 +15,7 @@ cat > App.csproj <<PROJECT
     <TargetFramework>net10.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <JsonSerializerIsReflectionEnabledByDefault>false</JsonSerializerIsReflectionEnabledByDefault>
+    <QuorleansRuntimeSettings>true</QuorleansRuntimeSettings>
     <NuGetAudit>false</NuGetAudit>
     <RestorePackagesPath>../cache</RestorePackagesPath>
     <RestoreAdditionalProjectSources>$packages</RestoreAdditionalProjectSources>
@@ -60,6 +61,7 @@ public sealed class WordsGrain([PersistentState("words")] IPersistentState<List<
 }
 PROGRAM
 dotnet build -v q > log 2>&1 || fail "The application does not build."
+grep -q 'TieredPGO": false' bin/Debug/net10.0/App.runtimeconfig.json || fail "QuorleansRuntimeSettings leaves TieredPGO on."
 [ -s obj/App.json ] || fail "The build has generated no OpenAPI document."
 [ ! -e ../data ] && [ ! -e ../backups ] && [ ! -e quorleans ] || fail "The build has used the application's store."
 timeout 120 dotnet bin/Debug/net10.0/App.dll --environment Development > log 2>&1 && [ -d ../data ] ||
