@@ -38,10 +38,6 @@
     Target = "~M:Quorleans.Providers.Indexes.StateRewriter.ReindexAsync(System.String,Quorleans.Providers.States.StateEntry,"
         + "System.Threading.CancellationToken)")]
 [assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
-    Target = "~M:Quorleans.Providers.Outbox.Persistent.OutboxState`1.StoreAsync("
-        + "System.Collections.Generic.List{Quorleans.Providers.Outbox.Persistent.OutboxOperation},"
-        + "Quorleans.Providers.Outbox.Persistent.HandlerRun)")]
-[assembly: System.Diagnostics.CodeAnalysis.SuppressMessage("Maintainability", "CA1502", Scope = "member",
     Target = "~M:Quorleans.Providers.Shapes.MemberRenames.Infer(Quorleans.Providers.Shapes.MemberShape,"
         + "Quorleans.Providers.Shapes.ClassShape,Quorleans.Providers.Shapes.ClassShape[],"
         + "System.Func{Quorleans.Providers.Shapes.MemberShape,Quorleans.Providers.Shapes.MemberShape,"

@@ -255,34 +255,17 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
     private async Task StoreAsync(List<OutboxOperation> batch, HandlerRun? handler)
     {
         OutboxOperation first = batch[0];
-        bool isClear = first.Kind == StateOperation.Clear;
         if (first.Cancellation.IsCancellationRequested) Withdraw(first);
         first.Cancellation.ThrowIfCancellationRequested();
         _ = _memory.Value;
         _memory.TakeContentBefore(null);
         LeaveOutWithdrawn(batch);
-        bool hasLostChanges = isClear
-            ? first.Use.HasLostEvents || _mailbox.HasLostChanges(
-                _waiting.Prepend(first).TakeWhile(static next => next.Kind == StateOperation.Clear).Select(static next => next.Use))
-            : _mailbox.HasLostChanges([]) || batch.Exists(static write => write.Use.HasLostChanges());
-        if (hasLostChanges || _memory.HasStaleChanges) _invalid ??= LostChanges;
-        ThrowIfInvalid();
+        ThrowIfChangesAreLost(batch);
         if (batch is [{ IsOptional: true }] && await TryIgnoreAsync(handler!)) return;
 
-        StateImage? before = null;
-        bool needsImage = _mailbox.Count > 0 || _handler is not null;
-        PreparedWrite? write = isClear ? null
-            : first.Without is var (_, content) ? _storage.Prepare(_key, _storage.Deserialize<T>(content), _outer.Holder.ETag)
-            : _memory.Prepare(needsImage, out before);
-        if (isClear && needsImage) before = _memory.Image();
-
-        // A clear drops the changes that other calls have made since its own call, so it must not send their events.
-        int events = isClear ? _mailbox.CountThrough(first.LastEvent, first.Use)
-            : first.Without is var (call, _) ? _mailbox.CountBefore(call)
-            : _mailbox.Count;
-        if (_refused is var (kind, refused, count, _) && (kind != first.Kind || count != events || !StateImage.AreEqual(refused, before)))
-            _invalid = "a write with events has failed, and the state was changed afterwards";
-        ThrowIfInvalid();
+        PreparedWrite? write = PrepareWrite(first, out StateImage? before);
+        int events = CountEventsOf(first);
+        ThrowIfChangedSinceRefusal(first, events, before);
 
         Action? takeBack = handler?.Changes.BeginWrite(before);
         handler?.HasAccessed = false;
@@ -300,26 +283,82 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
             takeBack?.Invoke();
             mail?.Abort();
             if (mail is { IsInDoubt: true }) _invalid ??= "the outcome of a write with events is unknown";
-
-            // An outage does not refuse the changes of calls that have left the write to a later one, such as a timer.
-            bool isOutage = FailureRound.KindOf(e) == FailureKind.Outage;
-            if (events > 0 && (!isOutage || batch.Exists(operation => _mailbox.HasEventsOf(operation.Use))))
-                _refused ??= new Refusal(first.Kind, before, events, batch.Count == 1 ? first.Use : null);
+            NoteRefusal(batch, e, events, before);
             throw;
         }
         finally
         {
-            if (_link.IsStored)
-            {
-                (_outer.Holder.ETag, _outer.Holder.RecordExists, _refused) = (_innerHolder.ETag, _innerHolder.RecordExists, null);
-                _mailbox.Remove(events);
-                handler?.Mark?.Complete();
-                handler?.HasUnsavedEvents = _mailbox.HasEventsOf(handler.Use);
-                handler?.Stored();
-                foreach (OutboxOperation operation in batch) operation.Use.Saved();
-                if (isClear) Adopt(first, () => first.Cleared);
-            }
+            if (_link.IsStored) NoteStored(batch, handler, events);
         }
+    }
+
+    private void ThrowIfChangesAreLost(List<OutboxOperation> batch)
+    {
+        OutboxOperation first = batch[0];
+        bool isClear = first.Kind == StateOperation.Clear;
+        bool hasLostChanges = isClear
+            ? first.Use.HasLostEvents || _mailbox.HasLostChanges(
+                _waiting.Prepend(first).TakeWhile(static next => next.Kind == StateOperation.Clear).Select(static next => next.Use))
+            : _mailbox.HasLostChanges([]) || batch.Exists(static write => write.Use.HasLostChanges());
+        if (hasLostChanges || _memory.HasStaleChanges) _invalid ??= LostChanges;
+        ThrowIfInvalid();
+    }
+
+    private PreparedWrite? PrepareWrite(OutboxOperation operation, out StateImage? before)
+    {
+        before = null;
+        bool needsImage = _mailbox.Count > 0 || _handler is not null;
+        if (operation.Kind == StateOperation.Clear)
+        {
+            if (needsImage) before = _memory.Image();
+            return null;
+        }
+
+        return operation.Without is var (_, content)
+            ? _storage.Prepare(_key, _storage.Deserialize<T>(content), _outer.Holder.ETag)
+            : _memory.Prepare(needsImage, out before);
+    }
+
+    private int CountEventsOf(OutboxOperation operation)
+    {
+        // A clear drops the changes that other calls have made since its own call, so it must not send their events.
+        if (operation.Kind == StateOperation.Clear) return _mailbox.CountThrough(operation.LastEvent, operation.Use);
+        return operation.Without is var (call, _) ? _mailbox.CountBefore(call) : _mailbox.Count;
+    }
+
+    private void ThrowIfChangedSinceRefusal(OutboxOperation operation, int events, StateImage? before)
+    {
+        if (_refused is var (kind, refused, count, _))
+        {
+            bool isRetry = kind == operation.Kind && count == events && StateImage.AreEqual(refused, before);
+            if (!isRetry) _invalid = "a write with events has failed, and the state was changed afterwards";
+        }
+
+        ThrowIfInvalid();
+    }
+
+    private void NoteRefusal(List<OutboxOperation> batch, Exception error, int events, StateImage? before)
+    {
+        OutboxOperation first = batch[0];
+
+        // An outage does not refuse the changes of calls that have left the write to a later one, such as a timer.
+        bool isOutage = FailureRound.KindOf(error) == FailureKind.Outage;
+        if (events > 0 && (!isOutage || batch.Exists(operation => _mailbox.HasEventsOf(operation.Use))))
+            _refused ??= new Refusal(first.Kind, before, events, batch.Count == 1 ? first.Use : null);
+    }
+
+    private void NoteStored(List<OutboxOperation> batch, HandlerRun? handler, int events)
+    {
+        OutboxOperation first = batch[0];
+        _outer.Holder.ETag = _innerHolder.ETag;
+        _outer.Holder.RecordExists = _innerHolder.RecordExists;
+        _refused = null;
+        _mailbox.Remove(events);
+        handler?.Mark?.Complete();
+        handler?.HasUnsavedEvents = _mailbox.HasEventsOf(handler.Use);
+        handler?.Stored();
+        foreach (OutboxOperation operation in batch) operation.Use.Saved();
+        if (first.Kind == StateOperation.Clear) Adopt(first, () => first.Cleared);
     }
 
     // A call withdraws its events by a read. An earlier write of another call must store neither them nor their change.
