@@ -136,7 +136,9 @@ internal sealed partial class StateStore
         bool isOwn = _failures.TryGetValue(holder, out Failures? own) && own.Unsettled.Contains(record.Write);
         bool isRewritten = (version != 0 && record.Write == etag.Write)
             || (etag.Version != 0 && sections?.FormerVersionOf(record.Write) == etag.Version);
-        bool isSame = version == etag.Version || isOwn || isRewritten || (record.IsDeleted && etag.Version == 0);
+        bool isStillAbsent = record.IsDeleted && etag.Version == 0;
+        bool isUnchanged = version == etag.Version || isStillAbsent;
+        bool isSame = isUnchanged || isOwn || isRewritten;
 
         // After expiry the write creates the record, so it cannot replace a state that another activation has written since.
         if (isSame || (version == 0 && await Planner.ExpiresAsync(key, cancellationToken).ConfigureAwait(false)))
