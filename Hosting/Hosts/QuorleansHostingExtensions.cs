@@ -15,6 +15,7 @@ using Quorleans.Grains.Placement;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Configuration;
+using Quorleans.Providers.Storage;
 
 namespace Orleans.Hosting;
 
@@ -108,6 +109,7 @@ public static class QuorleansHostingExtensions
     /// <summary>
     /// Lowers the limit of the process's heap in a container of less than 1 GiB, so that 150 MiB and a tenth of the container remain for
     /// native memory. With .NET's own limit, the kernel may kill a silo in 512 MiB before the garbage collector frees anything.
+    /// In a heap of any size, a burst of large grain writes then waits, or fails as busy, before it fills the heap.
     /// </summary>
     /// <remarks>It takes effect at once. It never raises a limit, and sets none where the heap has none.</remarks>
     /// <exception cref="ClusterException">The heap already exceeds the lower limit.</exception>
@@ -115,6 +117,7 @@ public static class QuorleansHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(silo);
         ContainerHeap.FitProcess();
+        WriteLimiter.OfProcess ??= new WriteLimiter(ContainerHeap.OfProcess.LimitBytes);
         return silo;
     }
 

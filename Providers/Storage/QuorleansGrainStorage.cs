@@ -102,8 +102,9 @@ internal sealed class QuorleansGrainStorage(
         try
         {
             write.Error?.Throw();
-            using IDisposable? turn =
-                await WriteLimiter.OfProcess.EnterAsync(key, write.Content.Length, cancellationToken).ConfigureAwait(false);
+            using IDisposable? turn = WriteLimiter.OfProcess is { } limiter
+                ? await limiter.EnterAsync(key, write.Content.Length, cancellationToken).ConfigureAwait(false)
+                : null;
             if (Own?.Recorder is { } shapes)
                 await shapes.BeforeWriteAsync(grainId.Type, typeof(T), cancellationToken).ConfigureAwait(false);
             StateETag etag;

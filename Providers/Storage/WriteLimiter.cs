@@ -24,7 +24,8 @@ internal sealed class WriteLimiter : IDisposable
         _limiter = new(new ConcurrencyLimiterOptions { PermitLimit = _permits, QueueLimit = (int)(heapBytes / 6 / PermitBytes) });
     }
 
-    public static WriteLimiter OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+    /// <summary>Null unless the application has called <c>UseQuorleansHeapLimit</c>.</summary>
+    public static WriteLimiter? OfProcess { get; set; }
 
     /// <summary>Waits for a write's turn, which lasts until the result is disposed. A very large state is written alone.</summary>
     /// <exception cref="QuorleansStorageException">Too many bytes are waiting.</exception>
