@@ -45,7 +45,7 @@ internal sealed class GlobalOptions
 
     public Option<string?> Config { get; } = new("--config")
     {
-        Description = "The configuration file of a cluster of processes, with the addresses of its nodes. "
+        Description = "The configuration file of a standalone cluster, with the addresses of its nodes. "
             + $"Default without --gateway and --http: the variable {ConfigVariable}.",
         HelpName = "FILE",
         Recursive = true,

@@ -56,7 +56,9 @@ internal static class ServerCommand
     /// <returns>The exit status: 2 for wrong arguments, otherwise that of <paramref name="run"/>.</returns>
     public static async Task<int> InvokeAsync(string[] args, Func<Func<ServerOptions, ServerOptions>, CancellationToken, Task<int>> run, TextWriter? error = null)
     {
-        var root = new RootCommand("Quorleans: a replicated key/value store in an embedded Orleans cluster, or one node of a cluster of processes.\n\n" + ExitStatus.Explanation)
+        var root = new RootCommand(
+            "Quorleans: a replicated key/value store in an embedded Orleans cluster, or one node of a standalone cluster.\n\n"
+            + ExitStatus.Explanation)
         {
             Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, Budget, HighestVersion, Insecure, NoDashboard, Verbose,
             BackupFolder, BackupEvery, BackupKeep, Archive, ArchiveDays, Browser, StopWait,

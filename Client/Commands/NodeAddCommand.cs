@@ -4,7 +4,7 @@ using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 
-/// <summary><c>node add NODE</c>: registers a new machine with a running cluster of processes.</summary>
+/// <summary><c>node add NODE</c>: registers a new machine with a running standalone cluster.</summary>
 internal sealed class NodeAddCommand : ClientCommand
 {
     private readonly Argument<string> _node = new("NODE") { Description = "The new node's name, such as n4. No earlier node of the cluster may have had it." };
@@ -17,7 +17,7 @@ internal sealed class NodeAddCommand : ClientCommand
         _http = Port("--http-port", "Its TCP port for pages: dashboard, health, administration."), _peer = Port("--peer", "Its TCP port where nodes reach each other before there are silos.");
 
     public NodeAddCommand(ClientContext context)
-        : base(context, "add", "Register a new machine with a running cluster of processes.",
+        : base(context, "add", "Register a new machine with a running standalone cluster.",
             "All nodes and clients then find the node without changes of their configuration files. Start it on its machine with the "
             + "same file: Quorleans.Silo --config FILE --node NODE. It joins the cluster "
             + "without replicas. Give it some with add-replica, replace-replica, join or node drain; after add-replica members it also stores the membership table. "

@@ -8,7 +8,7 @@ internal static class NodeRegistryCommands
 {
     /// <summary>The configuration file that a command line names, or a usage error.</summary>
     public static string RequireConfig(ClientContext context, ParseResult parsed, string command) => context.Options.ConfigOf(parsed)
-        ?? throw ClientException.Usage($"{command} needs --config, the file of a cluster of processes, or --gateway; "
+        ?? throw ClientException.Usage($"{command} needs --config, the file of a standalone cluster, or --gateway; "
             + "an embedded cluster gets nodes with Quorleans.Silo --nodes N");
 
     /// <summary>Changes the cluster's list of nodes, and turns a refusal into one line.</summary>

@@ -5,7 +5,7 @@ using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
 
-/// <summary><c>node remove NODE [--force]</c>: removes a machine from a cluster of processes forever.</summary>
+/// <summary><c>node remove NODE [--force]</c>: removes a machine from a standalone cluster forever.</summary>
 internal sealed class NodeRemoveCommand : ClusterCommand
 {
     private readonly Argument<string> _node = KeyValueArguments.Node();
@@ -15,7 +15,7 @@ internal sealed class NodeRemoveCommand : ClusterCommand
     };
 
     public NodeRemoveCommand(ClientContext context)
-        : base(context, "remove", "Remove a machine from a cluster of processes forever.",
+        : base(context, "remove", "Remove a machine from a standalone cluster forever.",
             "The node must host no replicas, also none of the groups members and ctl: drain it first. Its process ends by itself with status 4. Its name cannot be used again. "
             + "Repeating the command has no effect. The exit status is 1 if the removal is refused, or if a group does not answer.",
             "node remove n4 --config cluster.json", "node remove n4 --force --config cluster.json")

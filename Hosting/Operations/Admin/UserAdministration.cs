@@ -8,7 +8,7 @@ namespace Quorleans.Hosting;
 internal sealed class UserAdministration(NodeHost host)
 {
     private IReadOnlyList<ClusterUser> Users => host.Users?.Users
-        ?? throw Wrong("This cluster has no users. Only a cluster of processes with \"users\": true has them; see docs/security.md.");
+        ?? throw Wrong("This cluster has no users. Only a standalone cluster with \"users\": true has them; see docs/security.md.");
 
     /// <summary>The users.</summary>
     public UserReport[] List() => [.. Users.Select(Describe)];
