@@ -123,6 +123,29 @@ public sealed partial class EngineTests
     }
 
     [Fact]
+    public void Replica_WithoutItsManifest_BeginsNoSnapshot()
+    {
+        StartFilled();
+        foreach (SimulatedNode each in _cluster.Nodes) each.Crash(UnsyncedFate.Kept);
+        SimulatedNode node = _cluster.Nodes[0];
+        string manifest = Assert.Single(Manifests());
+        node.Disk.Corrupt(manifest, 100, 1);
+        Assert.True(_cluster.Start(node), node.StartFailure?.Message);
+        Assert.True(node.ReplicaOf("g1")!.Health.HasNoState);
+
+        node.ReplicaOf("g1")!.Snapshots.Renew();
+        _world.RunFor(TimeSpan.FromSeconds(2));
+
+        // After a restart, a snapshot of the empty state would pass for the replica's data.
+        Assert.Null(node.ReplicaOf("g1")!.Snapshots.LastFailure);
+        Assert.Equal(manifest, Assert.Single(Manifests()));
+        Restart(node);
+        Assert.True(node.ReplicaOf("g1")!.Health.HasNoState);
+
+        IEnumerable<string> Manifests() => node.Disk.List().Where(static name => name.EndsWith(".snap", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Repair_LosesNothing_UnderRandomDamageWritesAndCrashes()
     {
         for (int seed = 1; seed <= Depth.Of(24); seed++)
