@@ -82,6 +82,8 @@ writing() {
 ready() { kubectl get pods -l app=shop --no-headers | awk '$2 $3 == "1/1Running" { n++ } END { exit n != 3 || NR != 3 }'; }
 # A busy test machine may have the alarm slow-disk.
 is_healthy() {
+  # A pod that was cut off still looks ready when it returns. It then learns of its eviction and restarts, which ends the forward.
+  kill -0 "$pid" || forward
   local report; report=$(cli doctor --json || true)
   grep 'all of its votes' <<< "$report" && ! grep '"kind"' <<< "$report" | grep -v slow-disk
 }
@@ -93,6 +95,8 @@ choose() {
 }
 has_hook() { declare -F "$1" > /dev/null || { echo "SKIPPED: there is no hook $1" | tee -a "$folder/results"; false; }; }
 
+old_version() { basename "$QUORLEANS_KUBE_OLD_PACKAGES"/Quorleans.Templates.*.nupkg .nupkg | cut -d. -f3-; }
+
 step_build() {
   cd "$folder" && rm -rf Shop Old home tools cache/quorleans* && mkdir home && ln -sfn "$packages" packages
   dotnet nuget add source "$packages" && dotnet new install "$packages"/Quorleans.Templates.*.nupkg
@@ -101,7 +105,7 @@ step_build() {
   follow Update ^docker
   [ "${QUORLEANS_KUBE_OLD_PACKAGES:-}" ] || return 0
   cp -r . ../Old && cd ../Old && rm -rf bin obj
-  sed -i -E '/uorleans.*ersion/s/"0\.[0-9]+\.[0-9*]+"/"0.7.0"/' Shop.csproj Dockerfile
+  sed -i -E '/uorleans.*ersion/s/"0\.[0-9]+\.[0-9*]+"/"'"$(old_version)"'"/' Shop.csproj Dockerfile
   sed -i -E '/UseQuorleans(StrictClasses|HeapLimit)/d' Program.cs
   docker build --build-context "packages=$QUORLEANS_KUBE_OLD_PACKAGES" -t "$QUORLEANS_KUBE_REGISTRY/shop:old" .
   docker push "$QUORLEANS_KUBE_REGISTRY/shop:old"
@@ -211,12 +215,21 @@ step_remove() {
 }
 
 has_new_version() { kubectl logs -l app=shop --tail -1 | grep 'Group members now has cluster version'; }
-step_upgrade() {
-  [ -d ../Old ] || { echo "SKIPPED: there are no packages of 0.7" | tee -a "$folder/results"; return; }
+# Version 0.7 stops without waiting, so requests may fail. It also has an earlier cluster version.
+upgrade_without_stop_wait() {
   begin "image: $QUORLEANS_KUBE_REGISTRY/shop:old" 'stopWaitSeconds: 0'
   sed -i /^stopWaitSeconds/d production.yaml
   writing some follow Update
   within 300 has_new_version
+}
+step_upgrade() {
+  [ -d ../Old ] || { echo "SKIPPED: there are no earlier packages" | tee -a "$folder/results"; return; }
+  if [ "$(old_version)" = 0.7.0 ]; then
+    upgrade_without_stop_wait
+  else
+    begin "image: $QUORLEANS_KUBE_REGISTRY/shop:old"
+    step_update
+  fi
   step_two
   healthy
   step_remove
