@@ -56,7 +56,7 @@ internal sealed class Question<T> where T : notnull
                 [rows.Sum(one => rows.Count(two => Order.Compare(one.X, two.X) < 0))]),
             11 when _a is Access flags => Where("has_flag(x, {a})", x => ((Access)(object)x).HasFlag(flags)),
             11 or 12 when hasParameters && domain.Between is not null =>
-                Where($"x {sign} {_sign}c", x => holds(Order.Compare(x, _a) > 0 ? 1 : -1)),
+                Where($"x {sign} {_sign}c", x => holds(CompareWithBetween(x, sign))),
             _ => Where($"x {sign} {{a}}", x => holds(Order.Compare(x, _a))),
         };
         Expected = string.Join(',', expected);
@@ -105,6 +105,15 @@ internal sealed class Question<T> where T : notnull
     }
 
     public override string ToString() => $"{Sql} with {Literal(_a)}, {Literal(_b)}";
+
+    // The parameter c lies between a and the next value. A date equals each time of its day, but is ordered as its midnight.
+    private int CompareWithBetween(T x, string sign)
+    {
+        int order = Order.Compare(x, _a);
+        bool comparesDays = x is DateOnly && sign is "=" or "<>";
+        if (comparesDays) return order;
+        return order > 0 ? 1 : -1;
+    }
 
     private string Literal(T value) => _domain.Literal?.Invoke(value) ?? string.Create(CultureInfo.InvariantCulture, $"({value})");
 
