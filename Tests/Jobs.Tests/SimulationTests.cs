@@ -101,7 +101,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         Dictionary<JobPhase, int> ends = [];
         int takeOvers = 0;
-        for (int seed = 1; seed <= Depth.Of(300); seed++)
+        // In seed 96, a new coordinator gets a report of progress from an attempt whose failure is in the journal.
+        foreach (int seed in Enumerable.Range(1, Depth.Of(300)).Union([96]))
         {
             World world = Run(new WorldOptions
             {

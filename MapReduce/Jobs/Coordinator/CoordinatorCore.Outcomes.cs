@@ -16,6 +16,9 @@ public sealed partial class CoordinatorCore
         LiveAttempt? live = task.FindLive(key.Attempt);
         if (live is null)
         {
+            // A report may be older than the failure that an earlier coordinator has journaled.
+            if (task.HasFailed(key.Attempt)) return false;
+
             // The attempt is of an earlier generation and is not known to have failed. Adopt it, unless the task has another one.
             if (!MayAdopt(job, key) || task.Won is not null || task.Live.Count > 0) return false;
             live = Add(job, task, key, tracker, nowMs, isBackup: false);
