@@ -24,7 +24,7 @@ internal sealed class Round<T>(Application app, Domain<T> domain, Random random)
         await using (GrainDatabase db = await app.States.OpenSqlAsync([domain.Table], cancellationToken: Cancel))
         {
             foreach (Question<T> question in Ask(Questions, hasParameters: true)) AssertAnswer(question, Query(db, question));
-            Assert.Empty(db.Warnings);
+            Assert.DoesNotContain(db.Warnings, static warning => !IsExpected(warning));
 
             // Dapper cannot map a Version.
             string query = $"select Plain from {domain.Table} order by _key";
@@ -36,6 +36,10 @@ internal sealed class Round<T>(Application app, Domain<T> domain, Random random)
         await app.States.RewriteAsync([domain.Table], cancellationToken: Cancel);
         return Questions + compared + await AskCommandAsync("Computed");
     }
+
+    // The manual promises this warning when a date is ordered beside a time of day, which only the parameter c has.
+    private static bool IsExpected(string warning) =>
+        typeof(T) == typeof(DateOnly) && warning[1..].StartsWith("c has a time of day", StringComparison.Ordinal);
 
     private static void AssertAnswer(Question<T> question, string? actual) =>
         Assert.True(question.Expected == (actual ?? ""), $"{question}\nLINQ: {question.Expected}\nSQL:  {actual}");
