@@ -22,7 +22,7 @@ internal sealed class ApplicationCommand : Command
     private readonly Option<string[]> _stores = Names("--stores", "The storages of rows without a fixed peer.", "quorleans", "redis");
     private readonly Option<FileInfo> _chart = new("--chart") { Description = "Adds the group cluster, and draws it into this SVG file." };
     private readonly Option<FileInfo> _redis = ExistingFile("--redis", "The program of Redis, instead of redis-server on the PATH.");
-    private readonly Option<FileInfo> _silo = ExistingFile("--silo", "A published silo for the puts, instead of the built one.");
+    private readonly Option<FileInfo> _silo = ExistingFile("--silo", "A published silo for the puts. By default the command publishes it.");
     private readonly Option<FileInfo> _program = NewProgramOption();
     private readonly Option<bool> _defaults = new("--runtime-defaults") { Description = "Use .NET's settings, not those of the template." };
 

@@ -64,7 +64,7 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         // perf cannot name the methods in doubly mapped code.
         if (Environment.GetEnvironmentVariable("DOTNET_PerfMapEnabled") is not null) environment["DOTNET_EnableWriteXorExecute"] = "0";
         if (database is null && count > 1) environment["Orleans__Quorleans__Secret"] = _secret;
-        if (ContainerMebibytes is { } mebibytes) environment["DOTNET_GCHeapHardLimit"] = $"{((long)mebibytes << 20) / 4 * 3:x}";
+        if (ContainerMebibytes is { } mebibytes) environment["DOTNET_GCHeapHardLimit"] = $"{HeapBytesIn(mebibytes):x}";
         foreach (int i in All)
         {
             string[] storage = database is not null ? [database, $"--PrimarySilo={Address(0, Silo)}"]
@@ -142,6 +142,14 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     {
         foreach (ChildProcess process in _processes) await process.DisposeAsync();
         _http.Dispose();
+    }
+
+    /// <summary>The heap that the template has in a container: .NET's 75 %, or the lower limit of <c>UseQuorleansHeapLimit</c>.</summary>
+    private static long HeapBytesIn(int containerMebibytes)
+    {
+        const long nativeBytes = 150 << 20;
+        long containerBytes = (long)containerMebibytes << 20;
+        return Math.Min(containerBytes / 4 * 3, (containerBytes / 10 * 9) - nativeBytes);
     }
 
     private async Task WaitForSilosAsync(int process, int silos, CancellationToken cancellationToken)

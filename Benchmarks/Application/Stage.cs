@@ -22,7 +22,7 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
     /// <inheritdoc cref="CartProcesses.RuntimeSettings"/>
     public RuntimeSettings RuntimeSettings { get; init; } = setup.RuntimeSettings;
 
-    /// <summary>Gives each process of the application the heap of such a container. A database has no limit.</summary>
+    /// <summary>Gives each process of the application the template's heap in such a container. A database has no limit.</summary>
     public int? ContainerMebibytes { get; init; }
 
     /// <summary>Can slow the stores; null leaves them as they are.</summary>

@@ -39,7 +39,7 @@ internal sealed class ArchiveCommand : Command
             {
                 string program = parsed.GetValue(_program)?.FullName
                     ?? await PackagedCarts.MakeAsync(
-                        folder.CreateSubdirectory("build").FullName, null, readyToRun: false, interruption.Token);
+                        folder.CreateSubdirectory("build").FullName, null, readyToRun: true, interruption.Token);
                 LoadPart part = new(program, folder, TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), parsed.GetValue(_rounds));
                 marks.AddRange(await part.MeasureAsync(interruption.Token));
             }

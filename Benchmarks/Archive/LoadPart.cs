@@ -53,7 +53,8 @@ internal sealed partial class LoadPart(string program, DirectoryInfo folder, Tim
 
     private async Task<(List<Mark> Marks, double Rate)> MeasureOursAsync(CancellationToken cancellationToken)
     {
-        await using CartProcesses plain = new(), archived = new();
+        await using CartProcesses plain = new() { RuntimeSettings = RuntimeSettings.Template };
+        await using CartProcesses archived = new() { RuntimeSettings = RuntimeSettings.Template };
         string[] settings = [$"--Orleans:Quorleans:Archive={_archive}", "--Logging:LogLevel:Quorleans=Information"];
         await plain.StartAsync(program, folder.CreateSubdirectory("plain"), null, [], cancellationToken);
         await archived.StartAsync(program, folder.CreateSubdirectory("archived"), null, settings, cancellationToken);

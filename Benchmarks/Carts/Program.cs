@@ -5,7 +5,7 @@ using Orleans.Configuration;
 using Quorleans.Benchmarks.Carts;
 using StackExchange.Redis;
 
-// The application of `Benchmarks -- application`. It sets no option of .NET, Orleans or Quorleans, other than addresses.
+// The application of `Benchmarks -- application`. Its silo is set up as that of the template quorleans-app.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 ConfigurationManager settings = builder.Configuration;
@@ -33,14 +33,15 @@ builder.UseOrleans(silo =>
         if (settings.GetValue<int?>("HighestVersion") is not { } highest) silo.UseQuorleans();
         else silo.UseQuorleans(options => options.ConfigureNode = node => node with { HighestVersion = highest });
         if (hasStreams) silo.AddQuorleansStreams(Events.Durable).AddMemoryStreams(Events.Memory);
+        silo.UseQuorleansFailureDetection();
+#if !BEFORE_0_9
+        silo.UseQuorleansStrictClasses();
+        silo.UseQuorleansHeapLimit();
+#endif
     }
 
-    if (settings.GetValue<bool>("SizedDirectory"))
-    {
-        // As in the template.
-        long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-        silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
-    }
+    long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
 
     if (settings.GetValue<bool>("Lists")) OrderLists.AddTo(silo);
     if (settings["PrimarySilo"] is { } primary) silo.UseDevelopmentClustering(IPEndPoint.Parse(primary));
@@ -51,7 +52,7 @@ builder.UseOrleans(silo =>
 builder.Services.AddSingleton<Events>().AddSingleton<Callers>();
 
 WebApplication app = builder.Build();
-#if !WITHOUT_TIMED_EVENTS
+#if !BEFORE_0_9
 app.MapDeadlines();
 #endif
 app.MapGet("/silos", static async (IGrainFactory grains) => (await grains.GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count);

@@ -42,13 +42,10 @@ internal sealed class GrowthRows(Setup setup, Turns turns, CancellationToken can
 
     private async Task<List<Deployment>> StartAsync(Stage stage)
     {
-        const string sizedDirectory = "--SizedDirectory=true";
         List<Deployment> all = [];
-        foreach (string store in (string[])[Store.Quorleans, Store.Redis, Store.PostgreSQL]) await AddAsync(store, [sizedDirectory]);
+        foreach (string store in (string[])[Store.Quorleans, Store.Redis, Store.PostgreSQL]) all.Add(await stage.StartAsync(store));
         if (setup.Wants(Group.Cache))
-            await AddAsync("a budget of 64 MiB", [sizedDirectory, $"--Orleans:Quorleans:MemoryBudgetBytes={64 << 20}"]);
+            all.Add(await stage.StartAsync("a budget of 64 MiB", [$"--Orleans:Quorleans:MemoryBudgetBytes={64 << 20}"]));
         return all;
-
-        async Task AddAsync(string store, string[] features) => all.Add(await stage.StartAsync(store, features));
     }
 }

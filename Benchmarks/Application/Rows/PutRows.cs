@@ -1,6 +1,5 @@
 using Quorleans.Benchmarks.Peers;
 using Quorleans.Benchmarks.Peers.Servers;
-using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Benchmarks.Application;
 
@@ -12,9 +11,10 @@ internal sealed class PutRows(Setup setup, Turns turns, CancellationToken cancel
 
     public async Task MeasureAsync()
     {
+        string silo = setup.Silo ?? await PublishedSilo.MakeAsync(cancellationToken);
         await using Stage stage = new(setup, cancellationToken);
-        Func<Cell, Contender> etcd = await StartAsync(stage, StoreKind.Etcd, StoreKind.Of(StoreKind.EtcdTls));
-        Func<Cell, Contender> ours = await StartAsync(stage, Store.Quorleans, StoreKind.Of(StoreKind.QuorleansTls));
+        Func<Cell, Contender> etcd = await StartAsync(stage, StoreKind.Etcd, StoreKind.Of(StoreKind.EtcdTls), silo);
+        Func<Cell, Contender> ours = await StartAsync(stage, Store.Quorleans, StoreKind.Of(StoreKind.QuorleansTls), silo);
         // etcd keeps each revision, so it would be full after a long warm-up. Only its client needs one.
         await etcd(Puts).RunAsync(TimeSpan.FromTicks(Math.Min(turns.WarmUp.Ticks / 3, EtcdWarmUp.Ticks)));
         await turns.WarmAsync(ours(Puts));
@@ -25,10 +25,9 @@ internal sealed class PutRows(Setup setup, Turns turns, CancellationToken cancel
         Task CompareAsync(Figure figure, Cell cell) => turns.CompareAsync(figure, ours(cell), etcd(cell));
     }
 
-    private async Task<Func<Cell, Contender>> StartAsync(Stage stage, string name, StoreKind kind)
+    private async Task<Func<Cell, Contender>> StartAsync(Stage stage, string name, StoreKind kind, string silo)
     {
         if (kind.Missing() is { } missing) throw new InvalidOperationException(missing);
-        string silo = setup.Silo ?? Programs.Silo;
         IPeerServers servers = stage.Keep(await kind.StartAsync(stage.NewFolder().FullName, silo, cancellationToken));
         ClientsProcess clients = stage.Keep(ClientsProcess.Start(kind.Name, servers.Endpoints));
         return cell => new Contender(name, [.. servers.ProcessIds, clients.Id], async time =>

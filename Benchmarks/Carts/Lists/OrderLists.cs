@@ -10,7 +10,7 @@ internal abstract class OrderLists
     public static void AddTo(ISiloBuilder silo)
     {
         if (silo.Configuration["PostgreSQL"] is { } postgres) silo.Services.AddSingleton<OrderLists>(_ => new PostgresLists(postgres));
-#if !WITHOUT_LISTS
+#if !BEFORE_0_9
         else silo.AddQuorleansIndex(QuorleansLists.Recent).Services.AddSingleton<OrderLists, QuorleansLists>();
 #endif
     }
