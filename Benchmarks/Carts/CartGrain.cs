@@ -28,7 +28,7 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
 {
     // A cart that grows or shrinks stays this near to its number of lines. So one write in twenty undoes the others.
     private const int Slack = 10;
-    private static readonly string Text = new('x', 1000);
+    private const int EventCharacters = 1000;
     private long _sent;
     private bool _isUsed;
 
@@ -114,7 +114,8 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
         }
     }
 
-    private CartEvent NextEvent() => new(++_sent, Text);
+    // The store compresses its files, so a repeated text would cost it less than real events do.
+    private CartEvent NextEvent() => new(++_sent, Random.Shared.GetHexString(EventCharacters));
 
     private IAsyncStream<CartEvent> StreamOf(string provider) =>
         this.GetStreamProvider(provider).GetStream<CartEvent>(Events.Namespace, this.GetPrimaryKeyString());

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using Quorleans.Benchmarks.Peers.Clients;
 using Quorleans.Client.Bench;
 
@@ -31,15 +32,17 @@ internal sealed class ClosedLoop(IPeerClient client)
     {
         // There are fewer large values, so that reads find them in memory like small ones.
         string[] keys = [.. Enumerable.Range(0, Math.Min(KeysMax, KeyBytesMax / cell.ValueBytes)).Select(i => FormattableString.Invariant($"bench/{cell.ValueBytes}/{i}"))];
-        byte[] value = new byte[cell.ValueBytes];
-        Random.Shared.NextBytes(value);
+        // The store compresses blocks of several values, so one value for all keys would take hardly any room.
+        byte[][] values = [.. keys.Select(_ => RandomNumberGenerator.GetBytes(cell.ValueBytes))];
+        byte[] value = values[0];
         string Any(Random random) => keys[random.Next(keys.Length)];
+        byte[] AnyValue(Random random) => values[random.Next(values.Length)];
         switch (cell.Operation)
         {
             case Cell.Put:
-                return (_, random) => client.PutAsync(Any(random), value);
+                return (_, random) => client.PutAsync(Any(random), AnyValue(random));
             case Cell.Transaction:
-                return (_, random) => client.PutBothAsync(Any(random), value);
+                return (_, random) => client.PutBothAsync(Any(random), AnyValue(random));
             case Cell.Event:
                 Watchers watchers = new((ICoordinationClient)client, cell.Clients, value);
                 await watchers.BeginAsync();
@@ -49,7 +52,7 @@ internal sealed class ClosedLoop(IPeerClient client)
                 await LoadAsync(renewals.Length, async i => renewals[i] = await ((ICoordinationClient)client).GrantAsync(FormattableString.Invariant($"session/{i}"), value));
                 return (caller, _) => renewals[caller]();
             default:
-                if (_loaded.Add(cell.ValueBytes)) await LoadAsync(keys.Length, i => client.PutAsync(keys[i], value));
+                if (_loaded.Add(cell.ValueBytes)) await LoadAsync(keys.Length, i => client.PutAsync(keys[i], values[i]));
                 return async (_, random) =>
                 {
                     string key = Any(random);
