@@ -70,10 +70,15 @@ public sealed record JobDefinition
 
     /// <summary>A job on bytes.</summary>
     /// <param name="reducer">Creates the reducer; null: pairs are written as they are.</param>
-    public static JobDefinition Create(string name, Func<IUtf8Mapper> mapper, Func<IUtf8Reducer>? reducer = null) => new(name) { Mapper = mapper, Reducer = reducer };
+    public static JobDefinition Create(string name, Func<IUtf8Mapper> mapper, Func<IUtf8Reducer>? reducer = null) => new(name)
+    {
+        Mapper = AsyncVoid.Refuse(mapper, AsyncVoid.Block),
+        Reducer = AsyncVoid.Refuse(reducer, AsyncVoid.Block),
+    };
 
     /// <summary>A job that combines numbers by key and writes each key with its number.</summary>
     /// <typeparam name="TCombiner">For example <see cref="Sum"/>.</typeparam>
     public static JobDefinition Aggregate<TCombiner>(string name, Func<IAggregatingMapper> mapper)
-        where TCombiner : struct, ICombiner<long> => new(name) { Aggregation = new Aggregation<TCombiner>(mapper) };
+        where TCombiner : struct, ICombiner<long> =>
+        new(name) { Aggregation = new Aggregation<TCombiner>(AsyncVoid.Refuse(mapper, AsyncVoid.Block)) };
 }

@@ -42,7 +42,9 @@ public sealed record TypedJob<TInput, TKey, TValue>
     public ICodec<TValue>? ValueCodec { get; init; }
 
     /// <summary>The job for the engine.</summary>
-    /// <exception cref="NotSupportedException">A type needs a codec, such as a key that is not compared by its fields.</exception>
+    /// <exception cref="NotSupportedException">
+    /// A type needs a codec, such as a key that is not compared by its fields. Or a mapper or reducer is <c>async void</c>.
+    /// </exception>
     /// <exception cref="InvalidOperationException">There is no mapper, or there are two.</exception>
     public JobDefinition Define()
     {
@@ -52,8 +54,11 @@ public sealed record TypedJob<TInput, TKey, TValue>
         ICodec<TKey>? exactKeys = keys.LosesVariants ? KeyCodec ?? Codecs.For<TKey>() : null;
         ICodec<TValue> values = ValueCodec ?? Codecs.For<TValue>();
         Func<RecordBinder<TInput>> binder = RecordBinder<TInput>.Choose(InputCodec);
-        Func<IMapper<TInput, TKey, TValue>> mapper = Mapper ?? (() => new WaitingMapper<TInput, TKey, TValue>(AsyncMapper!()));
-        Func<IUtf8Reducer> reducer = () => new TypedReducer<TKey, TValue>(Reducer(), Pairs());
+        Func<IMapper<TInput, TKey, TValue>> mapper = Mapper is null
+            ? () => new WaitingMapper<TInput, TKey, TValue>(AsyncMapper!())
+            : AsyncVoid.Refuse(Mapper, AsyncVoid.UseAsyncMapper);
+        Func<IReducer<TKey, TValue>> typedReducer = AsyncVoid.Refuse(Reducer, AsyncVoid.Block);
+        Func<IUtf8Reducer> reducer = () => new TypedReducer<TKey, TValue>(typedReducer(), Pairs());
         return JobDefinition.Create(Name, () => MapperOf(isOutput: false), reducer) with
         {
             Combiner = Combiner is null ? null : () => new TypedCombiner<TKey, TValue>(Combiner(), Pairs()),

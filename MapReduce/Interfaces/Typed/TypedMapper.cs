@@ -6,39 +6,26 @@ namespace Quorleans.MapReduce;
 /// <remarks>With <c>isOutput</c> the pairs are the job's output, so they are written as text and not with the codecs.</remarks>
 internal sealed class TypedMapper<TInput, TKey, TValue>(
     IMapper<TInput, TKey, TValue> mapper, RecordBinder<TInput> inputs, PairEncoding<TKey, TValue> pairs, bool isOutput)
-    : IUtf8Mapper, IMapContext<TKey, TValue>
+    : IUtf8Mapper
 {
     private readonly ArrayBufferWriter<byte> _key = new(256);
     private readonly ArrayBufferWriter<byte> _value = new(256);
-    private IUtf8MapContext? _context;
-
-    public JobArguments Arguments => _context!.Arguments;
-
-    public CancellationToken Cancellation => _context!.Cancellation;
-
-    public string InputPath => _context!.InputPath;
-
-    public long Position => _context!.Position;
-
-    public Row Row => _context!.Row;
-
-    public ReadOnlySpan<byte> Header => _context!.Header;
-
-    public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record) => _context!.Unescape(record);
+    private readonly UserCalls _calls = new(AsyncVoid.UseAsyncMapper);
 
     public void Map(ReadOnlySpan<byte> record, IUtf8MapContext context)
     {
-        _context = context;
-        mapper.Map(inputs.Read(record, context), this);
+        TInput input = inputs.Read(record, context);
+        using UserCalls.Call call = _calls.Begin();
+        mapper.Map(input, new CallContext(this, context, call.Number));
     }
 
     public void Finish(IUtf8MapContext context)
     {
-        _context = context;
-        mapper.Finish(this);
+        using (UserCalls.Call call = _calls.Begin()) mapper.Finish(new CallContext(this, context, call.Number));
+        _calls.Verify(context);
     }
 
-    public void Emit(TKey key, TValue value)
+    private void Emit(TKey key, TValue value, IUtf8MapContext context)
     {
         if (isOutput)
         {
@@ -47,17 +34,39 @@ internal sealed class TypedMapper<TInput, TKey, TValue>(
         }
         else
         {
-            if (pairs.LosesNull(key, value)) Count("warning: pairs whose null key or value reaches the reducer as an empty one");
+            if (pairs.LosesNull(key, value)) context.Count("warning: pairs whose null key or value reaches the reducer as an empty one");
             pairs.WriteKey(key, _key);
             pairs.WriteValue(key, value, _value);
         }
 
-        _context!.Emit(_key.WrittenSpan, _value.WrittenSpan);
+        context.Emit(_key.WrittenSpan, _value.WrittenSpan);
     }
 
-    public void Count(string counter, long by = 1) => _context!.Count(counter, by);
+    private sealed class CallContext(TypedMapper<TInput, TKey, TValue> owner, IUtf8MapContext task, long call) : IMapContext<TKey, TValue>
+    {
+        public JobArguments Arguments => task.Arguments;
 
-    public void Status(string text) => _context!.Status(text);
+        public CancellationToken Cancellation => task.Cancellation;
+
+        public string InputPath => task.InputPath;
+
+        public long Position => task.Position;
+
+        public Row Row => task.Row;
+
+        public ReadOnlySpan<byte> Header => task.Header;
+
+        public ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> record) => task.Unescape(record);
+
+        public void Emit(TKey key, TValue value)
+        {
+            if (owner._calls.Accepts(call)) owner.Emit(key, value, task);
+        }
+
+        public void Count(string counter, long by = 1) => task.Count(counter, by);
+
+        public void Status(string text) => task.Status(text);
+    }
 }
 
 /// <summary>Waits on the task's thread for a mapper that is asynchronous; tasks have threads of their own.</summary>

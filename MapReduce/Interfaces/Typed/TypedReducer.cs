@@ -5,41 +5,49 @@ namespace Quorleans.MapReduce;
 
 /// <summary>Lets a typed reducer run on bytes.</summary>
 internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer, PairEncoding<TKey, TValue> pairs)
-    : IKeyText, IUtf8Reducer, IReduceContext
+    : IKeyText, IUtf8Reducer
 {
     private readonly ArrayBufferWriter<byte> _key = new(256);
     private readonly ArrayBufferWriter<byte> _value = new(256);
-    private IUtf8ReduceContext? _context;
-
-    public JobArguments Arguments => _context!.Arguments;
-
-    public CancellationToken Cancellation => _context!.Cancellation;
+    private readonly UserCalls _calls = new(AsyncVoid.Block);
 
     public ReadOnlySpan<byte> TextOf(ReadOnlySpan<byte> key) => pairs.TextOf(key);
 
     public void Reduce(ReadOnlySpan<byte> key, IUtf8Values bytes, IUtf8ReduceContext context)
     {
-        _context = context;
         using TypedValues<TValue> group = pairs.Open(key, bytes, out TKey typed);
-        reducer.Reduce(typed, group, this);
+        using UserCalls.Call call = _calls.Begin();
+        reducer.Reduce(typed, group, new CallContext(this, context, call.Number));
     }
 
     public void Finish(IUtf8ReduceContext context)
     {
-        _context = context;
-        reducer.Finish(this);
+        using (UserCalls.Call call = _calls.Begin()) reducer.Finish(new CallContext(this, context, call.Number));
+        _calls.Verify(context);
     }
 
-    public void Write<TOutputKey, TOutputValue>(TOutputKey key, TOutputValue value)
+    private void Write<TOutputKey, TOutputValue>(TOutputKey key, TOutputValue value, IUtf8ReduceContext context)
     {
         OutputText.Format(key, _key);
         OutputText.Format(value, _value);
-        _context!.Write(_key.WrittenSpan, _value.WrittenSpan);
+        context.Write(_key.WrittenSpan, _value.WrittenSpan);
     }
 
-    public void Count(string counter, long by = 1) => _context!.Count(counter, by);
+    private sealed class CallContext(TypedReducer<TKey, TValue> owner, IUtf8ReduceContext task, long call) : IReduceContext
+    {
+        public JobArguments Arguments => task.Arguments;
 
-    public void Status(string text) => _context!.Status(text);
+        public CancellationToken Cancellation => task.Cancellation;
+
+        public void Write<TOutputKey, TOutputValue>(TOutputKey key, TOutputValue value)
+        {
+            if (owner._calls.Accepts(call)) owner.Write(key, value, task);
+        }
+
+        public void Count(string counter, long by = 1) => task.Count(counter, by);
+
+        public void Status(string text) => task.Status(text);
+    }
 }
 
 /// <summary>Lets a typed combiner run on bytes.</summary>
