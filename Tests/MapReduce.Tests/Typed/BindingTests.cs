@@ -64,6 +64,16 @@ public sealed class BindingTests
         Assert.Matches("^warning: .*Referrer of Visit", Assert.Single(_counters).Key);
     }
 
+    [Theory]
+    [InlineData("csv", "page,referrer,tags\nhome,,\n")]
+    [InlineData("csv", "page,other\nhome,1\n")]
+    [InlineData("jsonl", """{"page":"home","referrer":null}""")]
+    public void ObjectThatARecordLacks_IsNullAsInEarlierReleases_WithAWarning(string format, string input)
+    {
+        Assert.Equal(new Linked("home", null!, null!), Read<Linked>(input, format));
+        Assert.Equal(2, _counters.Count(static counter => counter.Key.Contains("without a value", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void TextThatIsRequiredOrNested_NeedsItsField()
     {
@@ -208,6 +218,8 @@ public sealed class BindingTests
     private sealed record Outer<T>(T Inner);
 
     private sealed record State(string Key, string? Name, [property: JsonPropertyName("Type")] string? Type);
+
+    private sealed record Linked(string Page, Uri Referrer, List<string> Tags);
 
     private sealed record Cleaned(string City)
     {

@@ -17,6 +17,9 @@ internal sealed record Sample(string? Code, string Text, string? Json)
 /// <param name="Default">A constant other than zero, if the type has constants.</param>
 internal sealed record FieldType(string Name, Func<Random, Sample> Next, string? Default = null, bool CanBeKey = true)
 {
+    /// <summary>Whether it is a reference type other than <c>string</c>.</summary>
+    public bool IsObject { get; init; }
+
     // The lists are short, so that keys repeat, and have equal values that differ.
     public static FieldType[] Scalars { get; } =
     [
@@ -51,7 +54,7 @@ internal sealed record FieldType(string Name, Func<Random, Sample> Next, string?
     {
         string name = random.Pick($"List<{Name}>", $"{Name}[]", $"IReadOnlyList<{Name}>", $"Dictionary<string, {Name}>");
         bool hasKeys = name == $"Dictionary<string, {Name}>";
-        return new FieldType(name, next => Collection(name, hasKeys, next), CanBeKey: false);
+        return new FieldType(name, next => Collection(name, hasKeys, next), CanBeKey: false) { IsObject = true };
     }
 
     private Sample Collection(string name, bool hasKeys, Random random)

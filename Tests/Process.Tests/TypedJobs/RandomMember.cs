@@ -23,7 +23,8 @@ internal sealed record RandomMember(int Number, FieldType Type, bool IsParameter
     public string Declare(string setter)
     {
         string attribute = IsRenamed ? $"[property: JsonPropertyName(\"other{Number}\")] " : "";
-        if (IsPlainTextParameter && !IsLenient) attribute += "[property: JsonRequired] ";
+        bool isLenientByDefault = IsPlainTextParameter || (IsParameter && Type.IsObject && !IsNullable);
+        if (isLenientByDefault && !IsLenient) attribute += "[property: JsonRequired] ";
         if (IsParameter) return $"{attribute}{TypeName} {Name}{(Default is null ? "" : $" = {Default}")}";
         string required = Fallback is null ? "required " : "";
         return $"{attribute}public {required}{TypeName} {Name} {{ get; {setter}; }}{(Default is null ? "" : $" = {Default};")}";

@@ -54,6 +54,9 @@ internal sealed class RandomRecord
         if (depth == 3 || !random.OneIn(4)) return random.Pick(FieldType.Scalars);
         if (random.OneIn(2)) return NewType(name, random, source, depth + 1).InCollection(random);
         RandomRecord inner = new(name, random, source, depth + 1);
-        return new FieldType(name, inner.NextJson, CanBeKey: inner._kind != "class" && inner.Members.All(static m => m.Type.CanBeKey));
+        return new FieldType(name, inner.NextJson, CanBeKey: inner._kind != "class" && inner.Members.All(static m => m.Type.CanBeKey))
+        {
+            IsObject = inner._kind != "record struct",
+        };
     }
 }

@@ -19,17 +19,20 @@ internal sealed class ParameterMember(ParameterInfo parameter, MemberInfo? prope
         // Reflection returns the default of a nullable enum as a number.
         if (_hasDefault) return Type.IsEnum && _default is not null ? Enum.ToObject(Type, _default) : _default;
         if (Nullability == NullabilityState.Nullable) return null;
-        if (Nullability == NullabilityState.NotNull && !MayBeOptionalText(row, column)) throw NoValue(row, column);
+        if (Nullability == NullabilityState.NotNull && !MayBeOptional(row, column)) throw NoValue(row, column);
 
         // Code without annotations cannot say that a text is optional, and released jobs rely on getting an empty one.
         context.Count(Warning);
         return Type == typeof(string) ? "" : null;
     }
 
-    // Released jobs get "" for a text that only some records have, and are right. A header without the column shows a wrong name.
-    private bool MayBeOptionalText(Row row, int column)
+    // Released jobs get "" or null for a text or object that only some records have, and are right.
+    private bool MayBeOptional(Row row, int column)
     {
+        if (_isStrict || Type.IsValueType) return false;
+
+        // A header without the column shows a wrong name. An empty text would hide that, whereas null fails where it is used.
         bool isAbsentFromHeader = column == ColumnMap.None && row.HasHeader;
-        return Type == typeof(string) && !_isStrict && !isAbsentFromHeader;
+        return Type != typeof(string) || !isAbsentFromHeader;
     }
 }
