@@ -104,7 +104,7 @@ public sealed record NodeServiceOptions
         {
             ClusterId = cluster.ClusterId, Node = Node, NodeId = diskId, SnapshotThresholdBytes = SnapshotThresholdBytes,
             LogSegmentBytes = LogSegmentBytes, MaxGather = MaxGather, Time = Time, MemoryBudgetBytes = MemoryBudgetBytes,
-            HeapBytes = HeapBytes, LeaseReads = LeaseReads, Heap = Heap,
+            HeapBytes = HeapBytes, LeaseReads = LeaseReads, Heap = Heap, OwnsGivenMemory = true,
             Raft = Raft with { PinsPayloads = HeapBytes >= LeastHeapForPinning },
         };
         return raft with { MaxSubmissionBytes = Math.Min(raft.MaxSubmissionBytes, BufferBytes(cluster.Limits)) };

@@ -123,6 +123,6 @@ internal sealed partial class NodeLoop
     }
 
     private RaftMessage? ReadAnswer(Outbound request, byte[] frame) =>
-        MessageCodec.TryDecode(Options.ClusterId, request.Port.Group, frame, out RaftMessage? answer) == MessageError.None
+        MessageCodec.TryDecode(Options.ClusterId, request.Port.Group, Options.Own(frame), out RaftMessage? answer) == MessageError.None
         && answer!.To == request.Port.Self && answer.From == request.Message.To ? answer : null;
 }

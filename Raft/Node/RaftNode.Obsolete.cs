@@ -13,7 +13,7 @@ public sealed partial class RaftNode
     public Task<Task<Outcome>[]> ProposeTogetherAsync(IReadOnlyList<GroupBatch> batches, TimeSpan patience) => ProposeBatchesAsync(batches, patience);
 
     /// <summary>The earlier name of <see cref="HandleBatchAsync"/>.</summary>
-    /// <param name="frames">The encoded requests; must not change any more.</param>
+    /// <param name="frames">The encoded requests, which the node copies.</param>
     [Obsolete($"Use {nameof(HandleBatchAsync)}.")]
     public Task<byte[][]> HandleTogetherAsync(byte[][] frames) => HandleBatchAsync(frames);
 }

@@ -16,11 +16,12 @@ public sealed partial class RaftNode
     /// Proposes a command. The task completes when the command is applied here, or when this replica can no longer learn its outcome.
     /// </summary>
     /// <param name="incarnation">The group's incarnation, or 0 for any.</param>
-    /// <param name="payload">The command; must not change any more.</param>
+    /// <param name="payload">The command, which the node copies.</param>
     /// <param name="notBefore">The earliest log time of the entry. If the group's log time is earlier, it is set forward.</param>
     /// <param name="isUrgent">Whether the cluster itself needs the command. It is not refused because of clients' load.</param>
     public Task<Outcome> ProposeAsync(string group, long incarnation, ReadOnlyMemory<byte> payload, LogTime notBefore = default, bool isUrgent = false)
     {
+        payload = Options.Own(payload);
         if (!TryAdmit(group, incarnation, payload, isQuery: false, isUrgent, out ReplicaPort? port, out Outcome refusal)) return Task.FromResult(refusal);
         OutcomeSource source = new(_inbox.AnswerCompletions);
         _inbox.Post(new Proposal(port, payload, notBefore, isUrgent, source));
@@ -36,7 +37,7 @@ public sealed partial class RaftNode
         SubmissionBundle bundle = new(batches.Count, _inbox.AnswerCompletions);
         for (int i = 0; i < batches.Count; i++)
         {
-            GroupBatch batch = batches[i];
+            GroupBatch batch = batches[i] with { Payload = Options.Own(batches[i].Payload) };
             if (TryAdmit(batch.Group, batch.Incarnation, batch.Payload, isQuery: false, isUrgent: false, out ReplicaPort? port, out Outcome refusal))
                 bundle.Set(i, new Proposal(port, batch.Payload, default, isUrgent: false, bundle.Add(i)));
             else bundle.Refuse(i, refusal);
@@ -57,7 +58,7 @@ public sealed partial class RaftNode
 
     /// <summary>Answers a linearizable read.</summary>
     /// <param name="incarnation">The group's incarnation, or 0 for any.</param>
-    /// <param name="payload">The request; must not change any more.</param>
+    /// <param name="payload">The request, which the node copies.</param>
     /// <param name="onFollower">Whether a follower may answer it. This relieves the leader of the look-up and costs a round trip.</param>
     /// <param name="isUrgent">Whether the cluster itself needs the answer. The read is not refused because of clients' load.</param>
     public Task<Outcome> QueryAsync(string group, long incarnation, ReadOnlyMemory<byte> payload, bool onFollower = false, bool isUrgent = false)
@@ -70,6 +71,7 @@ public sealed partial class RaftNode
     internal Task<Outcome> QueryAsync(
         string group, long incarnation, ReadOnlyMemory<byte> payload, ReadWitness? witness, bool onFollower, bool isUrgent)
     {
+        payload = Options.Own(payload);
         if (!TryAdmit(group, incarnation, payload, isQuery: true, isUrgent, out ReplicaPort? port, out Outcome refusal)) return Task.FromResult(refusal);
         OutcomeSource source = new(_inbox.AnswerCompletions);
         _inbox.Post(new Query(port, payload, onFollower, isUrgent, source) { Witness = witness });
@@ -130,13 +132,14 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Handles another member's request.</summary>
-    /// <param name="frame">The encoded request; must not change any more.</param>
+    /// <param name="frame">The encoded request, which the node copies.</param>
     /// <returns>The encoded answer.</returns>
     /// <exception cref="RaftRefusedException">The request is for another cluster, group incarnation or member, or the node has stopped.</exception>
     public Task<byte[]> HandleAsync(string group, ReadOnlyMemory<byte> frame)
     {
         // Failed tasks are cheaper than exceptions, and a node without a replica refuses all requests of peers that expect one.
         if (StopReason is { } stopped) return Refusal(new RaftRefusedException(stopped));
+        frame = Options.Own(frame);
         if (MessageCodec.IsJoin(frame, out GroupId joined) && joined.Name == group) return JoinAsync(joined, frame);
         if (!_ports.TryGetValue(group, out ReplicaPort? port)) return Refusal(new RaftRefusedException($"Node {Options.Node} has no replica of {group}."));
         MessageError error = MessageCodec.TryDecode(Options.ClusterId, port.Group, frame, out RaftMessage? message);
@@ -157,7 +160,7 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Handles requests for several groups that arrived in one message, and returns all answers.</summary>
-    /// <param name="frames">The encoded requests; must not change any more.</param>
+    /// <param name="frames">The encoded requests, which the node copies.</param>
     /// <returns>The encoded answers, in the requests' order; an empty one for each request that <see cref="HandleAsync"/> would have refused.</returns>
     /// <exception cref="RaftRefusedException">The node has stopped, or there are more than <see cref="MaximumBatchFrames"/> requests.</exception>
     public async Task<byte[][]> HandleBatchAsync(byte[][] frames)
@@ -169,8 +172,7 @@ public sealed partial class RaftNode
         Task<byte[]>?[] apart = new Task<byte[]>?[frames.Length];
         for (int i = 0; i < frames.Length; i++)
         {
-            if (FindReceiver(frames[i]) is { } port && MessageCodec.TryDecode(Options.ClusterId, port.Group, frames[i], out RaftMessage? message) == MessageError.None
-                && message!.To == port.Self) bundle.Add(i, port, message);
+            if (FindReceiver(frames[i]) is { } port && DecodeFor(port, frames[i]) is { } message) bundle.Add(i, port, message);
             else apart[i] = MessageCodec.TryReadGroup(frames[i], out GroupId group) ? HandleAsync(group.Name, frames[i]) : null;
         }
 
@@ -194,15 +196,15 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Handles another member's request like <see cref="HandleAsync"/>, and passes on the answer without waking another thread.</summary>
-    /// <param name="frame">The encoded request; must not change any more.</param>
+    /// <param name="frame">The encoded request, which the node copies.</param>
     /// <param name="number">The transport's number of the request.</param>
     /// <param name="answers">Receives the answer, once.</param>
     public void Handle(byte[] frame, long number, IAnswerSink answers)
     {
         ArgumentNullException.ThrowIfNull(frame);
         ArgumentNullException.ThrowIfNull(answers);
-        if (StopReason is null && FindReceiver(frame) is { } port && MessageCodec.TryDecode(Options.ClusterId, port.Group, frame, out RaftMessage? message) == MessageError.None
-            && message!.To == port.Self) _inbox.Post(new LinkedRequest(port, message, Options.ClusterId, number, answers));
+        if (StopReason is null && FindReceiver(frame) is { } port && DecodeFor(port, frame) is { } message)
+            _inbox.Post(new LinkedRequest(port, message, Options.ClusterId, number, answers));
         else if (Pulse.Decode(Options.ClusterId, frame) is { } pulse) _inbox.Post(new PulseReceived(pulse, number, answers));
         else _ = HandleApartAsync(frame, number, answers);
     }
@@ -248,6 +250,12 @@ public sealed partial class RaftNode
     {
         ArgumentNullException.ThrowIfNull(request);
         return LoopThread.AnswerOnLoop(request, argument);
+    }
+
+    private RaftMessage? DecodeFor(ReplicaPort port, byte[] frame)
+    {
+        MessageError error = MessageCodec.TryDecode(Options.ClusterId, port.Group, Options.Own(frame), out RaftMessage? message);
+        return error == MessageError.None && message!.To == port.Self ? message : null;
     }
 
     private ReplicaPort? FindReceiver(byte[] frame)

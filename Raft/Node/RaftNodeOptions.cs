@@ -95,6 +95,11 @@ public sealed record RaftNodeOptions
     /// </summary>
     public bool LeaseReads { get; init; }
 
+    /// <summary>
+    /// Whether callers, the transport and the state machines never change memory that they have given to the node. It then copies none.
+    /// </summary>
+    internal bool OwnsGivenMemory { get; init; }
+
     /// <summary>The clock of leases.</summary>
     internal Func<TimeSpan> LeaseClock { get; init; } = BootClock.Now;
 
@@ -103,6 +108,9 @@ public sealed record RaftNodeOptions
 
     /// <summary>The size of the largest command. It must also fit into one batch of the log, with a page for the headers.</summary>
     internal int MaxCommandBytes => Math.Min(Raft.MaxEntryBytes, WalOptions.DefaultBatchBytes - 4096);
+
+    /// <summary>Returns bytes that the node may keep after the call that gave them.</summary>
+    internal ReadOnlyMemory<byte> Own(ReadOnlyMemory<byte> given) => OwnsGivenMemory ? given : given.ToArray();
 
     internal string ExplainTooLarge(int bytes) => $"The batch has {bytes} bytes; an entry has at most {MaxCommandBytes}.";
 

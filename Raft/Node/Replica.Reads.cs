@@ -46,7 +46,7 @@ internal sealed partial class Replica
         if (fetch is not null) return null;
         Elapse();
         _taken++;
-        return Answer(OutcomeStatus.Ok, Machine.Query(payload));
+        return Answer(OutcomeStatus.Ok, _node.Options.Own(Machine.Query(payload)));
     }
 
     private bool IsConfirmedBy(ReadWitness? witness) =>
@@ -79,7 +79,8 @@ internal sealed partial class Replica
         try
         {
             if (Machine.Detach(query.Payload) is { } read) RunDetached(query, outcome, read);
-            else if (!_coldReads.TryFetch(query)) query.SetResult(outcome with { Result = Machine.Query(query.Payload) });
+            else if (!_coldReads.TryFetch(query))
+                query.SetResult(outcome with { Result = _node.Options.Own(Machine.Query(query.Payload)) });
         }
         catch (Exception e)
         {
@@ -100,7 +101,7 @@ internal sealed partial class Replica
     {
         try
         {
-            outcome = outcome with { Result = read() };
+            outcome = outcome with { Result = _node.Options.Own(read()) };
         }
         catch (Exception e)
         {

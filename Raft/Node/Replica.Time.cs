@@ -17,7 +17,7 @@ internal sealed partial class Replica
         if (Core.Term == _timedTerm) _timedTicks += ticks;
         else (_timedTerm, _timedSince, _timedTicks, _timeEntry) = (Core.Term, Core.Now, 0, LogIndex.Zero);
         if (_timeEntry > Core.Applied || Machine.Alarm is not { } alarm || alarm > Core.Now) return;
-        ReadOnlyMemory<byte> payload = Machine.PassTime(_timedSince, _timedTicks * _node.Options.Raft.TickMilliseconds);
+        ReadOnlyMemory<byte> payload = _node.Options.Own(Machine.PassTime(_timedSince, _timedTicks * _node.Options.Raft.TickMilliseconds));
         if (!_node.TryClaimRoom(payload.Length + LogEntry.Overhead, isUrgent: true)) return;
         ProposeResult result = Core.Propose(payload, isUrgent: true);
         if (result.Status == ProposeStatus.Accepted) (_timedSince, _timedTicks, _timeEntry) = (Core.Now, 0, result.Index);

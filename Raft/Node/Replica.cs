@@ -347,7 +347,7 @@ internal sealed partial class Replica : ReplicaPort
 
         if (entry.Kind == EntryKind.Configuration) _node.MembersChanged?.Invoke(Describe());
         if (entry.Kind == EntryKind.Configuration || Group.Name == "members") _node.ClusterChanged?.Invoke();
-        waiting?.SetResult(isOurs ? Answer(OutcomeStatus.Ok, result) : Answer(OutcomeStatus.Unknown));
+        waiting?.SetResult(isOurs ? Answer(OutcomeStatus.Ok, _node.Options.Own(result)) : Answer(OutcomeStatus.Unknown));
     }
 
     private Proposal? TakeProposal(LogIndex index)

@@ -31,7 +31,10 @@ internal sealed class FaultyMachine : IStateMachine
     internal int Captured { get; private set; }
 
     public ReadOnlyMemory<byte> Apply(in LogEntry entry, bool wantResult) =>
-        entry.Payload.Span[0] == Poison ? throw new InvalidOperationException("This command cannot be applied.") : default(ReadOnlyMemory<byte>);
+        entry.Payload.Span[0] == Poison ? throw new InvalidOperationException("This command cannot be applied.") : Echo(entry.Payload);
+
+    /// <summary>The one buffer for all results, each of which is its request; null for empty results.</summary>
+    internal byte[]? EchoBuffer { get; set; }
 
     /// <summary>Called at each read.</summary>
     internal Action? Reading { get; set; }
@@ -48,7 +51,7 @@ internal sealed class FaultyMachine : IStateMachine
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> request)
     {
         Reading?.Invoke();
-        return FailingQueries-- > 0 ? throw Failure() : default(ReadOnlyMemory<byte>);
+        return FailingQueries-- > 0 ? throw Failure() : Echo(request);
     }
 
     public string? Validate(ReadOnlyMemory<byte> payload, bool isQuery) => null;
@@ -78,6 +81,12 @@ internal sealed class FaultyMachine : IStateMachine
     public object Load(Stream source, CancellationToken cancellationToken) => this;
 
     public void Install(object loaded) { }
+
+    private ReadOnlyMemory<byte> Echo(ReadOnlyMemory<byte> request)
+    {
+        if (EchoBuffer is not null) request.CopyTo(EchoBuffer);
+        return EchoBuffer;
+    }
 
     private sealed class View(Exception? failure, int bytes, Action? writing) : ISnapshotView
     {

@@ -108,7 +108,11 @@ internal sealed class NodeTrio : IAsyncDisposable
         public async Task<byte[]> SendAsync(GroupId group, Member to, MessageKind kind, byte[] frame)
         {
             await Task.Yield();
-            byte[] reply = await Reach(to.Node).HandleAsync(group.Name, frame);
+            byte[] received = [.. frame];
+            Task<byte[]> handling = Reach(to.Node).HandleAsync(group.Name, received);
+            // A server reuses its receive buffer.
+            Array.Clear(received);
+            byte[] reply = await handling;
             Reach(to.Node);
             return reply;
         }

@@ -102,7 +102,7 @@ public sealed class SimulatedNode : SimulatedProcess
             SnapshotGrowth = Options.SnapshotGrowth, LogSegmentBytes = Options.LogSegmentBytes, RetainedBytes = Options.RetainedBytes, SnapshotChunkBytes = Options.SnapshotChunkBytes,
             NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
             ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod, MemoryBudgetBytes = Options.MemoryBudgetBytes,
-            LeaseReads = Options.LeaseReads, LeaseClock = BootTime,
+            LeaseReads = Options.LeaseReads, LeaseClock = BootTime, OwnsGivenMemory = true,
         };
         WatchedDisk disk = new(Disk);
         Engine = Options.Engine is { } sizes ? NewEngine(disk, sizes) : null;
