@@ -9,6 +9,7 @@ namespace Quorleans.Clerk;
 /// <remarks>
 /// Every method throws <see cref="ClerkException"/>, whose <see cref="ClerkException.Outcome"/> says whether the operation did not
 /// happen or may have. A cancelled token ends the wait with <see cref="OperationCanceledException"/>; the outcome of a write is then unknown.
+/// Keys and values are copied before a method returns its task, so the caller may reuse its buffers.
 /// </remarks>
 public interface IClerk
 {
@@ -22,7 +23,7 @@ public interface IClerk
 
     /// <summary>Sets a key.</summary>
     /// <param name="key">1 to 4,096 bytes by default.</param>
-    /// <param name="value">0 to 1,048,576 bytes by default. Must not change until the task has completed.</param>
+    /// <param name="value">0 to 1,048,576 bytes by default.</param>
     /// <returns>The value's new version.</returns>
     Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 

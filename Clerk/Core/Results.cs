@@ -18,13 +18,13 @@ public readonly record struct ScanItem(ReadOnlyMemory<byte> Key, ReadOnlyMemory<
 public sealed record ScanRequest
 {
     /// <summary>Only keys with this prefix; empty for all.</summary>
-    public ReadOnlyMemory<byte> Prefix { get; init; }
+    public ReadOnlyMemory<byte> Prefix { get; init => field = value.ToArray(); }
 
     /// <summary>The first key, inclusive; empty for no lower bound.</summary>
-    public ReadOnlyMemory<byte> From { get; init; }
+    public ReadOnlyMemory<byte> From { get; init => field = value.ToArray(); }
 
     /// <summary>The end, exclusive; empty for no upper bound.</summary>
-    public ReadOnlyMemory<byte> To { get; init; }
+    public ReadOnlyMemory<byte> To { get; init => field = value.ToArray(); }
 
     /// <summary>
     /// The maximum number of keys in a page, 1 to 10,000. A page may contain fewer, because its bytes are limited, too. Default: 1,000.

@@ -23,7 +23,7 @@ public static class SystemKeys
 
     /// <summary>
     /// Returns a Clerk that also writes system keys, and whose scans include them. Only for the product's own code, which must not pass users' keys
-    /// to it.
+    /// to it. It copies no key or value, so they must not change until their operation is complete.
     /// </summary>
     /// <param name="clerk">Any Clerk. One without system keys, such as a test's, is returned unchanged.</param>
     public static IClerk ForSystemKeys(this IClerk clerk) => clerk is ISystemKeyClerk own ? own.Unrestricted : clerk;

@@ -23,25 +23,29 @@ internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout
 
     /// <inheritdoc/>
     public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        RunAsync(key, static (clerk, key, token) => clerk.GetAsync(key, token), cancellationToken);
+        RunAsync(Keep(key), static (clerk, key, token) => clerk.GetAsync(key, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        RunAsync((key, value), static (clerk, put, token) => clerk.PutAsync(put.key, put.value, token), cancellationToken);
+        RunAsync(
+            (key: Keep(key), value: Keep(value)),
+            static (clerk, put, token) => clerk.PutAsync(put.key, put.value, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<long> AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        RunAsync((key, value), static (clerk, append, token) => clerk.AppendAsync(append.key, append.value, token), cancellationToken);
+        RunAsync(
+            (key: Keep(key), value: Keep(value)),
+            static (clerk, append, token) => clerk.AppendAsync(append.key, append.value, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<bool> DeleteAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        RunAsync(key, static (clerk, key, token) => clerk.DeleteAsync(key, token), cancellationToken);
+        RunAsync(Keep(key), static (clerk, key, token) => clerk.DeleteAsync(key, token), cancellationToken);
 
     /// <inheritdoc/>
     public Task<CompareAndSetResult> CompareAndSetAsync(
         ReadOnlyMemory<byte> key, long expectedVersion, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         RunAsync(
-            (key, expectedVersion, value),
+            (key: Keep(key), expectedVersion, value: Keep(value)),
             static (clerk, set, token) => clerk.CompareAndSetAsync(set.key, set.expectedVersion, set.value, token), cancellationToken);
 
     /// <inheritdoc/>
@@ -62,6 +66,9 @@ internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout
     /// <inheritdoc/>
     public async Task<StoreCapture> CaptureAsync(CancellationToken cancellationToken = default) =>
         await (await OpenAsync(cancellationToken).ConfigureAwait(false)).CaptureAsync(cancellationToken).ConfigureAwait(false);
+
+    // The caller may reuse its buffer while the operation waits for the connection.
+    private ReadOnlyMemory<byte> Keep(ReadOnlyMemory<byte> bytes) => Opened is null ? bytes.ToArray() : bytes;
 
     // The arguments are passed and not captured, so that an operation of an open Clerk allocates nothing here.
     private Task<T> RunAsync<TState, T>(TState state, Func<IClerk, TState, CancellationToken, Task<T>> run, CancellationToken token) =>

@@ -91,24 +91,26 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
     /// <inheritdoc/>
     public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        Start(new PendingGet(key), cancellationToken);
+        Start(new PendingGet(key.ToArray()), cancellationToken);
 
     /// <inheritdoc/>
     public Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        SystemKeys.Contains(key.Span) ? Refused<long>(key) : Unrestricted.PutAsync(key, value, cancellationToken);
+        SystemKeys.Contains(key.Span) ? Refused<long>(key) : Unrestricted.PutAsync(key.ToArray(), value.ToArray(), cancellationToken);
 
     /// <inheritdoc/>
     public Task<long> AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        SystemKeys.Contains(key.Span) ? Refused<long>(key) : Unrestricted.AppendAsync(key, value, cancellationToken);
+        SystemKeys.Contains(key.Span) ? Refused<long>(key) : Unrestricted.AppendAsync(key.ToArray(), value.ToArray(), cancellationToken);
 
     /// <inheritdoc/>
     public Task<bool> DeleteAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
-        SystemKeys.Contains(key.Span) ? Refused<bool>(key) : Unrestricted.DeleteAsync(key, cancellationToken);
+        SystemKeys.Contains(key.Span) ? Refused<bool>(key) : Unrestricted.DeleteAsync(key.ToArray(), cancellationToken);
 
     /// <inheritdoc/>
     public Task<CompareAndSetResult> CompareAndSetAsync(
         ReadOnlyMemory<byte> key, long expectedVersion, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        SystemKeys.Contains(key.Span) ? Refused<CompareAndSetResult>(key) : Unrestricted.CompareAndSetAsync(key, expectedVersion, value, cancellationToken);
+        SystemKeys.Contains(key.Span)
+            ? Refused<CompareAndSetResult>(key)
+            : Unrestricted.CompareAndSetAsync(key.ToArray(), expectedVersion, value.ToArray(), cancellationToken);
 
     /// <inheritdoc/>
     public Task<TxnStepResult> ExecuteAsync(TransactionStep operation, CancellationToken cancellationToken = default) =>

@@ -36,7 +36,7 @@ internal readonly record struct WritePlan(long Version, IndexSections? Sections,
             return set.Succeeded ? set.Version : null;
         }
 
-        TransactionStep step = record is null ? Do.Delete(key.Record) : Do.Put(key.Record, record);
+        TransactionStep step = record is null ? Do.Delete(key.Record) : Owned.Put(key.Record, record);
         return await TransactAsync(clerk, step, cancellationToken).ConfigureAwait(false);
     }
 

@@ -101,7 +101,7 @@ internal sealed class OutboxOrder(byte[] grain)
             for (int i = 0; i < puts.Length; i++)
             {
                 byte[] key = queue.NewKey(grain, waiting.LastNumber - puts.Length + 1 + i);
-                puts[i] = Do.Put(key, entries[i]) with { Route = hasRoutes ? queue.RouteOf(entries[i], previous.Span) : null };
+                puts[i] = Owned.Put(key, entries[i]) with { Route = hasRoutes ? queue.RouteOf(entries[i], previous.Span) : null };
                 previous = key;
             }
 

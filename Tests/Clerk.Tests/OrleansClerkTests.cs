@@ -53,6 +53,36 @@ public sealed class OrleansClerkTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task ReusedBuffer_ChangesNoOperation()
+    {
+        byte[] buffer = new byte[1];
+        TaskCompletionSource<IClerk> opening = new();
+        DeferredClerk deferred = new(new(opening.Task), TimeSpan.FromMinutes(1), _time);
+        Task waiting = deferred.PutAsync(Fill('a'), buffer, Stop);
+        await Task.WhenAll(_clerk.PutAsync(Fill('b'), buffer, Stop), _clerk.AppendAsync(Fill('c'), buffer, Stop));
+        opening.SetResult(_clerk);
+        await waiting;
+
+        Txn built = Txn.If(When.Value(Fill('c'), KeyValue.CompareOperator.Equal, buffer)).Then(Do.Append(buffer, buffer));
+        await _clerk.TransactAsync(transaction =>
+        {
+            transaction.Put(Fill('d'), buffer);
+            Fill('z');
+            return Task.CompletedTask;
+        }, Stop);
+        await _clerk.TransactAsync(built, Stop);
+
+        ScanPage page = await _clerk.ScanAsync(new ScanRequest { From = Fill('a'), To = Fill('e') }, Stop);
+        Assert.Equal(["a", "b", "cc", "d"], page.Items.Select(static item => ClerkText.Decode(item.Value.Span)));
+
+        byte[] Fill(char letter)
+        {
+            buffer[0] = (byte)letter;
+            return buffer;
+        }
+    }
+
+    [Fact]
     public async Task ATransactionReachesTheStoreAndComesBack()
     {
         Txn take = Txn.If(When.Missing("{job}owner"))

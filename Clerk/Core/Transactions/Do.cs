@@ -6,6 +6,7 @@ namespace Quorleans.Clerk;
 /// <summary>Operations for a <see cref="Txn"/>.</summary>
 /// <remarks>
 /// Text is encoded as UTF-8. Text with an unpaired surrogate throws <see cref="ClerkException"/> with <see cref="ClerkError.Invalid"/>.
+/// Bytes are copied. The constructor of <see cref="TransactionStep"/> saves that copy for memory that never changes.
 /// </remarks>
 public static class Do
 {
@@ -49,43 +50,49 @@ public static class Do
     {
         byte[] time = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(time, Milliseconds(timeToLive));
-        return new(OperationKind.GrantLease, key, time) { Number = lease };
+        return Copy(OperationKind.GrantLease, key, time, lease);
     }
 
     /// <summary>Removes a key. The result has the value that it had.</summary>
     public static TransactionStep GetAndDelete(string key) => GetAndDelete(ClerkText.Encode(key, nameof(key)));
 
     /// <inheritdoc cref="Increment(string, long)"/>
-    public static TransactionStep Increment(ReadOnlyMemory<byte> key, long amount = 1) => new(OperationKind.Increment, key, default) { Number = amount };
+    public static TransactionStep Increment(ReadOnlyMemory<byte> key, long amount = 1) =>
+        Copy(OperationKind.Increment, key, default, amount);
 
     /// <inheritdoc cref="PutIfAbsent(string, string)"/>
-    public static TransactionStep PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => new(OperationKind.PutIfAbsent, key, value);
+    public static TransactionStep PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
+        Copy(OperationKind.PutIfAbsent, key, value);
 
     /// <inheritdoc cref="Append(string, string, int)"/>
     public static TransactionStep Append(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, int maxBytes) =>
-        new(OperationKind.AppendLimited, key, value) { Number = maxBytes };
+        Copy(OperationKind.AppendLimited, key, value, maxBytes);
 
     /// <inheritdoc cref="Put(string, string, TimeSpan)"/>
     public static TransactionStep Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan timeToLive) =>
-        new(OperationKind.PutExpiring, key, value) { Number = Milliseconds(timeToLive) };
+        Copy(OperationKind.PutExpiring, key, value, Milliseconds(timeToLive));
 
     /// <inheritdoc cref="Put(string, string, long)"/>
-    public static TransactionStep Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long lease) => new(OperationKind.PutLeased, key, value) { Number = lease };
+    public static TransactionStep Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long lease) =>
+        Copy(OperationKind.PutLeased, key, value, lease);
 
     /// <inheritdoc cref="GetAndDelete(string)"/>
-    public static TransactionStep GetAndDelete(ReadOnlyMemory<byte> key) => new(OperationKind.GetAndDelete, key, default);
+    public static TransactionStep GetAndDelete(ReadOnlyMemory<byte> key) => Copy(OperationKind.GetAndDelete, key, default);
 
     /// <inheritdoc cref="Put(string, string)"/>
-    public static TransactionStep Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => new(OperationKind.Put, key, value);
+    public static TransactionStep Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => Copy(OperationKind.Put, key, value);
 
     /// <inheritdoc cref="Append(string, string)"/>
-    public static TransactionStep Append(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => new(OperationKind.Append, key, value);
+    public static TransactionStep Append(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => Copy(OperationKind.Append, key, value);
 
     /// <inheritdoc cref="Delete(string)"/>
-    public static TransactionStep Delete(ReadOnlyMemory<byte> key) => new(OperationKind.Delete, key, default);
+    public static TransactionStep Delete(ReadOnlyMemory<byte> key) => Copy(OperationKind.Delete, key, default);
 
     /// <inheritdoc cref="Get(string)"/>
-    public static TransactionStep Get(ReadOnlyMemory<byte> key) => new(OperationKind.Get, key, default);
+    public static TransactionStep Get(ReadOnlyMemory<byte> key) => Copy(OperationKind.Get, key, default);
+
+    private static TransactionStep Copy(OperationKind kind, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long number = 0) =>
+        new(kind, key.ToArray(), value.ToArray()) { Number = number };
 
     // Rounded up, so that a key never expires early.
     private static long Milliseconds(TimeSpan time) => (long)Math.Ceiling(time.TotalMilliseconds);

@@ -5,6 +5,7 @@ namespace Quorleans.Clerk;
 /// <summary>Comparisons for a <see cref="Txn"/>. They apply to the state before the transaction.</summary>
 /// <remarks>
 /// Text is encoded as UTF-8. Text with an unpaired surrogate throws <see cref="ClerkException"/> with <see cref="ClerkError.Invalid"/>.
+/// Bytes are copied.
 /// </remarks>
 public static class When
 {
@@ -35,10 +36,10 @@ public static class When
     public static TransactionCompare Version(ReadOnlyMemory<byte> key, CompareOperator compare, long version)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(version);
-        return new TransactionCompare(key, CompareTarget.Version, compare, version, default);
+        return new TransactionCompare(key.ToArray(), CompareTarget.Version, compare, version, default);
     }
 
     /// <inheritdoc cref="Value(string, CompareOperator, string)"/>
     public static TransactionCompare Value(ReadOnlyMemory<byte> key, CompareOperator compare, ReadOnlyMemory<byte> value) =>
-        new(key, CompareTarget.Value, compare, 0, value);
+        new(key.ToArray(), CompareTarget.Value, compare, 0, value.ToArray());
 }

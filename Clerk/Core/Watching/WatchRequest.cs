@@ -16,16 +16,16 @@ public enum WatchStart
 public sealed record WatchRequest
 {
     /// <summary>The only key to watch. If empty, the other properties select the keys.</summary>
-    public ReadOnlyMemory<byte> Key { get; init; }
+    public ReadOnlyMemory<byte> Key { get; init => field = value.ToArray(); }
 
     /// <summary>Only keys with this prefix; empty for all.</summary>
-    public ReadOnlyMemory<byte> Prefix { get; init; }
+    public ReadOnlyMemory<byte> Prefix { get; init => field = value.ToArray(); }
 
     /// <summary>The first key, inclusive; empty for no lower bound.</summary>
-    public ReadOnlyMemory<byte> From { get; init; }
+    public ReadOnlyMemory<byte> From { get; init => field = value.ToArray(); }
 
     /// <summary>The end, exclusive; empty for no upper bound.</summary>
-    public ReadOnlyMemory<byte> To { get; init; }
+    public ReadOnlyMemory<byte> To { get; init => field = value.ToArray(); }
 
     /// <summary>The position at which to begin. Ignored with a <see cref="Continuation"/>. Default: <see cref="WatchStart.Now"/>.</summary>
     public WatchStart Start { get; init; }

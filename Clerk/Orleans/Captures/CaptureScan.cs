@@ -6,13 +6,13 @@ namespace Quorleans.Clerk;
 public sealed record CaptureScan
 {
     /// <summary>Only keys with this prefix; empty for all.</summary>
-    public ReadOnlyMemory<byte> Prefix { get; init; }
+    public ReadOnlyMemory<byte> Prefix { get; init => field = value.ToArray(); }
 
     /// <summary>The first key, inclusive; empty for no lower bound.</summary>
-    public ReadOnlyMemory<byte> From { get; init; }
+    public ReadOnlyMemory<byte> From { get; init => field = value.ToArray(); }
 
     /// <summary>The end, exclusive; empty for no upper bound.</summary>
-    public ReadOnlyMemory<byte> To { get; init; }
+    public ReadOnlyMemory<byte> To { get; init => field = value.ToArray(); }
 
     /// <summary>Whether the last key comes first.</summary>
     public bool IsReverse { get; init; }

@@ -42,8 +42,9 @@ public sealed class Lease : IAsyncDisposable
     /// <exception cref="ClerkException">The operation failed: <see cref="ClerkError.LeaseNotFound"/> if the lease has ended.</exception>
     public async Task<long> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
     {
+        TransactionStep put = Do.Put(key, value, Number);
         await ReachAsync(key, cancellationToken).ConfigureAwait(false);
-        return (await ExecuteAsync(Do.Put(key, value, Number), cancellationToken).ConfigureAwait(false)).Version;
+        return (await ExecuteAsync(put, cancellationToken).ConfigureAwait(false)).Version;
     }
 
     /// <summary>Begins the lease in a key's shard. Afterwards transactions may contain <see cref="Do.Put(string, string, long)"/> with the lease's number for keys of this shard.</summary>
@@ -59,8 +60,9 @@ public sealed class Lease : IAsyncDisposable
         }
 
         long begun = _time.GetTimestamp();
-        await ExecuteAsync(Do.Grant(key, Number, TimeToLive), cancellationToken).ConfigureAwait(false);
-        Extend(shard, key.ToArray(), begun);
+        byte[] kept = key.ToArray();
+        await ExecuteAsync(Do.Grant(kept, Number, TimeToLive), cancellationToken).ConfigureAwait(false);
+        Extend(shard, kept, begun);
         // A lease that was disposed in the meantime may not have revoked this part.
         ThrowIfEnded();
     }

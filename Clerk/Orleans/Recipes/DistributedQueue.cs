@@ -39,6 +39,8 @@ public sealed class DistributedQueue(IClerk clerk, string name, TimeSpan timeToL
     /// <exception cref="ClerkException">The item was not added, or <see cref="ClerkException.Outcome"/> is unknown.</exception>
     public async Task AddAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
     {
+        // The caller may reuse its buffer during the first wait.
+        value = value.ToArray();
         long number = await clerk.IncrementAsync(_prefix + "last", 1, cancellationToken).ConfigureAwait(false);
         string digits = number.ToString("d19", CultureInfo.InvariantCulture);
         await clerk.TransactAsync(Txn.Of(Do.Put(Key("values/", digits), value), Do.Put(Key("items/", digits), default)), cancellationToken).ConfigureAwait(false);

@@ -24,10 +24,11 @@ public sealed class ClerkTransaction
     {
         if (_written.TryGetValue(key, out TransactionStep write)) return new GetResult(write.Kind != OperationKind.Delete, write.Value, 0);
         if (_read.TryGetValue(key, out GetResult known)) return known;
+        key = key.ToArray();
         if (!_snapshot.TryGetValue(key, out GetResult result))
             result = await _clerk.GetAsync(key, _cancellationToken).ConfigureAwait(false);
         // Another read of the key may have ended first.
-        return _read.TryAdd(key.ToArray(), result) ? result : _read[key];
+        return _read.TryAdd(key, result) ? result : _read[key];
     }
 
     /// <summary>Reads a key's value as text.</summary>
@@ -45,8 +46,7 @@ public sealed class ClerkTransaction
     public async Task<long> GetNumberAsync(string key) => await GetStringAsync(key).ConfigureAwait(false) is { } text ? long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : 0;
 
     /// <summary>Sets a key at the end of the transaction.</summary>
-    /// <param name="value">The value. Must not change until the transaction has ended.</param>
-    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => _written[key] = Do.Put(key, value);
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) => Write(Do.Put(key, value));
 
     /// <inheritdoc cref="Put(ReadOnlyMemory{byte}, ReadOnlyMemory{byte})"/>
     public void Put(string key, string value) => Put(ClerkText.Encode(key, nameof(key)), ClerkText.Encode(value, nameof(value)));
@@ -56,10 +56,10 @@ public sealed class ClerkTransaction
 
     /// <summary>Sets a key that expires, at the end of the transaction.</summary>
     /// <param name="timeToLive">The key is removed after this time: 1 ms to ten years.</param>
-    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan timeToLive) => _written[key] = Do.Put(key, value, timeToLive);
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan timeToLive) => Write(Do.Put(key, value, timeToLive));
 
     /// <summary>Removes a key at the end of the transaction.</summary>
-    public void Delete(ReadOnlyMemory<byte> key) => _written[key] = Do.Delete(key);
+    public void Delete(ReadOnlyMemory<byte> key) => Write(Do.Delete(key));
 
     /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
     public void Delete(string key) => Delete(ClerkText.Encode(key, nameof(key)));
@@ -96,6 +96,8 @@ public sealed class ClerkTransaction
     internal async Task<bool> IsCurrentAsync() =>
         _read.Count < 2 || _read.Keys.All(_snapshot.ContainsKey)
         || (await _clerk.TransactAsync(Unchanged(), _cancellationToken).ConfigureAwait(false)).Succeeded;
+
+    private void Write(TransactionStep step) => _written[step.Key] = step;
 
     private Txn Unchanged() => Txn.If([.. _read.Select(static read => When.Version(read.Key, CompareOperator.Equal, read.Value.Version))]);
 }

@@ -166,10 +166,10 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
         {
             StreamRecord record = records[i];
             added = added.After(record);
-            steps.Add(Do.Put(QueueKeys.At(_keys.Records, first + i), record.Value));
+            steps.Add(Owned.Put(QueueKeys.At(_keys.Records, first + i), record.Value));
             if (record.Count == 0) continue;
             byte[] length = Encoding.ASCII.GetBytes(record.Value.Length.ToString(CultureInfo.InvariantCulture));
-            steps.Add(Do.Put(QueueKeys.At(_keys.Index(record.Stream), first + i), length));
+            steps.Add(Owned.Put(QueueKeys.At(_keys.Index(record.Stream), first + i), length));
         }
 
         steps.AddRange(

@@ -37,7 +37,7 @@ internal sealed class TimedOutbox(IClerk clerk, string queue)
 
     /// <summary>The operations that add a grain's entries for one time.</summary>
     public IEnumerable<TransactionStep> Put(byte[] grain, long dueMs, IEnumerable<byte[]> entries) =>
-        entries.Select((entry, number) => Do.Put(QueueOutbox.NewKey(PrefixAt(dueMs), grain, number), entry));
+        entries.Select((entry, number) => Owned.Put(QueueOutbox.NewKey(PrefixAt(dueMs), grain, number), entry));
 
     /// <summary>Reads one page of a range. It is empty only if the range is.</summary>
     public async Task<ScanPage> ReadAsync(KeyRange range, int limit, CancellationToken cancellationToken)
