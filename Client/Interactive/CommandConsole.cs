@@ -26,7 +26,8 @@ internal sealed class CommandConsole(ClientContext context, ClientApplication ap
 
         // The editor blocks its thread while it waits for keys, so it may also block for a completion.
         LineEditor editor = new(
-            ReadKey, Output.Out, () => Console.WindowWidth, history, text => completer.CompleteAsync(text).GetAwaiter().GetResult());
+            ReadKey, Output.Out, () => Console.WindowWidth, history, text => completer.CompleteAsync(text).GetAwaiter().GetResult(),
+            TerminalInput.ArrivesAtConsole);
         string style = Output.Ansi.Profile.Capabilities.ColorSystem == ColorSystem.NoColors ? "" : "\x1b[1;36m";
         Output.Out.WriteLine(Introduction);
         while (true)

@@ -5,11 +5,30 @@ namespace Quorleans.Client.Interactive;
 /// <summary>The line that is being edited and the cursor in it, which is always between two grapheme clusters.</summary>
 internal sealed class LineBuffer
 {
+    // Clusters can only be found forwards. A search begins this far before the cursor, so its cost does not grow with the line.
+    private const int LookBehindChars = 4096;
+
     /// <summary>The text.</summary>
     public string Text { get; private set; } = "";
 
     /// <summary>The cursor's position in <see cref="Text"/>, in UTF-16 units.</summary>
     public int Cursor { get; private set; }
+
+    private int SearchStart => Math.Max(0, Cursor - LookBehindChars);
+
+    /// <summary>The start of the longest text before the cursor that fits into a number of cells.</summary>
+    public int FindStartOfLast(int cells)
+    {
+        int start = SearchStart;
+        for (int width = CellWidth.Of(Text.AsSpan(start..Cursor)); width > cells;)
+        {
+            int length = StringInfo.GetNextTextElementLength(Text.AsSpan(start..Cursor));
+            width -= CellWidth.Of(Text.AsSpan(start, length));
+            start += length;
+        }
+
+        return start;
+    }
 
     /// <summary>Replaces the text and moves to the end.</summary>
     public void Set(string text)
@@ -89,7 +108,7 @@ internal sealed class LineBuffer
     private int Before()
     {
         int start = 0;
-        for (int next = 0; next < Cursor; next += StringInfo.GetNextTextElementLength(Text, next)) start = next;
+        for (int next = SearchStart; next < Cursor; next += StringInfo.GetNextTextElementLength(Text, next)) start = next;
         return start;
     }
 }

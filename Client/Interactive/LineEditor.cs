@@ -12,9 +12,15 @@ namespace Quorleans.Client.Interactive;
 /// <param name="width">The terminal's width in cells.</param>
 /// <param name="history">Earlier lines.</param>
 /// <param name="complete">Completes the text before the cursor.</param>
+/// <param name="arrivesWithin">Whether a key can be read now, or within a time; null if all keys are typed one by one.</param>
 internal sealed class LineEditor(
-    Func<ConsoleKeyInfo?> keys, TextWriter output, Func<int> width, CommandHistory history, Func<string, Completion> complete)
+    Func<ConsoleKeyInfo?> keys, TextWriter output, Func<int> width, CommandHistory history, Func<string, Completion> complete,
+    Func<TimeSpan, bool>? arrivesWithin = null)
 {
+    /// <summary>The length of the longest line. It has room for the largest value with an escape for each byte.</summary>
+    public const int LineCharsMax = 5 * 1024 * 1024;
+
+    private readonly TerminalInput _input = new(keys, arrivesWithin ?? (static _ => false));
     private readonly LineBuffer _line = new();
     private int _historyAt;
     private string _draft = "";
@@ -27,16 +33,30 @@ internal sealed class LineEditor(
     {
         _line.Set("");
         _historyAt = history.Lines.Count;
-        while (true)
+        _input.BeginLine();
+        output.Write(TerminalInput.BracketsOn);
+        Draw(prompt, promptStyle);
+        bool isTooLong = false;
+        while (_input.Read() is (string text, var pressed))
         {
-            Draw(prompt, promptStyle);
-            if (keys() is not { } key) return Leave(null);
+            isTooLong |= _line.Text.Length + text.Length > LineCharsMax;
+            if (text.Length > 0 && !isTooLong)
+            {
+                _line.Insert(text);
+                Draw(prompt, promptStyle);
+            }
+
+            if (pressed is not { } key) continue;
             bool control = (key.Modifiers & ConsoleModifiers.Control) != 0;
+            if (key.Key == ConsoleKey.Enter && isTooLong) return Leave("", $"\nerror: the line has more than {LineCharsMax} characters");
             if (key.Key == ConsoleKey.Enter) return Leave(_line.Text);
             if (control && key.Key == ConsoleKey.C) return Leave("", "^C");
             if (control && key.Key == ConsoleKey.D && _line.Text.Length == 0) return Leave(null);
             Apply(key, control);
+            Draw(prompt, promptStyle);
         }
+
+        return Leave(null);
     }
 
     private void Apply(ConsoleKeyInfo key, bool control)
@@ -67,9 +87,6 @@ internal sealed class LineEditor(
             case ConsoleKey.DownArrow:
             case ConsoleKey.N when control: Recall(_historyAt + 1); break;
             case ConsoleKey.Tab: Complete(); break;
-            default:
-                if (key.KeyChar >= ' ' && key.KeyChar != '\x7f') _line.Insert(key.KeyChar.ToString());
-                break;
         }
     }
 
@@ -99,16 +116,21 @@ internal sealed class LineEditor(
 
     private string? Leave(string? result, string mark = "")
     {
-        output.Write($"{mark}\n");
+        output.Write($"{TerminalInput.BracketsOff}{mark}\n");
         return result;
     }
+
+    // A pasted control character takes one cell, and must not reach the terminal.
+    private static char Visible(char character) => character switch
+    {
+        '\t' => '→',
+        _ => char.IsControl(character) ? '\uFFFD' : character,
+    };
 
     private void Draw(string prompt, string promptStyle)
     {
         int room = Math.Max(10, width() - prompt.Length - 1);
-        int start = 0;
-        while (CellWidth.Of(_line.Text.AsSpan(start, _line.Cursor - start)) > room)
-            start += StringInfo.GetNextTextElementLength(_line.Text, start);
+        int start = _line.FindStartOfLast(room);
         int end = _line.Cursor;
         while (end < _line.Text.Length)
         {
@@ -119,7 +141,9 @@ internal sealed class LineEditor(
 
         string reset = promptStyle.Length > 0 ? "\x1b[0m" : "";
         StringBuilder screen = new("\r");
-        screen.Append(promptStyle).Append(prompt).Append(reset).Append(_line.Text, start, end - start).Append("\x1b[K\r");
+        screen.Append(promptStyle).Append(prompt).Append(reset);
+        foreach (char character in _line.Text.AsSpan(start..end)) screen.Append(Visible(character));
+        screen.Append("\x1b[K\r");
         int column = prompt.Length + CellWidth.Of(_line.Text.AsSpan(start, _line.Cursor - start));
         if (column > 0) screen.Append(CultureInfo.InvariantCulture, $"\x1b[{column}C");
         output.Write(screen.ToString());

@@ -47,7 +47,8 @@ internal sealed class SqlPrompt(ClientContext context, Func<string, Cancellation
     private async IAsyncEnumerable<string> ReadTerminalAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         CommandHistory history = new(CommandHistory.DefaultFile() + "-sql");
-        LineEditor editor = new(ReadKey, context.Output.Out, static () => Console.WindowWidth, history, Complete);
+        LineEditor editor = new(
+            ReadKey, context.Output.Out, static () => Console.WindowWidth, history, Complete, TerminalInput.ArrivesAtConsole);
         context.Output.Out.WriteLine("End each query with a semicolon.\n`show tables;` lists the tables, `exit` or Ctrl-D leaves.");
         while (true)
         {
