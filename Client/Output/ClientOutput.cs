@@ -83,13 +83,20 @@ internal sealed class ClientOutput : IDisposable
     public string ErrorPrefix { get; set; } = "";
 
     /// <summary>Writes the line with the error.</summary>
-    public void WriteError(string message) => Error.WriteLine($"error: {ErrorPrefix}{message.ReplaceLineEndings(" ")}");
+    public void WriteError(string message) => WriteProblem("error: ", message.ReplaceLineEndings(" "));
 
     /// <summary>Writes a line with a warning.</summary>
-    public void WriteWarning(string message) => Error.WriteLine($"warning: {ErrorPrefix}{message}");
+    public void WriteWarning(string message) => WriteProblem("warning: ", message);
 
     /// <inheritdoc/>
     public void Dispose() => Out.Dispose();
+
+    // A terminal would break the message inside words. Other programs need it in one line.
+    private void WriteProblem(string label, string message)
+    {
+        int width = IsErrorTerminal ? Width() : 0;
+        Error.WriteLine(width > 0 ? WordWrap.After(label, ErrorPrefix + message, width) : label + ErrorPrefix + message);
+    }
 
     private static int TerminalWidth()
     {

@@ -11,6 +11,17 @@ public sealed class UsageTests : IDisposable
     public void Dispose() => _client.Dispose();
 
     [Theory]
+    [InlineData(true, "error: no node has\n       answered\n")]
+    [InlineData(false, "error: no node has answered\n")]
+    public void Error_BreaksBetweenWords_OnlyOnATerminal(bool isTerminal, string expected)
+    {
+        using StringWriter error = new();
+        using ClientOutput output = new(Stream.Null, error, isTerminal: false) { IsErrorTerminal = isTerminal, Width = static () => 22 };
+        output.WriteError("no node has answered");
+        Assert.Equal(expected, error.ToString().ReplaceLineEndings("\n"));
+    }
+
+    [Theory]
     [InlineData("frobnicate")]
     [InlineData("put")]
     [InlineData("put k")]
