@@ -161,7 +161,7 @@ internal sealed class DoctorCommand : ClientCommand
     private void WriteJson(ClusterVerdict? verdict, IReadOnlyList<string> good, IReadOnlyList<ClusterAlarm> bad)
     {
         foreach (string text in good) WriteLine("ok", null, text, null);
-        foreach (ClusterAlarm alarm in bad) WriteLine(AlarmOutput.LevelOf(alarm), alarm.Kind, alarm.Text, alarm.Action);
+        foreach (ClusterAlarm alarm in bad) WriteLine(AlarmOutput.LevelOf(alarm), alarm.Kind, alarm.TextWithUserData, alarm.Action);
 
         void WriteLine(string level, string? kind, string text, string? action) => Output.WriteJson(line =>
         {

@@ -14,7 +14,7 @@ internal static class AlarmOutput
     /// <summary>Prints an alarm with its remedy.</summary>
     public static void WriteAlarm(this ClientOutput output, ClusterAlarm alarm)
     {
-        output.WriteFinding(LevelOf(alarm), alarm.Text);
+        output.WriteFinding(LevelOf(alarm), alarm.TextWithUserData);
         output.WriteWrapped(new string(' ', LevelWidth) + "→ ", alarm.Action);
     }
 

@@ -97,7 +97,7 @@ internal static class ReplicaOutput
             output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"[yellow]{replica.Group}/{replica.Node}[/]: {detail}");
         }
 
-        static bool Mentions(ClusterAlarm alarm, string text) => alarm.Text.Contains(text, StringComparison.Ordinal);
+        static bool Mentions(ClusterAlarm alarm, string text) => alarm.TextWithUserData.Contains(text, StringComparison.Ordinal);
     }
 
     // Only during an upgrade: then some node supports a newer version than the cluster has.

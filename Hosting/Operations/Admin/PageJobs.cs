@@ -17,6 +17,9 @@ internal sealed class PageJobs(Func<IJobs?> source, bool hidesUserText)
     private const string Withheld = "The text may contain stored data. See the browser, or `quorleans mr status`.";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
 
+    /// <summary>Whether the page withholds texts that may quote stored data.</summary>
+    public bool HidesUserText => hidesUserText;
+
     /// <summary>Adds the member <c>title</c> to each job's JSON, because all jobs of scripts have the same application.</summary>
     public static void AddTitle(JsonTypeInfo type)
     {

@@ -23,6 +23,12 @@ public static class StatusPage
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { PageJobs.AddTitle } },
     };
 
+    /// <summary>The options of an application's page, which may have a wider policy than its browser.</summary>
+    internal static readonly JsonSerializerOptions JsonWithoutUserData = new(Json)
+    {
+        TypeInfoResolver = Json.TypeInfoResolver!.WithAddedModifier(UserDataFilter.Withhold),
+    };
+
     private static readonly Lazy<(byte[] Bytes, string Policy)> Page = new(Load);
 
     /// <summary>Adds the page to a web application.</summary>
@@ -42,6 +48,7 @@ public static class StatusPage
         this IEndpointRouteBuilder endpoints, ClusterObserver observer, ArchiveAccess archive, PageJobs jobs,
         Func<HttpContext, PageLink[]> links)
     {
+        JsonSerializerOptions json = jobs.HidesUserText ? JsonWithoutUserData : Json;
         endpoints.MapGet("/", static http =>
         {
             http.Response.ContentType = "text/html; charset=utf-8";
@@ -54,38 +61,39 @@ public static class StatusPage
         {
             http.Response.Headers.CacheControl = "no-store";
             int seconds = int.TryParse(http.Request.Query["wait"], CultureInfo.InvariantCulture, out int asked) ? asked : 1;
-            await http.Response.WriteAsJsonAsync(jobs.Filter(await observer.LookAsync(seconds)), Json, http.RequestAborted);
+            await http.Response.WriteAsJsonAsync(jobs.Filter(await observer.LookAsync(seconds)), json, http.RequestAborted);
         });
         endpoints.MapJournal(observer);
         // Not a part of the overview, whose other readers must not cause a count.
         endpoints.MapGet("/grains.json", http =>
         {
             http.Response.Headers.CacheControl = "no-store";
-            return http.Response.WriteAsJsonAsync(observer.Grains.Look(), Json, http.RequestAborted);
+            return http.Response.WriteAsJsonAsync(observer.Grains.Look(), json, http.RequestAborted);
         });
         endpoints.MapGet("/streams.json", async http =>
         {
             http.Response.Headers.CacheControl = "no-store";
-            await http.Response.WriteAsJsonAsync(await observer.SetAside.LookAsync(), Json, http.RequestAborted);
+            await http.Response.WriteAsJsonAsync(await observer.SetAside.LookAsync(), json, http.RequestAborted);
         });
         endpoints.MapGet("/archive.json", async http =>
         {
             http.Response.Headers.CacheControl = "no-store";
-            await http.Response.WriteAsJsonAsync(await archive.LookAsync().WaitAsync(http.RequestAborted), Json, http.RequestAborted);
+            await http.Response.WriteAsJsonAsync(await archive.LookAsync().WaitAsync(http.RequestAborted), json, http.RequestAborted);
         });
         endpoints.MapGet("/links.json", http =>
         {
             http.Response.Headers.CacheControl = "no-store";
             PageLink[] others = [.. links(http).Where(static link => link.Title != PageLink.Status)];
-            return http.Response.WriteAsJsonAsync(others, Json, http.RequestAborted);
+            return http.Response.WriteAsJsonAsync(others, json, http.RequestAborted);
         });
-        endpoints.MapGet("/job.json", http => jobs.ServeAsync(http, Json));
+        endpoints.MapGet("/job.json", http => jobs.ServeAsync(http, json));
         return endpoints;
     }
 
     /// <summary>Reads an overview that another process has sent.</summary>
     /// <exception cref="JsonException">The text is not JSON.</exception>
-    internal static ClusterOverview Read(ReadOnlySpan<byte> json) => JsonSerializer.Deserialize<ClusterOverview>(json, Json) ?? throw new JsonException("The overview is null.");
+    internal static ClusterOverview Read(ReadOnlySpan<byte> json) =>
+        JsonSerializer.Deserialize<ClusterOverview>(json, Json) ?? throw new JsonException("The overview is null.");
 
     // The policy allows only this page's own script, so that text from the store cannot run as one.
     private static (byte[] Bytes, string Policy) Load()

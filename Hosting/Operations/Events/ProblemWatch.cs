@@ -98,13 +98,11 @@ internal sealed class ProblemWatch(long startMs)
             };
         }
 
-        // After their colon, these alarms may name users' keys.
-        bool hasKeys = alarm.Kind is "keys-lost" or "replica-damaged" or "replica-failed";
         return new ClusterEvent
         {
             TimeMs = nowMs, Kind = EventKinds.Alarm, Level = alarm.IsSerious ? EventLevels.Error : EventLevels.Warning,
             Subject = $"alarm/{alarm.Kind}/{alarm.Node}/{alarm.Group}", Node = alarm.Node, Group = alarm.Group, Alarm = alarm.Kind,
-            Text = hasKeys ? $"{alarm.Text.Split(':')[0]}." : alarm.Text,
+            Text = alarm.Text,
         };
     }
 

@@ -25,6 +25,16 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
     [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal string? Group { get; init; }
 
+    /// <summary>
+    /// Keys and errors that may quote stored data; null if there are none. <see cref="Text"/> must have none, because the status page
+    /// and the events show it.
+    /// </summary>
+    [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? UserData { get; init; }
+
+    /// <summary>The text for the CLI, whose user may read the store.</summary>
+    internal string TextWithUserData => UserData is null ? Text : $"{Text.TrimEnd('.')}: {UserData}";
+
     /// <summary>Finds the problems in an overview.</summary>
     /// <param name="overview">The overview; its alarms are not read.</param>
     /// <returns>The alarms, the serious ones first.</returns>
@@ -58,7 +68,8 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
     }
 
     /// <summary>The same alarm without the stack trace of an error that it quotes.</summary>
-    internal ClusterAlarm WithoutTrace() => this with { Text = ErrorText.WithoutTrace(Text) };
+    internal ClusterAlarm WithoutTrace() =>
+        this with { Text = ErrorText.WithoutTrace(Text), UserData = UserData is null ? null : ErrorText.WithoutTrace(UserData) };
 
     /// <summary>Whether a node has less than 1 GiB free, and less than a tenth of its disk.</summary>
     internal static bool LacksDiskSpace(NodeDetails node) =>

@@ -72,15 +72,21 @@ internal static class GroupAlarms
             _ when replica.Condition == ReplicaCondition.DiskFull => new ClusterAlarm("disk-full", true,
                 $"The disk of node {replica.Node} is full; group {group.Name} refuses large writes there.",
                 "Delete keys or other files, or give the node a larger disk."),
-            ReplicaFault.Failed => new ClusterAlarm("replica-failed", true, $"{name} does not work: {replica.Detail ?? replica.State}",
+            ReplicaFault.Failed => new ClusterAlarm("replica-failed", true, $"{name} does not work.",
                 group.Replicas.Count == 1 ? "Look at the node's log, and restart the node. If its files are damaged, restore a backup."
                     : isPiloted ? $"Look at the node's log. {Piloted}"
-                    : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}"),
+                    : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}")
+            {
+                UserData = replica.Detail ?? replica.State,
+            },
             _ when replica.LostKeys is { } lost => new ClusterAlarm("keys-lost", true,
-                $"{name} has lost data of which no good copy exists: {lost}. {replica.Detail}",
-                $"accept-loss {group.Name}, with --from FILE if you have a backup"),
+                $"{name} has lost data of which no good copy exists.",
+                $"accept-loss {group.Name}, with --from FILE if you have a backup") { UserData = $"{lost}. {replica.Detail}" },
             ReplicaFault.None or ReplicaFault.Behind when replica.Detail is { } damage => new ClusterAlarm("replica-damaged", true,
-                $"{name} serves at most its undamaged keys: {damage}", "Check the node's disk, and follow the message."),
+                $"{name} serves at most its undamaged keys.", "Check the node's disk, and follow the message of `doctor`.")
+            {
+                UserData = damage,
+            },
             ReplicaFault.Behind when replica.LoadsSnapshot => new ClusterAlarm("lag", false, $"{name} loads a snapshot.", "Wait for it."),
             ReplicaFault.Behind => new ClusterAlarm("lag", false, Say($"{name} is {replica.Lag} entries behind."), look),
             ReplicaFault.CutOff => new ClusterAlarm("replica-idle", false, $"{name} does not follow its leader {group.Leader}.", look),

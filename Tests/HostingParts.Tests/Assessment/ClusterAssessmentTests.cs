@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
@@ -213,7 +214,27 @@ public sealed class ClusterAssessmentTests
     {
         ClusterOverview overview = Healthy().Change("n2", static one => one with { Detail = "a block is damaged" }, "g1").Assess();
         Assert.Equal(["replica-damaged"], overview.Kinds());
-        Assert.EndsWith("a block is damaged", overview.Alarms[0].Text, StringComparison.Ordinal);
+        Assert.EndsWith("a block is damaged", overview.Alarms[0].TextWithUserData, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("keys-lost")]
+    [InlineData("replica-damaged")]
+    [InlineData("replica-failed")]
+    public void Keys_ReachTheCli_ButNotThePageOfAnApplication(string kind)
+    {
+        ClusterOverview overview = Healthy().Change("n2", one => kind switch
+        {
+            "keys-lost" => one with { Lost = [new LostKeys(7, "patient1"u8.ToArray(), "patient9"u8.ToArray())] },
+            "replica-damaged" => one with { Detail = "patient1 cannot be read" },
+            _ => one with { State = "Failed", Detail = "patient1 cannot be written" },
+        }, "g1").Assess();
+        ClusterOverview sent = StatusPage.Read(JsonSerializer.SerializeToUtf8Bytes(overview, JsonSerializerOptions.Web));
+        Assert.Matches("patient1", sent.Alarms.Single(alarm => alarm.Kind == kind).TextWithUserData);
+
+        string page = JsonSerializer.Serialize(overview, StatusPage.JsonWithoutUserData);
+        Assert.Matches(kind, page);
+        Assert.DoesNotMatch("patient", page);
     }
 
     [Fact]
