@@ -18,6 +18,7 @@ internal sealed partial class BusySilos(IServiceProvider services, ILogger<BusyS
     // A connection closes after two seconds without a response. So a frozen node is known within three, and Orleans votes after four.
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<SiloAddress, SiloSilence> _silos = new();
+    private readonly ConcurrentDictionary<SiloAddress, bool> _killed = new();
     private readonly RepeatedProblem _warnings = new(leastGap: TimeSpan.FromSeconds(10), TimeProvider.System);
 
     /// <summary>Adds the service once.</summary>
@@ -26,6 +27,7 @@ internal sealed partial class BusySilos(IServiceProvider services, ILogger<BusyS
         if (services.Any(static service => service.ServiceType == typeof(BusySilos))) return;
         services.AddSingleton<BusySilos>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<BusySilos>());
+        ExplicitEvictions.AddTo(services);
         OrleansPrivates.BusySilos.AddTo(services);
     }
 
@@ -45,9 +47,13 @@ internal sealed partial class BusySilos(IServiceProvider services, ILogger<BusyS
         }
     }
 
+    /// <summary>Lets the eviction of a silo pass, because the application has asked for it.</summary>
+    public void StopSparing(SiloAddress silo) => _killed[silo] = true;
+
     /// <summary>Whether to drop this silo's vote against another one. Orleans votes again after its next failed probe.</summary>
     public bool Spares(SiloAddress silo)
     {
+        if (_killed.ContainsKey(silo)) return false;
         if (!_silos.TryGetValue(silo, out SiloSilence? silence) || !silence.Spares(SinceLastMessageOf(silo))) return false;
         if (_warnings.IsDue(silo.ToString())) LogBusy(logger, silo, SiloSilence.Limit.TotalSeconds);
         return true;
@@ -72,6 +78,7 @@ internal sealed partial class BusySilos(IServiceProvider services, ILogger<BusyS
                select member.SiloAddress,
         ];
         foreach (SiloAddress gone in _silos.Keys.Except(others)) _silos.TryRemove(gone, out _);
+        foreach (SiloAddress gone in _killed.Keys.Except(others)) _killed.TryRemove(gone, out _);
         foreach (SiloAddress silo in others)
         {
             if (nodes.Find(silo) is not { Length: > 0 } node) continue;

@@ -68,6 +68,21 @@ public sealed class FailureDetectionTests : IDisposable
         await Eventually.Holds("the spared silo serves", () => busy.TryCountAsync("grain", "after"));
     }
 
+    [SlowFact]
+    public async Task FastDetection_LetsTheApplicationEvictAHealthySilo()
+    {
+        await using ApplicationSilos silos = new(3);
+        await silos.StartAllAsync(
+            static _ => { }, static silo => silo.UseQuorleansFailureDetection().Services.AddSingleton<IFatalErrorHandler, KeepProcess>());
+        SiloAddress victim = silos.ServicesOf(2).GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        BusySilos busy = silos.ServicesOf(0).GetRequiredService<BusySilos>();
+        await silos.HoldsAsync("a vote against it would be dropped", () => Task.FromResult(busy.Spares(victim)));
+
+        IClusterMembershipService members = silos.ServicesOf(0).GetRequiredService<IClusterMembershipService>();
+        Assert.True(await members.TryKill(victim));
+        await silos.HoldsAsync("it is dead", () => Task.FromResult(members.CurrentSnapshot.GetSiloStatus(victim) == SiloStatus.Dead));
+    }
+
     [Fact]
     public void SilentSilo_IsSparedForAMinute_AndOnlyWhileItsNodeResponds()
     {
@@ -98,4 +113,14 @@ public sealed class FailureDetectionTests : IDisposable
 
     private static Task<bool[]> CountAsync(GuestProcess guest, string mark) =>
         Task.WhenAll(Enumerable.Range(0, 24).Select(grain => guest.TryCountAsync($"grain{grain}", mark)));
+
+    // Orleans' own handler ends the process of an evicted silo.
+    private sealed class KeepProcess : IFatalErrorHandler
+    {
+        public bool IsUnexpected(Exception exception) => true;
+
+        public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null)
+        {
+        }
+    }
 }
