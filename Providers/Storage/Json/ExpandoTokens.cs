@@ -40,10 +40,17 @@ internal sealed class ExpandoTokens(JsonSerializer serializer)
         return token == JsonToken.PropertyName ? TranslateName(owner, text) : TranslateText(owner, text);
     }
 
-    private static string? TranslateName(OpenObject owner, string name)
+    private string? TranslateName(OpenObject owner, string name)
     {
         owner.Name = name;
-        return owner.Variables is not null && name is ['$' or Expandos.Escape, ..] ? Expandos.Escape + name : null;
+        if (owner.Variables is null) return null;
+
+        // Json.NET binds a $type before it reads the next name. A converter that reads the tokens itself does not.
+        owner.IsReadByConverter ??= owner.BindingsAtType == _types.Bindings;
+        if (owner.IsReadByConverter == false) return name is ['$' or Expandos.Escape, ..] ? Expandos.Escape + name : null;
+
+        // Such a converter would keep an escape. Version 0.9 gave it one at each read, so its records have names with several.
+        return name.TrimStart(Expandos.Escape) is ['$', ..] original ? original : null;
     }
 
     private static bool IsList(string name)
@@ -65,6 +72,7 @@ internal sealed class ExpandoTokens(JsonSerializer serializer)
         bool isInExpando = _open.Any(static one => one.Variables is not null);
         if (isInExpando && Find(text) is null) text = IsList(text) ? ListName : ExpandoName;
         if (text == ExpandoName) owner.Variables = Expandos.ParseTag(owner.Id, Find);
+        owner.BindingsAtType = _types.Bindings;
         return text;
     }
 
@@ -80,6 +88,12 @@ internal sealed class ExpandoTokens(JsonSerializer serializer)
         public string Name { get; set; } = "";
 
         public bool HasType { get; set; }
+
+        /// <summary>The value of <see cref="ReadTypes.Bindings"/> when its <c>$type</c> was read.</summary>
+        public int BindingsAtType { get; set; }
+
+        /// <summary>Whether a converter of the application reads it; null before its first variable.</summary>
+        public bool? IsReadByConverter { get; set; }
 
         /// <summary>The types of its variables; null unless it is an <see cref="ExpandoObject"/>.</summary>
         public Dictionary<string, Type>? Variables { get; set; }

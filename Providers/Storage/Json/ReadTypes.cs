@@ -36,6 +36,9 @@ internal sealed class ReadTypes : ISerializationBinder
     /// <summary>The full name of a stored type that the application lacks; null if all were found so far.</summary>
     public string? Missing { get; private set; }
 
+    /// <summary>The number of calls of <see cref="BindToType"/>.</summary>
+    public int Bindings { get; private set; }
+
     /// <summary>The type of a text, without <see cref="Nullable{T}"/>; null if the application lacks it or does not allow it.</summary>
     public Type? TryParse(string name)
     {
@@ -66,6 +69,7 @@ internal sealed class ReadTypes : ISerializationBinder
     /// <inheritdoc/>
     public Type BindToType(string? assemblyName, string typeName)
     {
+        Bindings++;
         if (!HasMoves && _moved is null)
         {
             try

@@ -2,6 +2,7 @@ using System.Dynamic;
 using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Newtonsoft.Json.Converters;
 using Quorleans.Providers.Storage.Json;
 using Variables = System.Collections.Generic.IDictionary<string, object?>;
 
@@ -65,6 +66,37 @@ public sealed class DynamicValueTests(Serializers serializers) : IClassFixture<S
     }
 
     [Fact]
+    public void ExpandoWithAConverter_KeepsItsNames_AndDoesNotGrow()
+    {
+        Converted state = new() { Value = With("$schema", With("$defs", "a")), Items = [With("$schema", "b")] };
+        for (int activation = 0; activation < 3; activation++)
+        {
+            Converted[] copies = CopiesOf(state);
+            foreach (Converted copy in copies)
+            {
+                Variables outer = copy.Value!;
+                Assert.Equal(["$id", "$type", "$schema"], outer.Keys);
+                Assert.Equal(["$id", "$type", "$defs"], ((Variables)outer["$schema"]!).Keys);
+                Assert.Equal(outer.Keys, ((Variables)copy.Items[0]).Keys);
+            }
+
+            state = copies[0];
+        }
+    }
+
+    [Fact]
+    public void ExpandoWithAConverter_LosesTheEscapesThatVersion09HasStored()
+    {
+        const string json = $$$"""
+            {"Value":{"$id":"2",{{{Expando}}},"$id":"2",{{{Expando}}},"\u0000$id":"2","\u0000\u0000$id":"own",
+            "\u0000\u0000$schema":"old","\u0000$schema":"new"}}
+            """;
+        Variables read = serializers.Own.Deserialize<Converted>(new(json))!.Value!;
+        Assert.Equal(["$id", "$type", "$schema"], read.Keys);
+        Assert.Equal(("own", "new"), ((string?)read["$id"], (string?)read["$schema"]));
+    }
+
+    [Fact]
     public void StoredForms_StayReadable()
     {
         Assert.Equal(2, Read<ExpandoObject>($$"""{"$id":"2 count:Int32",{{Expando}},"count":2}""").Single().Value);
@@ -117,6 +149,15 @@ public sealed class DynamicValueTests(Serializers serializers) : IClassFixture<S
     {
         StateJsonSerializer own = (StateJsonSerializer)serializers.Own;
         return [serializers.Copy(state), own.ReadAny<T>(own.WriteAndCheck(state))!];
+    }
+
+    public sealed class Converted
+    {
+        [Newtonsoft.Json.JsonConverter(typeof(ExpandoObjectConverter))]
+        public ExpandoObject? Value { get; set; }
+
+        [Newtonsoft.Json.JsonProperty(ItemConverterType = typeof(ExpandoObjectConverter))]
+        public List<ExpandoObject> Items { get; set; } = [];
     }
 
     public sealed class Holder<T>
