@@ -23,6 +23,12 @@ internal sealed class ClusterFaults : IWriteInterceptor
         lock (_writes) _writes.Add(fault);
     }
 
+    /// <summary>Removes a fault, if it still waits.</summary>
+    public void Remove(WriteFault fault)
+    {
+        lock (_writes) _writes.Remove(fault);
+    }
+
     /// <inheritdoc/>
     public async Task<long?> SendAsync(StateKey key, Func<Task<long?>> send)
     {
@@ -47,8 +53,9 @@ internal sealed class ClusterFaults : IWriteInterceptor
     {
         lock (_writes)
         {
+            if (!_writes.Remove(fault)) return false;
             fault.HasOccurred = true;
-            return _writes.Remove(fault);
+            return true;
         }
     }
 }

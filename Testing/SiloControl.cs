@@ -55,7 +55,9 @@ internal sealed class SiloControl(ClusterAdapter cluster, TestNodes nodes)
     {
         InProcessSiloHandle[] silos = [.. victims.Select(FindHandle).OfType<InProcessSiloHandle>()];
         foreach (InProcessSiloHandle silo in silos) Silence(silo);
-        return Task.WhenAll(silos.Select(cluster.KillAsync));
+
+        // The application's code may block the thread that stops its silo, and the caller must be able to give up.
+        return Task.Run(() => Task.WhenAll(silos.Select(cluster.KillAsync)));
     }
 
     /// <summary>Starts a silo for a node that has none.</summary>

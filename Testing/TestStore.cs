@@ -155,15 +155,16 @@ public sealed class TestStore
 
     /// <summary>
     /// Makes the next write or clear of any state of a grain throw a <see cref="QuorleansStorageException"/>, on whichever silo it runs.
-    /// Several calls fail as many writes, in their order.
+    /// Several calls fail as many writes, in their order. Dispose of the result to withdraw a fault that has not occurred.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The failure is not defined.</exception>
     public WriteFault FailNextWrite(IAddressable grain, WriteFailure failure)
     {
         ArgumentNullException.ThrowIfNull(grain);
         if (!Enum.IsDefined(failure)) throw new ArgumentOutOfRangeException(nameof(failure), failure, "Use BeforeCommit or AfterCommit.");
-        WriteFault fault = new(grain.GetGrainId(), failure);
-        ClusterFaults.Of(_nodes).Add(fault);
+        ClusterFaults faults = ClusterFaults.Of(_nodes);
+        WriteFault fault = new(grain.GetGrainId(), failure, faults);
+        faults.Add(fault);
         return fault;
     }
 
@@ -186,7 +187,18 @@ public sealed class TestStore
     private async Task CrashNodesAsync(IEnumerable<TestNode> nodes, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        await _silos.CrashAsync(nodes).ConfigureAwait(false);
+        Task stopped = _silos.CrashAsync(nodes);
+        using CancellationTokenSource limit = Limit(cancellationToken);
+        try
+        {
+            await stopped.WaitAsync(limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            const string hint = "A grain or a service has not stopped. It may wait for a fake clock.";
+            throw await TimedOutAsync("the end of a crashed silo", hint).ConfigureAwait(false);
+        }
+
         await SpreadMembershipAsync(cancellationToken).ConfigureAwait(false);
     }
 

@@ -147,6 +147,15 @@ public abstract class FailureTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task DisposedFault_HitsNoWrite()
+    {
+        WriteFault fault = _store.FailNextWrite(Account, WriteFailure.BeforeCommit);
+        fault.Dispose();
+        Assert.Equal(1, await Account.Add(1));
+        Assert.False(fault.HasOccurred);
+    }
+
+    [Fact]
     public async Task NextWrite_AfterUnknownOutcomes_IsNoConflict()
     {
         for (int i = 0; i < 3; i++) _store.FailNextWrite(Account, WriteFailure.AfterCommit);
