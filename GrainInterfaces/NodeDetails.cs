@@ -17,7 +17,7 @@ public sealed record NodeDetails
     /// <summary>Its wall clock, in milliseconds since 1970.</summary>
     [Id(2)] public long ClockMs { get; init; }
 
-    /// <summary>The uptime of its process in milliseconds.</summary>
+    /// <summary>The time since its start in milliseconds.</summary>
     [Id(3)] public long UpMs { get; init; }
 
     /// <summary>Its data directory.</summary>

@@ -17,6 +17,9 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
     public static readonly string Version =
         typeof(NodeReports).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 
+    // A node of an embedded cluster starts again within its process.
+    private readonly long _started = Stopwatch.GetTimestamp();
+
     /// <summary>Returns the node's status.</summary>
     /// <param name="security">See <see cref="NodeService.DescribeSecurity"/>.</param>
     /// <param name="findings">See <see cref="NodeService.Findings"/>.</param>
@@ -34,7 +37,7 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             Node = replicas.Node,
             Version = Version,
             ClockMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
-            UpMs = (long)(DateTime.Now - process.StartTime).TotalMilliseconds,
+            UpMs = (long)Stopwatch.GetElapsedTime(_started).TotalMilliseconds,
             DataDirectory = replicas.Path,
             DiskFreeBytes = free,
             DiskBytes = size,

@@ -93,6 +93,7 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
         await File.WriteAllTextAsync(script, $"""
             mkdir "$0.failed" 2>/dev/null && echo '{Markup}' >&2 && exit 1
             while [ -e "$0.failed" ] && [ ! -e "$0.go" ]; do sleep 0.1; done
+            echo reporter:counter:mine,lines,2 >&2
             cat
             """);
         await RunAsync("mr", "submit", "--mapper", $"sh {script}", "--reducer", "cat", "--reducers", "1",
@@ -114,9 +115,12 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
         string[] failed = attempts.First(static row => row.EndsWith(" Failed", StringComparison.Ordinal)).Split(' ');
         Assert.Contains($"== {failed[0]}/g1a1 on {failed[1]}", logs, StringComparison.Ordinal);
         await _screen.ShowsAsync($".lane[data-key={failed[1]}] .Failed", "✕");
+        await _screen.ShowsAsync("#counters", "lines");
+        int repeated = attempts.DistinctBy(static row => row.Split(' ')[0]).Count();
+        Assert.Equal($"{repeated}", await _screen.FactAsync("Repeated tasks"));
         await _screen.LookAsync("job");
         await _screen.FollowAsync("Jobs");
-        await _screen.AgreesAsync("MapReduce jobs", ["Job", "State", "Retries"], async () =>
+        await _screen.AgreesAsync("MapReduce jobs", ["Job", "State", "Failed attempts"], async () =>
             (await LinesAsync("mr", "status", id)).Select(line => $"{id} {Values(line, "phase", "retries")}"));
     }
 
@@ -133,7 +137,7 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
             $"{await _screen.FactAsync("Leader")} has won the election of term {await _screen.FactAsync("Term")}.",
             StringComparison.Ordinal));
         await _screen.ShowsAsync(".diagram:has(.link.down) .silent", "n3");
-        await _screen.ShowsAsync("#tolerance", "No node may fail.");
+        await _screen.ShowsAsync("#tolerance", "The next node failure can cause an outage.");
         await _screen.LookAsync("failover");
     }
 

@@ -47,6 +47,25 @@ public sealed class StatusPageTests : IDisposable
         }
     }
 
+    [SlowFact]
+    public async Task Overview_PrefersOutagesToLongerAlarms_AndShowsCommandsAsCode()
+    {
+        await using HostedCluster cluster = new(_data.Path, nodes: 1);
+        await cluster.StartAsync("n1");
+        await using Browser page = await Browser.OpenAsync(cluster.Http("n1"), Path.Combine(_data.Path, "browser"));
+        await page.EvaluateAsync(Until("document.querySelector('#tolerance')"));
+        Assert.Equal("new,current", await page.EvaluateAsync("""
+            mostImportant([
+              { key: 'new', fromMs: 90, toMs: 91 }, { key: 'old', fromMs: 50, toMs: 60 },
+              { key: 'alarm', alarm: 'lag', fromMs: 10, toMs: 99 }, { key: 'current', fromMs: 0, toMs: Infinity },
+            ], 2).map(failure => failure.key).join()
+            """));
+        Assert.Equal("autopilot resume", await page.EvaluateAsync("""
+            autopilotCard({ detail: 'Run `autopilot resume`.', warnings: [], steps: [], waits: [], recent: [], departed: [] })
+              .querySelector('code').textContent
+            """));
+    }
+
     private string Picture(string name) => Path.Combine(Environment.GetEnvironmentVariable("QUORLEANS_PICTURES") ?? _data.Path, name + ".png");
 
     // Resolves when the condition is true. It fails with the page's text, before the browser's own limit.

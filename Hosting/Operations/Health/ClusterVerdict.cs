@@ -37,7 +37,7 @@ internal sealed record ClusterVerdict(string Level, string Text, int MayFail, IR
 
     private static string DescribeReserve(int mayFail) => mayFail switch
     {
-        0 => "No node may fail.",
+        0 => "The next node failure can cause an outage.",
         1 => "1 node may fail.",
         _ => Invariant($"{mayFail} nodes may fail."),
     };

@@ -10,7 +10,7 @@ public sealed class VerdictTests
     private static readonly ClusterReports Healthy = ReportedCluster.Healthy();
 
     [Theory]
-    [InlineData(1, "No node may fail.")]
+    [InlineData(1, "The next node failure can cause an outage.")]
     [InlineData(4, "1 node may fail.")]
     [InlineData(5, "2 nodes may fail.")]
     public void HealthyCluster_NamesItsReserve(int nodes, string reserve) =>

@@ -3,6 +3,9 @@ const urlOf = (...parts) => '#/' + parts.map(encodeURIComponent).join('/');
 const linkTo = (view, name) => h('a.name', { href: urlOf(view, name) }, name);
 const note = (...content) => h('p.note', content);
 
+// The server's texts have commands between backticks.
+const withCode = text => text?.split(/`([^`]+)`/).map((part, index) => index % 2 ? h('code', part) : part);
+
 // Each tone (good, warn, bad, idle) has a shape as well as a colour.
 const state = (tone, text) => h('span.state', { class: tone }, text);
 const legend = entries => h('div.legend', entries.map(([look, text]) => h('span', h('i', { class: look }), text)));

@@ -54,14 +54,19 @@ function describeFailure({ view, names, alarm, toMs }) {
   return view === 'group' ? ['No leader in ', links] : ['Alarm ', alarm, links.length > 0 && ' on ', links];
 }
 
+// The failures are sorted newest first. If not all fit, current ones stay, then past outages, and then past alarms.
+function mostImportant(failures, most) {
+  const rank = failure => failure.toMs === Infinity ? 0 : failure.alarm ? 2 : 1;
+  const chosen = [...failures].sort((one, other) => rank(one) - rank(other)).slice(0, most);
+  return failures.filter(failure => chosen.includes(failure));
+}
+
 function failuresCard(most) {
   const cluster = feeds.status.data, nowMs = cluster.clockMs;
   const sinceMs = most === Infinity ? 0 : nowMs - chartMinutes * 60000;
   const all = mergeOverlapping([...endedFailures(), ...currentFailures(cluster)]).filter(failure => failure.toMs > sinceMs).reverse();
   if (all.length === 0) return null;
-  // If not all fit, the current and the longest failures matter most.
-  const longest = [...all].sort((one, other) => (other.toMs - other.fromMs) - (one.toMs - one.fromMs) || 0).slice(0, most);
-  const shown = all.filter(failure => longest.includes(failure)), firstMs = shown.at(-1).fromMs;
+  const shown = mostImportant(all, most), firstMs = shown.at(-1).fromMs;
   const lengthOf = failure => Math.min(failure.toMs, nowMs) - failure.fromMs;
   const spanMs = Math.max(...shown.map(failure => failure.fromMs + lengthOf(failure))) - firstMs;
   const place = failure => `left:${percent((failure.fromMs - firstMs) / spanMs)};width:${percent(lengthOf(failure) / spanMs)}`;

@@ -31,7 +31,7 @@ function jobsCard(cluster, most) {
       ['State', jobState],
       ['Progress', jobProgress, 'double'],
       ['Time', job => duration(job.milliseconds), 'number'],
-      ['Retries', job => exact(job.retries), 'number'],
+      ['Failed attempts', job => exact(job.retries), 'number'],
       ['Errors', foldedErrors, 'text errors'],
     ]),
     cluster.jobs ? jobs.length === 0 && note('No job yet.') : note('The coordinator of jobs does not answer.'));
@@ -43,6 +43,17 @@ function jobsView(cluster) {
   return [jobsCard(cluster, Infinity), mayHaveMore && note(h('code', 'quorleans mr list --limit 1000'), ' lists older jobs.')];
 }
 
+// A task also runs again if its finished output is lost, or as a backup. The job's retries count neither.
+const countRepeatedTasks = ({ attempts }) => [...groupBy(attempts, attempt => attempt.task).values()].filter(all => all.length > 1).length;
+
+function countersCard({ counters }) {
+  return counters.length > 0 && card({ title: 'Counters', source: feeds.job },
+    table('counters', counters, counter => counter.key, [
+      ['Counter', counter => counter.key.startsWith('warning:') ? state('warn', counter.key) : counter.key, 'text'],
+      ['Value', counter => exact(counter.value), 'number'],
+    ]));
+}
+
 function jobView(cluster, id = '') {
   const title = 'Job ' + id, details = feeds.job.data;
   const job = details?.job ?? cluster.jobs?.find(one => one.spec.id === id);
@@ -51,14 +62,16 @@ function jobView(cluster, id = '') {
   const inBrowser = text => browser && h('a', { href: `${browser.url}?view=job&id=${encodeURIComponent(id)}` }, text);
   const logs = () => inBrowser('in the browser') ?? h('code', 'quorleans mr logs ' + id);
   return [
-    card({ title, source: feeds.job, aside: inBrowser('Counters and logs') },
+    card({ title, source: feeds.job, aside: inBrowser('Attempts and logs') },
       facts([
         ['Application', jobName(job)], ['State', jobState(job)], ['Step', `${job.step + 1} of ${job.steps}`],
         ['Progress', jobProgress(job)], ['Time', duration(job.milliseconds)], ['Input', bytes(job.inputBytes)],
-        ['Records', exact(job.records)], ['Output', bytes(job.outputBytes)], ['Retries', exact(job.retries)],
+        ['Records', exact(job.records)], ['Output', bytes(job.outputBytes)],
+        details?.timeline ? ['Repeated tasks', exact(countRepeatedTasks(details.timeline))] : ['Failed attempts', exact(job.retries)],
       ]),
       job.error && h('pre.bad', job.error)),
     card({ title: 'Tasks by node', source: feeds.job }, details ? timelineFigure(details) : pending(feeds.job)),
     details?.timeline && repeatedTasksCard(details.timeline.attempts, logs),
+    countersCard(job),
   ];
 }

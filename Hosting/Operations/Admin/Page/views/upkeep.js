@@ -25,10 +25,10 @@ function autopilotCard(pilot) {
   const lines = lists.flatMap(([when, texts]) => texts.map(text => ({ when, text })));
   const isIdle = pilot.planner && pilot.steps.length + pilot.waits.length === 0;
   return card({ title: 'Autopilot' },
-    note(`It is ${pilot.state}${isIdle ? ', and has nothing to do' : ''}. `, pilot.detail),
+    note(`It is ${pilot.state}${isIdle ? ', and has nothing to do' : ''}. `, withCode(pilot.detail)),
     lines.length > 0 && table('steps', lines, (_, index) => index, [
       ['When', line => line.when],
-      ['Step and reason', line => line.text, 'text'],
+      ['Step and reason', line => withCode(line.text), 'text'],
     ]));
 }
 

@@ -28,7 +28,7 @@ function toleranceOf(cluster) {
   if (mayFail === null) return null;
   const outage = ['', 'events'].includes(route.name) && feeds.history.data?.outages.at(-1);
   return [
-    mayFail === 0 ? 'No node may fail.' : plural(mayFail, 'node') + ' may fail.',
+    mayFail === 0 ? 'The next node failure can cause an outage.' : plural(mayFail, 'node') + ' may fail.',
     outage && [' ', h('a', { href: urlOf('events') }, `An outage ended at about ${clock(outage.toMs).slice(0, -3)}.`)],
   ];
 }
@@ -63,8 +63,8 @@ function withLocalTimes(text) {
 
 function causeItem(cause) {
   const text = cause.sinceMs ? withLocalTimes(cause.text) : cause.text;
-  const effects = cause.effects?.map(effect => h('li', h('code', effect.kind), ' ', effect.text)) ?? [];
+  const effects = cause.effects?.map(effect => h('li', h('code', effect.kind), ' ', withCode(effect.text))) ?? [];
   return h('li', { 'data-key': cause.kind },
-    h('p', state(cause.isSerious ? 'bad' : 'warn', text), ' ', cause.action),
+    h('p', state(cause.isSerious ? 'bad' : 'warn', withCode(text)), ' ', withCode(cause.action)),
     effects.length > 0 && h('details', h('summary', plural(effects.length, 'effect')), h('ul', effects)));
 }
