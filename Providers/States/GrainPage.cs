@@ -6,7 +6,6 @@ namespace Quorleans.Providers;
 /// <param name="Continuation">
 /// The token for the next page, or null after the last one. It is valid on every silo and client, and does not expire.
 /// </param>
-[GenerateSerializer]
 [Alias("quorleans.GrainPage`1")]
 public sealed record GrainPage<T>(IReadOnlyList<T> Items, string? Continuation)
 {
@@ -14,7 +13,6 @@ public sealed record GrainPage<T>(IReadOnlyList<T> Items, string? Continuation)
     /// Whether <see cref="GrainStates.QueryAsync"/> has stopped before the page was full: at
     /// <see cref="GrainPageOptions{TState}.MaxRejected"/>, or after 16 MiB of states. The page then has a token, even without items.
     /// </summary>
-    [Id(0)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsPartial { get; init; }
 }
