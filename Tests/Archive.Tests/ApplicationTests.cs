@@ -195,7 +195,7 @@ public sealed class ApplicationTests : IDisposable
         await shop.AwaitPointAsync();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task TimeOfADeployment_RestoresThePointBeforeIt_AlthoughTheNewProcessesWriteAtOnce()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop");
@@ -222,7 +222,7 @@ public sealed class ApplicationTests : IDisposable
         Assert.Equal("good", await shop.Note("ann").ReadAsync());
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Silos_ThatStopOneByOne_ArchiveTheLastWrite_OrSaySo()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop");
@@ -243,7 +243,7 @@ public sealed class ApplicationTests : IDisposable
         Assert.True(hasWarned || archived >= acknowledged, $"The archive has {archived} of {acknowledged} writes.");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task StopOfAll_ArchivesTheLastWrite_AlthoughNoNodeHasAllGroups()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop")
@@ -260,7 +260,7 @@ public sealed class ApplicationTests : IDisposable
         Assert.Equal(20, await point.ReadAsync(KeyValue.KeyRange.OfPrefix("last/"u8), Cancel).CountAsync(Cancel));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task OnlyTheSiloThatEndsTheMajority_WarnsOfUnarchivedWrites()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop");

@@ -25,7 +25,7 @@ public sealed class ShopTests : IDisposable, ILoggerProvider, ILogger
     public void Dispose() => _folder.Dispose();
 
     // One test for all: each run needs the data of the one before.
-    [SlowFact]
+    [Fact, Slow]
     public async Task Cart_SurvivesRestartsOfTheAppHost_WithThreeReplicas_AndWithFewer()
     {
         await RunAsync(replicas: 3, processes: 3, async shop =>

@@ -16,7 +16,7 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
     private readonly List<GuestProcess> _all = [];
     private readonly CancellationTokenSource _ending = new();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Application_GrowsFromOneProcess_SurvivesItsLoss_TakesItBack_AndReplacesADeadHost_WithoutLosingAnIncrement()
     {
         await StartAsync(0);
@@ -45,7 +45,7 @@ public sealed class AutopilotProcessTests(ITestOutputHelper output) : IAsyncDisp
         await HoldsEachOnceAsync("/marks/visits", _appended);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Copy_FromBeforeTheGrowth_ServesAloneUntilAPeerReachesIt_AndIsRebuilt()
     {
         await StartAsync(0);

@@ -6,7 +6,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>The events and the history of three processes of a web application, with a secret.</summary>
 public sealed class EventTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task LoadAndFailures_AreVisible_WithoutAMajority_AndAfterARestartOfAll()
     {
         using TestDirectory folder = TestDirectory.OnDisk();

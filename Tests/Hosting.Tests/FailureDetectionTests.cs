@@ -13,7 +13,7 @@ public sealed class FailureDetectionTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task FastDetection_IgnoresAShortPause_AndEvictsAFrozenSilo_BeforeItsCallsTimeOut()
     {
         await using GuestCluster cluster = new(_folder.Path) { Settings = ["FastFailureDetection=true"] };
@@ -39,7 +39,7 @@ public sealed class FailureDetectionTests : IDisposable
         await cluster.KillAsync(2);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task FastDetection_SparesASiloWithABlockedThreadPool_AlsoWhileAnotherOneStarts()
     {
         await using GuestCluster cluster = new(_folder.Path)
@@ -68,7 +68,7 @@ public sealed class FailureDetectionTests : IDisposable
         await Eventually.Holds("the spared silo serves", () => busy.TryCountAsync("grain", "after"));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task FastDetection_LetsTheApplicationEvictAHealthySilo()
     {
         await using ApplicationSilos silos = new(3);

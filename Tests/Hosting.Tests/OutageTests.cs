@@ -8,7 +8,7 @@ public sealed class OutageTests(OutageTests.Guests shared) : IClassFixture<Outag
 {
     private const string Swept = "it does not answer after an outage of the cluster";
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Majority_DeclaresTheMissingSilosDead_AfterAPowerFailure()
     {
         GuestCluster cluster = shared.Cluster;
@@ -27,7 +27,7 @@ public sealed class OutageTests(OutageTests.Guests shared) : IClassFixture<Outag
         await cluster[1].HasSilosAsync(2);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Majority_ThatRestarts_LeavesAPausedSiloAlive()
     {
         GuestCluster cluster = shared.Cluster;

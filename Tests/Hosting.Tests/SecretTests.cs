@@ -50,7 +50,7 @@ public sealed class SecretTests
         Assert.DoesNotContain(silos.Log, line => line.Contains(_secret, StringComparison.Ordinal));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ARunningCluster_TurnsTlsOn_AndChangesItsSecret_NodeByNode()
     {
         await using ApplicationSilos silos = new(3);

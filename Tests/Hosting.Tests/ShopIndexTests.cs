@@ -13,7 +13,7 @@ public sealed class ShopIndexTests(SharedShop shared)
     private readonly ConcurrentBag<string> _acknowledged = [];
     private volatile bool _isStarting;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task OrdersByCustomer_EqualAFullScan_AfterSilosWereKilledUnderLoad()
     {
         await _shop.StartAsync(0, 1, 2);

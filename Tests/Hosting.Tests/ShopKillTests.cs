@@ -12,7 +12,7 @@ public sealed class ShopKillTests(SharedShop shared)
     private static readonly int Orders = Depth.IsThorough ? 1000 : 360, Kills = Depth.IsThorough ? 4 : ShopProcesses.Copies;
 
     // Each order has a customer of its own. The orders between two kills are placed while the killed process starts again.
-    [SlowFact]
+    [Fact, Slow]
     public async Task EveryAcknowledgedOrder_IsShippedOnce_WhileProcessesAreKilled()
     {
         ShopProcesses shop = shared.Processes;

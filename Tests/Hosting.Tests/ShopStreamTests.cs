@@ -5,7 +5,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>The orders of Samples/Shop, in three processes.</summary>
 public sealed class ShopStreamTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task EveryOrder_IsHandledAfterARestart_WhenAllProcessesWereKilledBefore()
     {
         string[] customers = ["ann", "bob", "cem", "dora", "eva", "finn"];
@@ -24,7 +24,7 @@ public sealed class ShopStreamTests
     }
 
     // The same check finds the fault of a shop without outbox and inbox.
-    [SlowFact]
+    [Fact, Slow]
     public async Task WithSeparateCalls_AnOrderIsShippedTwice_WhenTheWarehouseDiesBeforeItsResponse()
     {
         await using ShopProcesses shop = new(Programs.UnsafeShop);

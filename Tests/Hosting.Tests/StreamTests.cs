@@ -17,7 +17,7 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task EveryAcknowledgedEvent_ReachesEachSubscriberInOrder_WhileCopiesAreKilledAndShardsMove()
     {
         await using GuestCluster cluster = new(_folder.Path) { Settings = ["Orleans:Streaming:Events:ProviderType=Quorleans"] };

@@ -12,7 +12,7 @@ public sealed class AssessmentTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task AllViews_ShowTheLostVotes_OfANodeWithAnEmptyDisk()
     {
         const string lost = "n2 has an empty disk, and so no vote in members, ctl, g1";
@@ -51,7 +51,7 @@ public sealed class AssessmentTests : IDisposable
         });
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task AllViews_NameEveryGroup_WithoutAMajority()
     {
         await using ClusterProcesses cluster = new(_data.Path);

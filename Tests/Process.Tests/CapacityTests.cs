@@ -8,7 +8,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
 {
     private const long HeapBytes = 192 << 20, DataBytes = 3 * HeapBytes;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task DataThreeTimesTheHeap_IsReadBackInFull_AfterOverwritesAndAKill()
     {
         using TestDirectory folder = TestDirectory.OnDisk();

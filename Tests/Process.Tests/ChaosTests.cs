@@ -22,7 +22,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         AssertNothingIsLeft(chaos);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task AnInterruptedRound_ChecksWhatThereIs_AndLeavesNothingBehind()
     {
         await using ChildProcess chaos = await ChildProcess.StartAsync(Programs.Chaos, ["--minutes", "60", "--seed", "1", "--nodes", "3"]);
@@ -35,7 +35,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         AssertNothingIsLeft(chaos);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ARoundThatIsEndedAtOnce_LeavesNoProcessNetworkOrMount()
     {
         await using ChildProcess chaos = await ChildProcess.StartAsync(Programs.Chaos, ["--minutes", "60", "--seed", "2", "--nodes", "3"]);
@@ -47,7 +47,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         await CleanUpAsync(chaos);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ARoundThatIsKilled_LeavesNoProcessNetworkOrMount()
     {
         await using ChildProcess chaos = await ChildProcess.StartAsync(Programs.Chaos, ["--minutes", "60", "--seed", "3", "--nodes", "3"]);
@@ -56,7 +56,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         await CleanUpAsync(chaos);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task AnApplicationWithPlantedFaults_ViolatesEveryChecker()
     {
         await using ChildProcess chaos = await ChildProcess.StartAsync(Programs.Chaos,

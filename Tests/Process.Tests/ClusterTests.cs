@@ -68,7 +68,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         Assert.True(operations.Count(static operation => operation is { IsRead: false, Acknowledged: true }) > 500, "That was no load.");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task WritesGoOn_WhileTheLeadersProcessIsPaused_NoReadIsStale_AndOnceEvictedItEndsWithItsNamedStatus()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -114,7 +114,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // It learns only during its farewell that the others think it dead.
-    [SlowFact]
+    [Fact, Slow]
     public async Task APausedProcess_ThatIsToldToStopWhileItSleeps_EndsWhenItWakes()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -136,7 +136,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // The first one is stopped by a command, which leaves its start to the supervisor.
-    [SlowFact]
+    [Fact, Slow]
     public async Task RollingRestart_UnderLoad_NoOperationFails()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -172,7 +172,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // The last one finds no majority for its farewell.
-    [SlowFact]
+    [Fact, Slow]
     public async Task NodesThatStopInTurn_AllEndWithStatus0()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();

@@ -49,7 +49,7 @@ public sealed class DashboardTests
         await cluster.StopAsync("n1");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task LogStream_OfTheLocalServer_ShowsTheNodesLog_AndEndsWithTheStop()
     {
         using TestDirectory data = TestDirectory.OnDisk();
@@ -69,7 +69,7 @@ public sealed class DashboardTests
         Assert.Contains($"status     {silo.Setup.Http}", silo.Output, StringComparison.Ordinal);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Dashboard_CountsRaftsCallsOnTheReplicaGrains_InADefaultClusterOfThreeProcesses()
     {
         const int Writes = 500;

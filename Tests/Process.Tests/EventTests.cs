@@ -7,7 +7,7 @@ namespace Quorleans.Processes.Tests;
 /// <summary>The server's log, <c>events</c> and <c>doctor</c> while processes die.</summary>
 public sealed class EventTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task LostLeaderAndMajority_AreToldBriefly_AlsoByANodeThatRestartsAlone()
     {
         using TestDirectory data = TestDirectory.OnDisk();

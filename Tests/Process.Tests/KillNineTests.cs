@@ -14,7 +14,7 @@ public sealed class KillNineTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task KillNine_AgainAndAgain_LosesNothingAcknowledged()
     {
         int kills = LongRun.Rounds(2);

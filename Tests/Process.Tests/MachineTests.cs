@@ -15,7 +15,7 @@ public sealed class MachineTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _data.Dispose();
 
     // One test for all: to start the machines takes most of the time.
-    [SlowFact]
+    [Fact, Slow]
     public async Task AMachine_IsAdded_TakesOver_IsFoundWhenAllStartAnew_IsDrainedAndRemoved_UnderWorkload_WithALinearizableHistory()
     {
         await using HostedCluster cluster = new(_data.Path, nodes: 4);
@@ -71,7 +71,7 @@ public sealed class MachineTests(ITestOutputHelper output) : IDisposable
         foreach (string node in (string[])["n1", "n2", "n3"]) await cluster.StopAsync(node);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ANodeWhoseDiskIsGone_HasNoVoteUntilItIsReplaced_AndOneThatIsLostIsRemovedByForce()
     {
         await using HostedCluster cluster = new(_data.Path);

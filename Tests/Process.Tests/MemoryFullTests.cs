@@ -14,10 +14,10 @@ public sealed class MemoryFullTests(ITestOutputHelper output)
     private const long MiB = 1 << 20;
     private static readonly NodeServiceOptions Node = new() { Node = "n1", DataDirectory = "data" };
 
-    [SlowFact]
+    [Fact, Slow]
     public Task LimitedHeap_OfOneNodeWithSmallKeys_RefusesWrites_AndServesAfterAKill() => FillAndRestartAsync(nodes: 1, valueBytes: 10);
 
-    [SlowFact]
+    [Fact, Slow]
     public Task LimitedHeap_OfThreeNodesWithLargeValues_RefusesWrites_AndServesAfterAKill() =>
         FillAndRestartAsync(nodes: 3, valueBytes: 500_000);
 

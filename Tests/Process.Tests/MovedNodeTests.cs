@@ -10,7 +10,7 @@ public sealed class MovedNodeTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ANodeAtAnotherAddress_IsFollowedByTheOthers_WhoseFilesStayAsTheyAre()
     {
         NodePlace[] places = NodePlace.OnLoopback(4);

@@ -10,7 +10,7 @@ public sealed class RecoverTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task TheSurvivor_GoesOnAlone_AndALostNodeThatComesBackIsRefused()
     {
         await using HostedCluster cluster = new(_data.Path);

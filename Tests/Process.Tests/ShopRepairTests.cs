@@ -18,7 +18,7 @@ public sealed class ShopRepairTests : IDisposable
         _data.Dispose();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task CorrectedCart_ShowsInTheBrowser_AndItsTextStaysText()
     {
         const string markup = "<img src=x onerror=document.title=1>";

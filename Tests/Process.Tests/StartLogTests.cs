@@ -14,7 +14,7 @@ public sealed class StartLogTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task EmbeddedCluster_LogsNoError_AndSaysWhetherItCreatedItsStore()
     {
         SiloSetup setup = new(_data.Path) { Environment = Verbose, Dashboard = true };
@@ -26,7 +26,7 @@ public sealed class StartLogTests : IDisposable
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ThreeProcesses_LogNoError_AtTheirFirstStart()
     {
         await using ClusterProcesses cluster = new(_data.Path) { Environment = static _ => Verbose };

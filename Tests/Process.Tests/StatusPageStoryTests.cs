@@ -26,7 +26,7 @@ public sealed class StatusPageStoryTests : IAsyncDisposable
         _data.Dispose();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Page_AgreesWithTheCli_InEachSituation()
     {
         await using Browser page = await Browser.OpenAsync(new Uri("about:blank"), Path.Combine(_data.Path, "browser"));

@@ -11,7 +11,7 @@ public sealed class StatusPageTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Columns_KeepTheirWords_WhenAJobsErrorsAreOpened()
     {
         await using HostedCluster cluster = new(_data.Path, nodes: 1);
@@ -47,7 +47,7 @@ public sealed class StatusPageTests : IDisposable
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Overview_PrefersOutagesToLongerAlarms_AndShowsCommandsAsCode()
     {
         await using HostedCluster cluster = new(_data.Path, nodes: 1);

@@ -14,7 +14,7 @@ public sealed partial class SurroundingsTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Silo_ListensOnlyWhereTold_AndAnswersMonitoringByAnyName()
     {
         int[] foreign = [Ports.FindRun(4), 0, 0, 0];

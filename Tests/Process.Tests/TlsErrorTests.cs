@@ -20,7 +20,7 @@ public sealed class TlsErrorTests : IDisposable
         _data.Dispose();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ChainsWork_AndErrorsAndAlarmsNameTheirCause()
     {
         using TestAuthority issuer = new(_root);

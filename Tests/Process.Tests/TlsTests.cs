@@ -26,7 +26,7 @@ public sealed class TlsTests : IDisposable
     public void Dispose() => _data.Dispose();
 
     // One cluster for both: as long as it has no users, every client with a certificate may do everything.
-    [SlowFact]
+    [Fact, Slow]
     public async Task EveryPort_RefusesCertificatesThatItShould_AndUsersMayDoWhatTheirRolesAllow()
     {
         NodePlace[] places = NodePlace.OnLoopback(3);
@@ -36,7 +36,7 @@ public sealed class TlsTests : IDisposable
         await LostPasswordAsync(cluster);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Watch_EndsWithTheReason_WhenItsUserIsRemovedOrGetsAnotherPassword()
     {
         await MakeCertificatesAsync("n1");
@@ -69,7 +69,7 @@ public sealed class TlsTests : IDisposable
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task GrainStates_AreReadByEveryRole_AndChangedOnlyByOperators()
     {
         await MakeCertificatesAsync("n1");

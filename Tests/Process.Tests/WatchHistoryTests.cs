@@ -13,7 +13,7 @@ public sealed class WatchHistoryTests : IDisposable
 
     public void Dispose() => _data.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Watch_ContinuesOverARestartAndARestoreInPlace_ButNotIntoANewCluster()
     {
         await using HostedCluster cluster = new(_data.Path, nodes: 1);
@@ -43,7 +43,7 @@ public sealed class WatchHistoryTests : IDisposable
         await AssertOtherHistoryAsync(cluster, ending, restarting, token);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Watch_EndsOrRestarts_WhenRecoveryLosesItsLastChanges()
     {
         await using HostedCluster cluster = new(_data.Path);

@@ -53,7 +53,7 @@ public sealed class KeyFamilyTests(SavedBank saved) : IClassFixture<SavedBank>
         Assert.Equal(saved.AfterRestart, await saved.DescribeAsync(bank));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task RestoreOfAnEarlierRelease_Warns_AndWaitsForTheClassesOfTheCatalog()
     {
         await using Bank bank = saved.CreateEmpty();

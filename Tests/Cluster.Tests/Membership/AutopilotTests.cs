@@ -111,7 +111,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task AddedNode_CarriesData_ADeadOneIsReplacedAndRaisesNoAlarm_AndManualCommandsAreRecorded()
     {
         await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>

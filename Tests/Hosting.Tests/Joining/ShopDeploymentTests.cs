@@ -24,7 +24,7 @@ public sealed partial class ShopDeploymentTests : IAsyncDisposable
         _folder.Dispose();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task ThreeCopiesWithoutSettings_FormOneCluster_AndSurviveAKill()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "It needs further loopback addresses.");
@@ -42,7 +42,7 @@ public sealed partial class ShopDeploymentTests : IAsyncDisposable
         await AnswersAsync(2, "/carts/ada", "tea");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task SettingsOfTheStatefulSet_ScaleUpAndDown_AndBringBackAPodWithoutItsVolume()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "It needs further loopback addresses.");

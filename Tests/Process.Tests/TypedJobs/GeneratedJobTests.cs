@@ -21,7 +21,7 @@ public sealed class GeneratedJobTests(ITestOutputHelper output)
     // Both cultures have a decimal comma and put the day first. In Turkish, I is not the upper case of i.
     private static readonly Place[] Places = [new("de-DE", "America/New_York"), new("tr-TR", "Asia/Kolkata")];
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task TypedJobs_EqualLinq_InEveryCultureAndZone_LocallyAndOnACluster()
     {
         TimeSpan duration = TimeSpan.FromMinutes(Variable("QUORLEANS_JOBS_MINUTES") ?? 0);

@@ -28,7 +28,7 @@ public sealed class DeploymentTests(ITestOutputHelper output) : IAsyncDisposable
         _folder.Dispose();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Deployment_Rollback_AndDeploymentUnderLoad_LoseNoValue()
     {
         int[] all = [0, 1, 2];
@@ -83,7 +83,7 @@ public sealed class DeploymentTests(ITestOutputHelper output) : IAsyncDisposable
     }
 
     /// <summary>With the variable QUORLEANS_CHECKED_STATES, its output measures the check.</summary>
-    [SlowFact]
+    [Fact, Slow]
     public async Task Check_ReadsAClusterAndAnArchive_AndCreatesNoStore()
     {
         int states = int.Parse(Environment.GetEnvironmentVariable("QUORLEANS_CHECKED_STATES") ?? "100", CultureInfo.InvariantCulture);

@@ -1,6 +1,5 @@
 using Quorleans.Client.States;
 using Quorleans.Client.States.Databases;
-using Quorleans.Tests.Shared;
 
 namespace Quorleans.Client.Tests.States.Databases;
 
@@ -9,13 +8,13 @@ public sealed class DatabaseImportTests : IDisposable
 {
     private readonly GrainBench _store = new();
 
-    [SlowFact]
+    [Fact, Slow]
     public Task Import_FromRedis_CanBeRepeated_AndKeepsNewerStates() => RepeatAsync<RedisServer>();
 
-    [SlowFact]
+    [Fact, Slow]
     public Task Import_FromPostgres_CanBeRepeated_AndKeepsNewerStates() => RepeatAsync<PostgresServer>("--map", "cart=cart:string");
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Redis_WithUnclearOrForeignKeys_AsksOrRefuses()
     {
         const string service = "a*[b]/c";
@@ -39,7 +38,7 @@ public sealed class DatabaseImportTests : IDisposable
         (await ImportAsync(redis, all)).Fails(ExitCode.Usage, "/state/cart/bob/cart\" is no hash");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Postgres_WithUnclearRowsOrMissingTables_AsksOrRefuses()
     {
         await using PostgresServer postgres = await DatabaseServer.StartAsync<PostgresServer>();
@@ -72,7 +71,7 @@ public sealed class DatabaseImportTests : IDisposable
         (await ImportAsync(postgres, all)).Fails(ExitCode.Usage, "has neither the table");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Redis_ThatDropsTheConnection_IsNotTakenAsComplete()
     {
         await using RedisServer redis = await DatabaseServer.StartAsync<RedisServer>();
@@ -81,7 +80,7 @@ public sealed class DatabaseImportTests : IDisposable
                 redis.ExecuteAsync("CLIENT", "KILL", "TYPE", "normal"));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Postgres_ThatStops_IsNotTakenAsComplete()
     {
         await using PostgresServer postgres = await DatabaseServer.StartAsync<PostgresServer>();

@@ -17,10 +17,10 @@ public sealed class MigrationTests(ITestOutputHelper output)
     private readonly DateTime _due = DateTime.UtcNow.Date.AddDays(20);
     private readonly Stopwatch _clock = Stopwatch.StartNew();
 
-    [SlowFact]
+    [Fact, Slow]
     public Task Application_OnRedis_MovesWithEqualStates_AndBack() => MoveAsync<RedisServer>("--state", "basket");
 
-    [SlowFact]
+    [Fact, Slow]
     public Task Application_OnPostgres_MovesWithEqualStates_AndBack() => MoveAsync<PostgresServer>(
         "--map", "basket=basket:string", "--map", "order=order:guid", "--map", "stock=stock:integer", "--map", "state=account:integer");
 

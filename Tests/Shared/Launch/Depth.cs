@@ -7,7 +7,7 @@ internal static class Depth
 {
     private static readonly string Setting = Environment.GetEnvironmentVariable("QUORLEANS_THOROUGH") ?? "";
 
-    /// <summary>Whether the slow tests with real processes run.</summary>
+    /// <summary>Whether the tests with <see cref="SlowAttribute"/> run.</summary>
     public static bool RunsSlowTests => Setting != "";
 
     /// <summary>Whether the random tests try all their seeds.</summary>
