@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
 using Quorleans.Client;
-using Quorleans.Client.Demo;
 using Quorleans.Hosting;
 using Quorleans.Hosting.Browsing;
 using Quorleans.Tests.Shared;
@@ -102,18 +101,8 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
 
     private static async Task<Printed> RunAsync(IReadOnlyList<string> words)
     {
-        using MemoryStream printed = new();
-        using StringWriter error = new();
-        using ClientOutput output = new(printed, error, isTerminal: false);
-        await using SharedConnector connector = new(new OrleansConnector());
-        using Interrupts interrupts = Interrupts.None();
-        ClientContext context = new()
-        {
-            Output = output, Connector = connector, NodeAdmin = static endpoint => new HttpNodeAdmin(endpoint),
-            DemoCluster = static () => new EmbeddedDemoCluster(),
-        };
-        int status = await new ClientApplication(context).RunCommandAsync(words, interrupts);
-        return new Printed(status, System.Text.Encoding.UTF8.GetString(printed.ToArray()), error.ToString());
+        (int status, string output, string error) = await InProcessCli.RunAsync(words);
+        return new Printed(status, output, error);
     }
 
     /// <summary>The HTML of a view of the browser.</summary>

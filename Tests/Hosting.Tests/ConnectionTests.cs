@@ -58,16 +58,16 @@ public sealed class ConnectionTests : IDisposable
             StringComparison.Ordinal);
         Assert.False(File.Exists(backup));
 
-        (int status, _, string error) = await ConsoleProcess.RunAsync(gateway, "backup", backup, "--secret-file", Write("secret", _secret));
+        (int status, _, string error) = await Cli.RunAsync(gateway, "backup", backup, "--secret-file", Write("secret", _secret));
         Assert.True(status == 0 && File.Exists(backup), error);
         Assert.Equal((0, "1\n"), await RunAsync(["--gateway", AddressOf(gateway)], "get a\n", (ClusterSecret.Variable, _secret)));
 
         async Task<string> FailAsync(params string[] options)
         {
-            await using ChildProcess console = await ChildProcess.StartAsync(
-                Programs.Client, ["backup", backup, "--timeout", "3600", "--gateway", AddressOf(gateway), .. options]);
-            Assert.Equal(1, await console.WaitAsync());
-            return console.Error;
+            string[] command = ["backup", backup, "--timeout", "3600", "--gateway", AddressOf(gateway), .. options];
+            (int failure, _, string cause) = await InProcessCli.RunAsync(command).WaitAsync(Eventually.Timeout);
+            Assert.Equal(1, failure);
+            return cause;
         }
     }
 
@@ -131,7 +131,7 @@ public sealed class ConnectionTests : IDisposable
 
         string[] options = ["--tls-ca", files.Authority, "--tls-cert", files.Certificate, "--tls-key", files.Key];
         if (hasSecret) options = [.. options, "--secret-file", Write("secret", _secret)];
-        Assert.Equal((0, "1\n", ""), await ConsoleProcess.RunAsync(gateway, ["get", "a", .. options]));
+        Assert.Equal((0, "1\n", ""), await Cli.RunAsync(gateway, ["get", "a", .. options]));
 
         void Trust(TlsOptions tls)
         {

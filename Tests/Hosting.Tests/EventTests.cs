@@ -28,7 +28,7 @@ public sealed class EventTests
         await cluster.KillAsync(1);
         await ShowsAsync<EventList>("events.json", static list =>
             list.Missing is ["n2", "n3"] && list.Events.Any(static change => change is { Kind: "no-leader", Group: "g1" }));
-        (_, string printed, string notes) = await ConsoleProcess.RunAsync(cluster.GatewayOf(0), "events", "--secret-file", secretFile);
+        (_, string printed, string notes) = await Cli.RunAsync(cluster.GatewayOf(0), "events", "--secret-file", secretFile);
         Assert.Matches("(?s)Group g1 has no leader.*no list from n2, n3", printed + notes);
 
         await cluster.KillAsync(0);

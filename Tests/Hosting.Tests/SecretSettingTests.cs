@@ -105,7 +105,7 @@ public sealed class SecretSettingTests : IDisposable
         await silos.ClerkOf(0).PutAsync("a", "1");
         Assert.Contains("OLD,NEW", Assert.Single(silos.Log, IsError), StringComparison.Ordinal);
         Assert.DoesNotContain(silos.Log, static line => line.Contains(Placeholder, StringComparison.Ordinal));
-        (_, string report, _) = await ConsoleProcess.RunAsync(silos.PortsOf(0)[1], "doctor", "--json", "--secret-file", Write(Placeholder));
+        (_, string report, _) = await Cli.RunAsync(silos.PortsOf(0)[1], "doctor", "--json", "--secret-file", Write(Placeholder));
         Assert.Matches("\"kind\":\"weak-secret\".*OLD,NEW", report);
         Assert.Contains(await AlarmsOfPageAsync(), static alarm => alarm.Kind == "weak-secret");
 

@@ -130,10 +130,10 @@ public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<Sepa
     public async Task Console_ReachesAClusterWithAnId_ByThatId()
     {
         Assert.True(await store.Process.TryMarkAsync("console", "1"));
-        (int status, _, string error) = await ConsoleProcess.RunAsync(store.GatewayPort, "get", "marks/console");
+        (int status, _, string error) = await Cli.RunAsync(store.GatewayPort, "get", "marks/console");
         Assert.Equal(1, status);
         Assert.Matches("\"store\".*--cluster-id", error);
-        Assert.Equal((0, "1 \n", ""), await ConsoleProcess.RunAsync(store.GatewayPort, "--cluster-id", "store", "get", "marks/console"));
+        Assert.Equal((0, "1 \n", ""), await Cli.RunAsync(store.GatewayPort, "--cluster-id", "store", "get", "marks/console"));
     }
 
     private static void UseStore(ClerkConnectionOptions options) =>

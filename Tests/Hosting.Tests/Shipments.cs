@@ -34,7 +34,7 @@ internal static class Shipments
 
     private static async Task<bool> IsIdleAsync(ShopProcesses shop)
     {
-        (int status, string output, string error) = await ConsoleProcess.RunAsync(shop.Gateway, "streams", "--json");
+        (int status, string output, string error) = await Cli.RunAsync(shop.Gateway, "streams", "--json");
         Assert.True(status == 0, error);
         return output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static line => JsonSerializer.Deserialize<JsonElement>(line))

@@ -26,7 +26,7 @@ public sealed class SingleProcessTests : IDisposable
 
             // An application may name a grain as one of the store, and the console needs no ids to find it.
             Assert.Equal("garden shed", await first.TryGetAsync("/nodes/shed"));
-            Assert.Equal((0, "1 2 \n", ""), await ConsoleProcess.RunAsync(_port + 2, "get", "marks/a"));
+            Assert.Equal((0, "1 2 \n", ""), await Cli.RunProcessAsync(_port + 2, "get", "marks/a"));
 
             await using GuestProcess second =
                 await GuestProcess.BeginAsync(_folder.Path, Ports.FindRun(3), noLocks, "Orleans:Quorleans:Node=n1");

@@ -30,7 +30,7 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
             foreach ((int copy, string[] command) in ((int, string[])[])[(0, ["join", "2", "n1,n2,n3"]), (1, ["leave", "1"])])
             {
                 await MoreAsync();
-                (int status, _, string error) = await ConsoleProcess.RunAsync(cluster.GatewayOf(2), [.. command, "--no-wait"]);
+                (int status, _, string error) = await Cli.RunAsync(cluster.GatewayOf(2), [.. command, "--no-wait"]);
                 Assert.True(status == 0, error);
                 _isUp[copy] = false;
                 await cluster.KillAsync(copy);
@@ -40,7 +40,7 @@ public sealed class StreamTests(ITestOutputHelper output) : IDisposable
             }
 
             await Eventually.Holds("all shards have moved", async () =>
-                await ConsoleProcess.RunAsync(cluster.GatewayOf(2), "shards", "--json") is (0, var shards, _)
+                await Cli.RunAsync(cluster.GatewayOf(2), "shards", "--json") is (0, var shards, _)
                 && shards.Contains("\"g2\"", StringComparison.Ordinal) && !shards.Contains("\"g1\"", StringComparison.Ordinal));
 
             // All copies die with events that are acknowledged and not delivered.

@@ -1,8 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
-using Quorleans.Client;
-using Quorleans.Client.Demo;
 using Quorleans.Client.Sql;
 using Quorleans.Providers;
 using Quorleans.Providers.Storage;
@@ -82,21 +80,8 @@ public sealed class Application : IAsyncLifetime, IIncomingGrainCallFilter
 
     internal StateKey KeyOf(GrainId grain) => States.Source.Scope.StateOf(grain, "state");
 
-    public async Task<(int Status, string Output, string Error)> RunAsync(string[] words, string input = "", bool isTerminal = false)
-    {
-        using MemoryStream printed = new();
-        using StringWriter error = new();
-        using ClientOutput output = new(printed, error, isTerminal) { Width = static () => Width };
-        await using SharedConnector connector = new(new OrleansConnector());
-        using Interrupts interrupts = Interrupts.None();
-        ClientContext context = new()
-        {
-            Output = output, Connector = connector, NodeAdmin = static endpoint => new HttpNodeAdmin(endpoint),
-            DemoCluster = static () => new EmbeddedDemoCluster(), Input = () => new MemoryStream(Encoding.UTF8.GetBytes(input)),
-        };
-        int status = await new ClientApplication(context).RunCommandAsync([.. words, .. Address], interrupts);
-        return (status, Encoding.UTF8.GetString(printed.ToArray()), error.ToString());
-    }
+    public Task<(int Status, string Output, string Error)> RunAsync(string[] words, string input = "", bool isTerminal = false) =>
+        InProcessCli.RunAsync([.. words, .. Address], input, isTerminal ? Width : null);
 
     /// <summary>Runs a command that must succeed.</summary>
     public async Task<string> PrintAsync(params string[] words)

@@ -175,7 +175,7 @@ public sealed class ShopBrowserTests(ArchivedShop shop) : IClassFixture<Archived
 
     private async Task<string> RunAsync(string[] command)
     {
-        (int status, string output, string error) = await ConsoleProcess.RunAsync(shop.Processes.Gateway, command);
+        (int status, string output, string error) = await Cli.RunAsync(shop.Processes.Gateway, command);
         Assert.True(status == 0, output + error);
         return output;
     }

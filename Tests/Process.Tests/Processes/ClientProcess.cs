@@ -1,5 +1,4 @@
-using System.Text;
-using Quorleans.Client;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Processes.Tests.Processes;
 
@@ -50,16 +49,7 @@ internal static class ClientProcess
     /// <summary>Runs a command in this process.</summary>
     public static async Task<ClientRun> RunHereAsync(params string[] arguments)
     {
-        using MemoryStream output = new();
-        await using StringWriter error = new();
-        await using SharedConnector connector = new(new OrleansConnector());
-        using ClientOutput both = new(output, error, isTerminal: false);
-        ClientContext context = new()
-        {
-            Output = both, Connector = connector, NodeAdmin = static endpoint => new HttpNodeAdmin(endpoint), DemoCluster = static () => throw new NotSupportedException(), Input = static () => Stream.Null,
-        };
-        using Interrupts interrupts = Interrupts.None();
-        int status = await new ClientApplication(context).RunCommandAsync(arguments, interrupts);
-        return new ClientRun(status, Encoding.UTF8.GetString(output.ToArray()), error.ToString());
+        (int status, string output, string error) = await InProcessCli.RunAsync(arguments);
+        return new ClientRun(status, output, error);
     }
 }
