@@ -162,8 +162,11 @@ public abstract class ReminderRules(ProviderCluster cluster)
     };
 }
 
-public sealed class ReminderRulesOnOneNode(OneNode cluster) : ReminderRules(cluster), IClassFixture<OneNode>;
+[Collection(nameof(RulesOnOneNode))]
+public sealed class ReminderRulesOnOneNode(OneNode cluster) : ReminderRules(cluster);
 
-public sealed class ReminderRulesOnThreeNodes(ThreeNodes cluster) : ReminderRules(cluster), IClassFixture<ThreeNodes>;
+[Collection(nameof(RulesOnThreeNodes))]
+public sealed class ReminderRulesOnThreeNodes(ThreeNodes cluster) : ReminderRules(cluster);
 
-public sealed class ReminderRulesWhileNodesAreKilled(KilledNodes cluster) : ReminderRules(cluster), IClassFixture<KilledNodes>;
+[Collection(nameof(RulesOnKilledNodes))]
+public sealed class ReminderRulesWhileNodesAreKilled(KilledNodes cluster) : ReminderRules(cluster);

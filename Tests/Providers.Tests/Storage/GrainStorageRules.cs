@@ -249,8 +249,11 @@ public abstract class GrainStorageRules(ProviderCluster cluster)
     });
 }
 
-public sealed class GrainStorageRulesOnOneNode(OneNode cluster) : GrainStorageRules(cluster), IClassFixture<OneNode>;
+[Collection(nameof(RulesOnOneNode))]
+public sealed class GrainStorageRulesOnOneNode(OneNode cluster) : GrainStorageRules(cluster);
 
-public sealed class GrainStorageRulesOnThreeNodes(ThreeNodes cluster) : GrainStorageRules(cluster), IClassFixture<ThreeNodes>;
+[Collection(nameof(RulesOnThreeNodes))]
+public sealed class GrainStorageRulesOnThreeNodes(ThreeNodes cluster) : GrainStorageRules(cluster);
 
-public sealed class GrainStorageRulesWhileNodesAreKilled(KilledNodes cluster) : GrainStorageRules(cluster), IClassFixture<KilledNodes>;
+[Collection(nameof(RulesOnKilledNodes))]
+public sealed class GrainStorageRulesWhileNodesAreKilled(KilledNodes cluster) : GrainStorageRules(cluster);
