@@ -19,6 +19,9 @@ internal sealed class PageReader<TState>(
     private const int RecordsAtOnce = 32, EntriesAtOnce = 1_000;
     private readonly SortedList<string, StoredState<TState>> _items = new(StringComparer.Ordinal);
 
+    // The first version of each grain in the page, and the number of its items.
+    private readonly Dictionary<GrainId, (StoredState<TState> First, int Items)> _listed = [];
+
     // The changed states whose new positions the page has not reached yet.
     private readonly PriorityQueue<StoredState<TState>, string> _ahead = new(StringComparer.Ordinal);
     private EntryRange _afterSkipped = range;
@@ -147,7 +150,7 @@ internal sealed class PageReader<TState>(
 
     private void Offer(string position, StoredState<TState> stored, int bytes)
     {
-        bool isNew = _afterSkipped.Contains(position) && !_items.ContainsKey(position);
+        bool isNew = _afterSkipped.Contains(position) && !_items.ContainsKey(position) && !IsListedInFull(stored);
         if (!isNew || options.Where?.Invoke(stored.State) == false)
         {
             _rejected++;
@@ -160,8 +163,25 @@ internal sealed class PageReader<TState>(
         else
         {
             _items.Add(position, stored);
+            (StoredState<TState> first, int items) = _listed.GetValueOrDefault(stored.GrainId, (stored, 0));
+            _listed[stored.GrainId] = (first, items + 1);
             _bytes += bytes;
         }
+    }
+
+    // A state that changes between two reads of one page can be met at its old place and at its new one. It gets no more items than
+    // one of its versions has values in the query.
+    private bool IsListedInFull(StoredState<TState> stored)
+    {
+        if (!_listed.TryGetValue(stored.GrainId, out (StoredState<TState> First, int Items) listed)) return false;
+        bool hasChanged = listed.First.ETag != stored.ETag;
+        return hasChanged && listed.Items >= Math.Max(CountSelectedValues(listed.First), CountSelectedValues(stored));
+    }
+
+    private int CountSelectedValues(StoredState<TState> stored)
+    {
+        string[] values = Indexes.Functions.TryValuesOf(query.Index, stored.State, out _) ?? [];
+        return values.Count(value => query.Range.Contains(value + IndexKeys.ValueEnd));
     }
 
     private async ValueTask<(StateETag ETag, ReadOnlyMemory<byte>? Content)> ReadContentAsync(Candidate candidate)

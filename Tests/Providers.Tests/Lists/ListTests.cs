@@ -80,6 +80,32 @@ public sealed class ListTests(OneNode node)
     }
 
     [Fact]
+    public async Task State_ThatMovesAfterThePageHasTakenIt_IsNotListedAgain()
+    {
+        var silo = await FillAsync();
+        await Task.WhenAll(Enumerable.Range(5, 95).Select(age => silo.PutAsync($"a{age}", new() { Mail = "a", Age = age })));
+        Lazy<Task> move = new(() => silo.PutAsync("a99", new() { Mail = "a", Age = 0 }));
+        bool hasTakenIt = false;
+        ObservedClerk clerk = new(node.Clerk)
+        {
+            Calling = async (_, _) =>
+            {
+                if (hasTakenIt) await move.Value;
+                return Loss.None;
+            },
+        };
+        GrainStates states = new Indexes.Silo(_application, clerk, new(), Oldest).States;
+        Assert.Equal("a99 a1", KeysOf(await states.QueryAsync(OfA, new() { Limit = 3, Where = IsAtAnEnd })));
+        Assert.True(move.IsValueCreated);
+
+        bool IsAtAnEnd(User user)
+        {
+            hasTakenIt = true;
+            return user.Age is 99 or <= 1;
+        }
+    }
+
+    [Fact]
     public async Task Page_ReadsOnlyItsOwnStates_AndStopsAtItsBounds()
     {
         await FillAsync();
