@@ -2,8 +2,12 @@ name: build
 on: [push, pull_request]
 jobs:
   linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [hosting, process, others, packages]
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
@@ -16,7 +20,7 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
-      - run: .ci/run
+      - run: .ci/run --part ${{ matrix.part }}
 
   # .ci/run pauses processes, cuts networks and fills disks by Linux' means. Other systems run the parts that need none of that.
   portable:

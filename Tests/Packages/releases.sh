@@ -70,7 +70,9 @@ for commit in $commits; do
   cd "$(mktemp -d -p "$folder")"
   prepare "$commit"
   samples || failed+=" $commit:Samples"
-  for suite in $SUITES; do dotnet test --project "Tests/$suite.Tests" || failed+=" $commit:$suite"; done
+  # From 0.10 on, most cluster tests are in the slow tier. Before that, it had only the long ones with real processes.
+  [ -e Tests/Shared/Launch/SlowAttribute.cs ] && tier=slow || tier=
+  for suite in $SUITES; do QUORLEANS_THOROUGH=$tier dotnet test --project "Tests/$suite.Tests" || failed+=" $commit:$suite"; done
 done
 [ -z "$failed" ] || { echo "These fail on $version:$failed" >&2; exit 1; }
 echo "The samples and tests of" $commits "pass on $version."

@@ -10,11 +10,13 @@ internal static class QuickStart
     {
         // Profiles for later optimization cost a tenth of a start.
         Environment.SetEnvironmentVariable("DOTNET_TieredPGO", "0");
-#if DEBUG
-        // So does the protection of compiled code against writes. Benchmarks are Release builds, and measure the silo as users run it.
+
+        // Benchmarks and the other programs with this file run the silo as users do.
+        if (!typeof(QuickStart).Assembly.GetName().Name!.EndsWith(".Tests", StringComparison.Ordinal)) return;
+
+        // The protection of compiled code against writes costs another tenth.
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
         // Recompiling hot methods takes a sixth of such a process's CPU time. Delay it by 2,000 ms; the value is hexadecimal.
         Environment.SetEnvironmentVariable("DOTNET_TC_CallCountingDelayMs", "7D0");
-#endif
     }
 }
