@@ -51,6 +51,7 @@ internal sealed class ClientApplication
     /// <returns>The exit status.</returns>
     public static async Task<int> RunAsync(string[] args)
     {
+        TerminalEncoding.Install();
         using ClientOutput output = ClientOutput.OfProcess();
         await using SharedConnector connector = new(new OrleansConnector());
         ClientContext context = new()

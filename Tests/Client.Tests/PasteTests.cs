@@ -27,6 +27,16 @@ public sealed class PasteTests : IDisposable
     }
 
     [Fact]
+    public void CharacterThatArrivesInParts_GivesAKeyForEachRead_AndIsInsertedOnce()
+    {
+        System.Text.Decoder decoder = new TerminalEncoding().GetDecoder();
+        char[] buffer = new char[4];
+        string[] reads = [.. "é日😀\r"u8.ToArray().Select(one => new string(buffer, 0, decoder.GetChars([one], buffer, flush: false)))];
+        Assert.DoesNotContain("", reads);
+        Assert.Equal(["é日😀"], Read(string.Join('|', reads)));
+    }
+
+    [Fact]
     public void LargestValue_IsNotDrawnForEachCharacter()
     {
         string value = new('x', 1 << 20);
