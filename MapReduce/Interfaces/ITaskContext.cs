@@ -1,6 +1,7 @@
 namespace Quorleans.MapReduce;
 
-/// <summary>The context of a running task for user code. It belongs to one attempt of one task and is not thread-safe.</summary>
+/// <summary>The context of a running task for user code. It belongs to one attempt of one task.</summary>
+/// <remarks>A typed job's call may emit, write and count on several threads. All other use is not thread-safe.</remarks>
 public interface ITaskContext
 {
     /// <summary>The application's arguments.</summary>

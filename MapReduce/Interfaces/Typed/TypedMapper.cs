@@ -60,10 +60,19 @@ internal sealed class TypedMapper<TInput, TKey, TValue>(
 
         public void Emit(TKey key, TValue value)
         {
-            if (owner._calls.Accepts(call)) owner.Emit(key, value, task);
+            lock (owner._calls.Output)
+            {
+                if (owner._calls.Accepts(call)) owner.Emit(key, value, task);
+            }
         }
 
-        public void Count(string counter, long by = 1) => task.Count(counter, by);
+        public void Count(string counter, long by = 1)
+        {
+            lock (owner._calls.Output)
+            {
+                if (owner._calls.Accepts(call)) task.Count(counter, by);
+            }
+        }
 
         public void Status(string text) => task.Status(text);
     }

@@ -41,10 +41,19 @@ internal sealed class TypedReducer<TKey, TValue>(IReducer<TKey, TValue> reducer,
 
         public void Write<TOutputKey, TOutputValue>(TOutputKey key, TOutputValue value)
         {
-            if (owner._calls.Accepts(call)) owner.Write(key, value, task);
+            lock (owner._calls.Output)
+            {
+                if (owner._calls.Accepts(call)) owner.Write(key, value, task);
+            }
         }
 
-        public void Count(string counter, long by = 1) => task.Count(counter, by);
+        public void Count(string counter, long by = 1)
+        {
+            lock (owner._calls.Output)
+            {
+                if (owner._calls.Accepts(call)) task.Count(counter, by);
+            }
+        }
 
         public void Status(string text) => task.Status(text);
     }

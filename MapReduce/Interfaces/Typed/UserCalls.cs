@@ -1,3 +1,5 @@
+using System.Runtime.ExceptionServices;
+
 namespace Quorleans.MapReduce;
 
 /// <summary>Follows one task's calls of a typed mapper or reducer, to find output that arrives after its call has returned.</summary>
@@ -13,6 +15,10 @@ internal sealed class UserCalls(string remedy) : SynchronizationContext
     private long _open;
     private int _asyncVoids;
     private volatile bool _hasLateOutput;
+    private volatile Exception? _asyncVoidFailure;
+
+    /// <summary>Guards the task's output and counters. The continuations of a call that awaits several tasks run side by side.</summary>
+    public Lock Output { get; } = new();
 
     /// <summary>Begins a call, which lasts until the result is disposed.</summary>
     public Call Begin()
@@ -25,7 +31,7 @@ internal sealed class UserCalls(string remedy) : SynchronizationContext
     }
 
     /// <summary>Whether the context of a call may still take output. If not, <see cref="Verify"/> fails the task.</summary>
-    /// <remarks>It does not throw, because an exception in an <c>async void</c> method ends the process.</remarks>
+    /// <remarks>The caller holds <see cref="Output"/>. An exception here would reach code that nobody awaits.</remarks>
     public bool Accepts(long call)
     {
         long open = Volatile.Read(ref _open);
@@ -38,18 +44,33 @@ internal sealed class UserCalls(string remedy) : SynchronizationContext
     }
 
     /// <summary>Checks the task after its last call. An exception at a record could be skipped as a bad record.</summary>
-    /// <exception cref="InvalidOperationException">Output has arrived late.</exception>
+    /// <exception cref="InvalidOperationException">Output has arrived late, or an <c>async void</c> method has failed.</exception>
     public void Verify(ITaskContext context)
     {
         // This is read first, because a method may write and end between the two reads.
         bool isStillRunning = Volatile.Read(ref _asyncVoids) > 0;
         if (_hasLateOutput) throw new InvalidOperationException($"output arrived after its call had returned; {remedy}");
+        if (_asyncVoidFailure is { } e) throw new InvalidOperationException($"an async void method has failed: {e.Message}", e);
         if (isStillRunning) context.Count("warning: tasks that ended before an async void method or lambda, whose output is lost");
     }
 
     public override void OperationStarted() => Interlocked.Increment(ref _asyncVoids);
 
     public override void OperationCompleted() => Interlocked.Decrement(ref _asyncVoids);
+
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        // An async void method posts its exception, which would end the process.
+        if (state is ExceptionDispatchInfo failure) _asyncVoidFailure ??= failure.SourceException;
+        else base.Post(_ => Continue(d, state), null);
+    }
+
+    // The code after an await can start async void methods, too. The pool resets the context after each work item.
+    private void Continue(SendOrPostCallback continuation, object? state)
+    {
+        SetSynchronizationContext(this);
+        continuation(state);
+    }
 
     /// <summary>A call that has not returned yet.</summary>
     public readonly struct Call(UserCalls owner, long number, SynchronizationContext? outer) : IDisposable
@@ -58,7 +79,7 @@ internal sealed class UserCalls(string remedy) : SynchronizationContext
 
         public void Dispose()
         {
-            Volatile.Write(ref owner._open, None);
+            lock (owner.Output) owner._open = None;
             SetSynchronizationContext(outer);
         }
     }

@@ -50,6 +50,37 @@ public sealed class LateOutputTests : IDisposable
         Assert.Matches("^warning: .*async void", Assert.Single(counters).Key);
     }
 
+    [Fact]
+    public void AsyncLambda_ThatStartsAfterAnAwait_CausesTheWarningToo()
+    {
+        Assert.Matches("async void", Assert.Single(Run(new Steps { OnMap = static _ => StartAsync().Wait() })).Key);
+
+        static async Task StartAsync()
+        {
+            await Task.Yield();
+            Array.ForEach([1], static async _ => await new TaskCompletionSource().Task);
+        }
+    }
+
+    [Fact]
+    public void AsyncLambda_ThatThrows_FailsTheTask()
+    {
+        Steps steps = new() { OnMap = static async _ => await Task.FromException(new IOException("no service")) };
+        Assert.Matches("async void .* no service", Assert.Throws<MapReduceException>(() => Run(steps)).Message);
+    }
+
+    [Fact]
+    public void ParallelOutputOfOneCall_IsComplete()
+    {
+        const int count = 50_000;
+        Run(new Steps
+        {
+            OnMap = static context => Parallel.For(0, count, _ => context.Emit('k', 1)),
+            OnReduce = static context => Parallel.For(0, count, _ => context.Write('w', 1)),
+        });
+        Assert.Equal(["a 1", "b 1", $"k {2 * count}", .. Enumerable.Repeat("w 1", 3 * count)], _folder.Lines.Order());
+    }
+
     private static TypedJob<string, char, short> JobOf(Steps steps) => new() { Name = "late", Mapper = () => steps, Reducer = () => steps };
 
     private static void RunOnAnotherThread(ThreadStart work)
