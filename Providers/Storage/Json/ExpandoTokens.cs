@@ -19,6 +19,9 @@ internal sealed class ExpandoTokens(JsonSerializer serializer)
     /// <summary>The type that the id gives the variable whose name was just read, or null.</summary>
     public Type? NextType => _open.TryPeek(out OpenObject? owner) ? owner.Variables?.GetValueOrDefault(owner.Name) : null;
 
+    /// <summary>Whether the current value is declared with Json.NET's converter; see <see cref="Expandos.Replace"/>.</summary>
+    public bool ReplacesConverter { get; set; }
+
     /// <summary>Whether some JSON may have an <see cref="ExpandoObject"/>.</summary>
     public static bool OccurIn(ReadOnlySpan<byte> json) => json.IndexOf("\"System.Dynamic.ExpandoObject,"u8) >= 0;
 
@@ -47,10 +50,12 @@ internal sealed class ExpandoTokens(JsonSerializer serializer)
 
         // Json.NET binds a $type before it reads the next name. A converter that reads the tokens itself does not.
         owner.IsReadByConverter ??= owner.BindingsAtType == _types.Bindings;
-        if (owner.IsReadByConverter == false) return name is ['$' or Expandos.Escape, ..] ? Expandos.Escape + name : null;
+        bool keepsEscapes = owner.IsReadByConverter.Value;
 
-        // Such a converter would keep an escape. Version 0.9 gave it one at each read, so its records have names with several.
-        return name.TrimStart(Expandos.Escape) is ['$', ..] original ? original : null;
+        // Version 0.9 gave such a converter an escape at each read, so its records have names with several.
+        bool mayHaveStoredEscapes = keepsEscapes || ReplacesConverter;
+        if (mayHaveStoredEscapes && name.TrimStart(Expandos.Escape) is ['$', ..] original) name = original;
+        return !keepsEscapes && name is ['$' or Expandos.Escape, ..] ? Expandos.Escape + name : name;
     }
 
     private static bool IsList(string name)

@@ -1,5 +1,6 @@
 using System.Dynamic;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Converters;
 using Newtonsoft.Json.Linq;
 using Newtonsoft.Json.Serialization;
 
@@ -53,6 +54,10 @@ internal static class Expandos
         contract.OnDeserializedCallbacks.Add(static (variables, _) => Unescape((ExpandoObject)variables));
     }
 
+    /// <summary>Replaces Json.NET's own converter, which wraps each list in one more object at each read. Any other stays.</summary>
+    public static JsonConverter? Replace(JsonConverter? declared) =>
+        declared?.GetType() == typeof(ExpandoObjectConverter) ? new Replacement(declared) : declared;
+
     private static string? TypeNameOf(object? value)
     {
         if (value is null || ValueWriter.IsEvident(value)) return null;
@@ -75,6 +80,21 @@ internal static class Expandos
         {
             if (JsonValues.IsValue(value)) ValueWriter.Write(writer, value, typeof(object), serializer);
             else serializer.Serialize(writer, value, typeof(object));
+        }
+    }
+
+    private sealed class Replacement(JsonConverter declared) : ReadingConverter
+    {
+        public override object? ReadJson(JsonReader reader, Type objectType, object? existingValue, JsonSerializer serializer)
+        {
+            // A dynamic member may hold any object, and relies on the converter to make an ExpandoObject of it.
+            if (objectType != typeof(ExpandoObject) || reader is not StateJsonReader { Expandos: { } tokens })
+                return declared.ReadJson(reader, objectType, existingValue, serializer);
+            bool isNested = tokens.ReplacesConverter;
+            tokens.ReplacesConverter = true;
+            object? value = serializer.Deserialize<ExpandoObject>(reader);
+            tokens.ReplacesConverter = isNested;
+            return value;
         }
     }
 

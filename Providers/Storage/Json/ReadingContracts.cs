@@ -25,6 +25,15 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
         return contract;
     }
 
+    /// <inheritdoc/>
+    protected override JsonProperty CreateProperty(System.Reflection.MemberInfo member, MemberSerialization memberSerialization)
+    {
+        JsonProperty property = base.CreateProperty(member, memberSerialization);
+        property.Converter = Expandos.Replace(property.Converter);
+        property.ItemConverter = Expandos.Replace(property.ItemConverter);
+        return property;
+    }
+
     private void AdaptCollection(JsonContract contract)
     {
         CollectionShape? shape = model.CollectionOf(contract.UnderlyingType);
@@ -163,7 +172,7 @@ internal sealed class ReadingContracts(StateModel model, bool runsCallbacks) : D
         // Null stands for the default value of any type.
         bool isPrimitive = model.ResolveContract(member.Type) is JsonPrimitiveContract;
         if (member.Original.Converter is not null || model.HasConverter(member.Type) || (member.Default is not null && !isPrimitive))
-            property.Converter = new NullReader(member.Original.Converter);
+            property.Converter = new NullReader(Expandos.Replace(member.Original.Converter));
         else if (member.Default is not null) property.PropertyType = typeof(Nullable<>).MakeGenericType(member.Type);
         AdaptStored(contract, property, member);
         return property;

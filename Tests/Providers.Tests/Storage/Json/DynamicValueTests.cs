@@ -68,30 +68,33 @@ public sealed class DynamicValueTests(Serializers serializers) : IClassFixture<S
     [Fact]
     public void ExpandoWithAConverter_KeepsItsNames_AndDoesNotGrow()
     {
-        Converted state = new() { Value = With("$schema", With("$defs", "a")), Items = [With("$schema", "b")] };
+        ExpandoObject nested = With("$schema", With("$defs", new List<object> { 1 }));
+        Converted state = new() { Value = nested, Items = [With("$schema", "b")], Dynamic = With("$schema", "c") };
         for (int activation = 0; activation < 3; activation++)
         {
             Converted[] copies = CopiesOf(state);
             foreach (Converted copy in copies)
             {
-                Variables outer = copy.Value!;
-                Assert.Equal(["$id", "$type", "$schema"], outer.Keys);
-                Assert.Equal(["$id", "$type", "$defs"], ((Variables)outer["$schema"]!).Keys);
-                Assert.Equal(outer.Keys, ((Variables)copy.Items[0]).Keys);
+                Assert.Equal("""{"$schema":{"$defs":[1]}}""", JsonSerializer.Serialize(copy.Value));
+                Assert.Equal("""[{"$schema":"b"}]""", JsonSerializer.Serialize(copy.Items));
+                Assert.Equal(["$id", "$type", "$schema"], ((Variables)copy.Dynamic!).Keys);
             }
 
             state = copies[0];
         }
     }
 
-    [Fact]
-    public void ExpandoWithAConverter_LosesTheEscapesThatVersion09HasStored()
+    [Theory]
+    [InlineData("Value")]
+    [InlineData("Dynamic")]
+    public void ExpandoWithAConverter_LosesTheEscapesThatVersion09HasStored(string member)
     {
-        const string json = $$$"""
-            {"Value":{"$id":"2",{{{Expando}}},"$id":"2",{{{Expando}}},"\u0000$id":"2","\u0000\u0000$id":"own",
+        string json = $$$"""
+            {"{{{member}}}":{"$id":"2",{{{Expando}}},"$id":"2",{{{Expando}}},"\u0000$id":"2","\u0000\u0000$id":"own",
             "\u0000\u0000$schema":"old","\u0000$schema":"new"}}
             """;
-        Variables read = serializers.Own.Deserialize<Converted>(new(json))!.Value!;
+        Converted state = serializers.Own.Deserialize<Converted>(new(json))!;
+        Variables read = state.Value ?? (Variables)state.Dynamic!;
         Assert.Equal(["$id", "$type", "$schema"], read.Keys);
         Assert.Equal(("own", "new"), ((string?)read["$id"], (string?)read["$schema"]));
     }
@@ -158,6 +161,9 @@ public sealed class DynamicValueTests(Serializers serializers) : IClassFixture<S
 
         [Newtonsoft.Json.JsonProperty(ItemConverterType = typeof(ExpandoObjectConverter))]
         public List<ExpandoObject> Items { get; set; } = [];
+
+        [Newtonsoft.Json.JsonConverter(typeof(ExpandoObjectConverter))]
+        public object? Dynamic { get; set; }
     }
 
     public sealed class Holder<T>
