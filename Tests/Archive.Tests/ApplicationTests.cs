@@ -7,6 +7,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Archive.Tests;
 
 /// <summary>The archive of an application, and the commands for it.</summary>
+[Slow]
 public sealed class ApplicationTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();
@@ -195,7 +196,7 @@ public sealed class ApplicationTests : IDisposable
         await shop.AwaitPointAsync();
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task TimeOfADeployment_RestoresThePointBeforeIt_AlthoughTheNewProcessesWriteAtOnce()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop");
@@ -222,7 +223,7 @@ public sealed class ApplicationTests : IDisposable
         Assert.Equal("good", await shop.Note("ann").ReadAsync());
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task Silos_ThatStopOneByOne_ArchiveTheLastWrite_OrSaySo()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop");
@@ -243,7 +244,7 @@ public sealed class ApplicationTests : IDisposable
         Assert.True(hasWarned || archived >= acknowledged, $"The archive has {archived} of {acknowledged} writes.");
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task StopOfAll_ArchivesTheLastWrite_AlthoughNoNodeHasAllGroups()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop")
@@ -260,7 +261,7 @@ public sealed class ApplicationTests : IDisposable
         Assert.Equal(20, await point.ReadAsync(KeyValue.KeyRange.OfPrefix("last/"u8), Cancel).CountAsync(Cancel));
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task OnlyTheSiloThatEndsTheMajority_WarnsOfUnarchivedWrites()
     {
         await using ArchivedApplication shop = new(3, _folder.Path, "shop");

@@ -3,6 +3,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Archive.Tests;
 
 /// <summary>The SDK reads its environment once and loads assemblies by name, so each case starts the real CLI.</summary>
+[Slow]
 public sealed class AwsCredentialTests : IAsyncLifetime
 {
     private const string Role = "arn:aws:iam::000000000000:role/archive";

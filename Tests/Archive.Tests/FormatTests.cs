@@ -15,7 +15,7 @@ public sealed class FormatTests : IDisposable
 
     public void Dispose() => _storage.Dispose();
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(1, 30, 8, 1 << 20)]
     [InlineData(2, 3, 8, 1 << 20)]
     [InlineData(3, 200, 8, 1_000)]
@@ -237,7 +237,7 @@ public sealed class FormatTests : IDisposable
         Assert.Equal(store.Cuts[first], await ModelStore.RestoreAsync(_storage, first));
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(ChangeCollector.IdleCutEveryMs, 60, 2_000)]
     [InlineData(ChangeCollector.CutEveryMs, Upkeep.PackSegments, 100_000)]
     public async Task Requests_OfADay_StayWithinTheirBudget(int cutEveryMs, int cutsOfARound, int budget)

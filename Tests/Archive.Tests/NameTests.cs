@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Quorleans.Archive.Tests;
 
 /// <summary>Integer keys and enums in the tools, with the catalog that a silo has recorded.</summary>
+[Slow]
 public sealed class NameTests(RestoredShop shop) : IClassFixture<RestoredShop>
 {
     [Fact]

@@ -3,6 +3,7 @@ using Azure;
 namespace Quorleans.Archive.Tests;
 
 /// <summary>Storages that differ from S3, or that damage an upload.</summary>
+[Slow]
 public sealed class OddStorageTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

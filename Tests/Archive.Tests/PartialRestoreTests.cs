@@ -4,6 +4,7 @@ using Quorleans.Providers.States;
 namespace Quorleans.Archive.Tests;
 
 /// <summary>Restores into a running application.</summary>
+[Slow]
 public sealed class PartialRestoreTests(RestoredShop shop) : IClassFixture<RestoredShop>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -9,6 +9,7 @@ namespace Quorleans.Archive.Tests;
 
 /// <summary>The archive's location and key. No test here sends a request to a cloud; one changes the process's environment.</summary>
 [Collection(nameof(SettingTests)), CollectionDefinition(nameof(SettingTests), DisableParallelization = true)]
+[Slow]
 public sealed class SettingTests
 {
     private const string Secret = "ZHVtbXk";

@@ -13,7 +13,7 @@ public sealed class StorageTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public async Task Folder_KeepsAnArchive()
     {
         await ExerciseAsync(Path.Combine(_folder.Path, "new", "archive"), races: 300);
@@ -26,7 +26,7 @@ public sealed class StorageTests : IDisposable
         await FailsAsync(Path.Combine(_folder.Path, "file"), "Cannot write log/1 in");
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Name_GoesToOneFile_WithoutHardLinks(bool byClaim)
@@ -65,7 +65,7 @@ public sealed class StorageTests : IDisposable
         Assert.Equal("killed", File.ReadAllText(name));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task S3_KeepsAnArchive()
     {
         Assert.SkipWhen(Minio.Program is null, "minio is not installed; see .ci/cloud-servers.");
@@ -81,7 +81,7 @@ public sealed class StorageTests : IDisposable
         await FailsAsync(minio.Location, "Connection refused");
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Azure_KeepsAnArchive()
     {
         string? program = Minio.Find("azurite-blob");

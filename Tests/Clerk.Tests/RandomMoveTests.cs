@@ -9,6 +9,7 @@ namespace Quorleans.Clerk.Tests;
 /// Three Clerks against up to four groups whose shards move all the time, which leave and join again elsewhere, over a network that loses, repeats, delays
 /// and reorders, in virtual time.
 /// </summary>
+[Slow]
 public sealed class RandomMoveTests
 {
     private const int FaultsMs = 15_000;

@@ -12,7 +12,7 @@ public sealed class AcceptLossTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(1)]
     [InlineData(2)]
     public async Task LostState_IsNamedByDoctor_AndComesBackFromABackup(int replicas)
@@ -47,7 +47,7 @@ public sealed class AcceptLossTests
         Assert.DoesNotContain("accept-loss", (await cluster.RunAsync("doctor")).Text, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Backup_ThatMeetsDamageOfTheLeader_BeginsAgain_AndIsComplete()
     {
         await using GatewayCluster cluster = new() { Change = options => options with { Replicas = 2, MemoryBudgetBytes = 16 << 20 } };

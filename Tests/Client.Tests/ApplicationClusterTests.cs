@@ -8,6 +8,7 @@ using Quorleans.Tests.Shared.Processes;
 namespace Quorleans.Client.Tests;
 
 /// <summary>The console's connection to an application that stores its data in its own silos.</summary>
+[Slow]
 public sealed class ApplicationClusterTests
 {
     [Fact]

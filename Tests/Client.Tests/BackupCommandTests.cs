@@ -178,7 +178,7 @@ public sealed class BackupCommandTests : IDisposable
         Assert.Contains("line 1: \"ttlMs\" must be a number of milliseconds", _client.Error, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("")]
     [InlineData("\n")]
     public async Task Import_NamesTheFileAndTheLine_ThatIsTooLong(string end)

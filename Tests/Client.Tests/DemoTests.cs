@@ -6,7 +6,7 @@ namespace Quorleans.Client.Tests;
 
 public sealed class DemoTests
 {
-    [Fact]
+    [Fact, Slow]
     public async Task Demo_StopsTheLeaderRestartsAllAndVerifies()
     {
         FakeDemoCluster cluster = new();
@@ -28,7 +28,7 @@ public sealed class DemoTests
         Assert.DoesNotMatch(@" \r?\n", client.Out);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Demo_GoesOn_WhenTheStoppedNodeHeldACapture()
     {
         FakeDemoCluster cluster = new();
@@ -38,7 +38,7 @@ public sealed class DemoTests
         Assert.Contains("the sum was 3200 at each of", client.Out, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("greeting")]
     [InlineData("tick/00000005")]
     public async Task Demo_Ends1AndNamesTheKey_WhenAnAcknowledgedWriteIsMissing(string key)
@@ -49,7 +49,7 @@ public sealed class DemoTests
         Assert.Contains("missing", client.Error, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Demo_Ends1_WhenWhatClientsSawWhileShardsMovedIsNotLinearizable()
     {
         using ClientHarness client = new(demo: new FakeDemoCluster { LiesAbout = "k7" });

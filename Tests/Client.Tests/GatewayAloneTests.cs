@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared.Processes;
 namespace Quorleans.Client.Tests;
 
 /// <summary>Every command works with <c>--gateway</c> alone. A new command needs a row in <see cref="Script"/>.</summary>
+[Slow]
 public sealed class GatewayAloneTests
 {
     private const Hosts Single = Hosts.Application | Hosts.Process;

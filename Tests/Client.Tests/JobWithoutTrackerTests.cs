@@ -5,6 +5,7 @@ using Quorleans.Tests.Shared.Processes;
 namespace Quorleans.Client.Tests;
 
 /// <summary>Jobs in an application whose running silos lack the option <c>MapReduce</c>.</summary>
+[Slow]
 public sealed class JobWithoutTrackerTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

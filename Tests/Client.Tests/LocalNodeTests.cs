@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared.Processes;
 namespace Quorleans.Client.Tests;
 
 /// <summary><c>recover</c> and <c>doctor</c> for a node of this machine.</summary>
+[Slow]
 public sealed class LocalNodeTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -25,7 +25,7 @@ public sealed class LossRepairTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("never")]
     [InlineData("at once")]
     [InlineData("later")]
@@ -65,7 +65,7 @@ public sealed class LossRepairTests : IDisposable
         }
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Queue_HasEachRemainingEventInItsBacklog_AndItsIndex(bool restores)

@@ -25,7 +25,7 @@ public sealed class OrleansClusterTests
         Assert.StartsWith($"{replica} gave no answer to the read: refused", refused.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Transfer_NamesTheLeader_ThatIsDownMeanwhile()
     {
         await using OrleansCluster cluster = Connect();

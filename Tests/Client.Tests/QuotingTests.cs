@@ -26,7 +26,7 @@ public sealed class QuotingTests : IDisposable
 
     public void Dispose() => _client.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public void LinesThatWereQuotedCorrectlyForVersion08_KeepTheirMeaning()
     {
         Gen<string> value = Gen.OneOf(Text, Json, Name.Select(name => $@"C:\{name}"));

@@ -4,6 +4,7 @@ using Quorleans.Hosting;
 namespace Quorleans.Client.Tests;
 
 /// <summary>Commands that look at all keys, against a real cluster: only a real Clerk hides reserved keys.</summary>
+[Slow]
 public sealed class ReservedKeyTests : IDisposable
 {
     private const string State = "$grains/{shop/counter/a}/c";

@@ -41,7 +41,7 @@ public sealed class SecretCommandTests : IDisposable
         Assert.DoesNotContain(secret.Trim(), _client.Out + _client.Error, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Issue_MakesAClientsCertificate_ThatIsNotANodes()
     {
         await _client.RunAsync("secret", "new", SecretFile);

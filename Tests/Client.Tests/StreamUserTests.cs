@@ -15,6 +15,7 @@ using Quorleans.Tests.Shared.Processes;
 namespace Quorleans.Client.Tests;
 
 /// <summary>The streams of an application whose store has TLS and users.</summary>
+[Slow]
 public sealed class StreamUserTests : IAsyncDisposable
 {
     private const string Provider = "orders", Password = "a long password";

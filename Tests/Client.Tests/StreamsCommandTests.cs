@@ -16,6 +16,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Client.Tests;
 
 /// <summary>The console on the streams of a real cluster.</summary>
+[Slow]
 public sealed partial class StreamsCommandTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();

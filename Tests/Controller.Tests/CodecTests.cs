@@ -36,7 +36,7 @@ public sealed class CodecTests
         Gen.Select(Gen.Byte[1, 17], Gen.Long[0, long.MaxValue], _name).Select((status, number, subject) => ControllerCodec.Encode(new ControllerResult((ControllerStatus)status, number, subject))),
         Gen.Int[0, 60].Select(steps => Answers(steps)[steps % 5]));
 
-    [Fact]
+    [Fact, Slow]
     public void EveryMessage_ComesBackAsItWas_AndHasOneEncodingOnly() => _messages.Sample(message => Assert.Equal(message, Again(message)), iter: 2000);
 
     [Fact]

@@ -24,7 +24,7 @@ public sealed class RebalancerTests
             Gen.Int[0, groups + 1].Array[shards], Gen.Int[0, groups + 1].Array[shards], Gen.Const(groups)))
         .Sample((before, owners, groups) => AssertOptimal(before, owners, [.. Enumerable.Range(1, groups)]), iter: 500);
 
-    [Fact]
+    [Fact, Slow]
     public void Spread_ReachesTheLowerBound_OnLargeCases() =>
         Gen.Select(Gen.Int[1, 1000], Gen.Int[1, 60]).SelectMany((shards, groups) => Gen.Select(
             // Squares, so that some groups have much and others little.

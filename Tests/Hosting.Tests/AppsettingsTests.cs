@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Silos and clients whose code does not name Quorleans.</summary>
+[Slow]
 public sealed class AppsettingsTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();

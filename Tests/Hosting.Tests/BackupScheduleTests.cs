@@ -8,6 +8,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The schedules of several nodes on one real store and folder. Each test has its own cluster id, and so its own record.</summary>
+[Slow]
 public sealed class BackupScheduleTests(WebSilo silo) : IClassFixture<WebSilo>, IDisposable
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1), Minute = TimeSpan.FromMinutes(1);

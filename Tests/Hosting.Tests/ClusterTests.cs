@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
+[Slow]
 public sealed class ClusterTests(ITestOutputHelper output) : IDisposable
 {
     private const int Callers = 8, MarksBetweenKills = 50, Grains = 12;

@@ -15,6 +15,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Every way to connect has the same abilities, and names the same causes.</summary>
+[Slow]
 public sealed class ConnectionTests : IDisposable
 {
     private const string NoSecret = "it uses TLS", OtherSecret = "the peer has another secret";

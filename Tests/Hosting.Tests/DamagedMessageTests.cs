@@ -23,7 +23,7 @@ public sealed class DamagedMessageTests : IDisposable
 
     public void Dispose() => _services.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public async Task TornAndAlteredMessages_ReachNoReplica_AndTheSilosGoOn()
     {
         string secret = ClusterSecret.Create();

@@ -12,6 +12,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Silos that go on running after they were declared dead, as a disconnected one does until it reads the table.</summary>
+[Slow]
 public sealed class EvictionTests
 {
     private static readonly string[] Keys = [.. Enumerable.Range(0, 200).Select(static i => FormattableString.Invariant($"key{i}"))];

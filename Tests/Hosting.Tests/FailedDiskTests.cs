@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
+[Slow]
 public sealed class FailedDiskTests
 {
     [Fact]

@@ -100,7 +100,7 @@ public sealed class FailureDetectionTests : IDisposable
         Assert.True(silence.Spares(sinceLastMessage: null));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task MessageLimit_ThatIsTooLowForRaft_IsLogged_AndStays()
     {
         await using ApplicationSilos silos = new(1);

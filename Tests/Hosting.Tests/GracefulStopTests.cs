@@ -13,6 +13,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Grains that save only in <c>OnDeactivateAsync</c>, in silos that stop together.</summary>
+[Slow]
 public sealed class GracefulStopTests
 {
     private const string ServesOn = "serves on, so that silos that stop with it can save their grains";

@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Silos with <see cref="QuorleansOptions.StopWait"/>. It is longer than a test, so only a grant ends a wait.</summary>
+[Slow]
 public sealed class GrantedStopTests
 {
     private readonly string _secret = ClusterSecret.Create();

@@ -22,7 +22,7 @@ public sealed class HealthCheckTests
     }
 
     // One test for all states: to start the silos takes most of the time.
-    [Fact]
+    [Fact, Slow]
     public async Task Checks_FollowTheMajority_InSilosWithAndWithoutANode_AndInClients()
     {
         await using ApplicationSilos silos = new(3);

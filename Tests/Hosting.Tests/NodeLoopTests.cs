@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The background loops of an application's silo.</summary>
+[Slow]
 public sealed class NodeLoopTests
 {
     [Fact]

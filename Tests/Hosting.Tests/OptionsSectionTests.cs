@@ -94,7 +94,7 @@ public sealed class OptionsSectionTests : IDisposable, ILoggerProvider, ILogger
         Assert.Equal(expected.Order(), _warnings.Select(static warning => warning.Split(' ')[0]).Order());
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task DataOfAVersionThatIgnoredTheSection_IsNotLeftBehindSilently()
     {
         using (IHost earlier = BuildSilo())

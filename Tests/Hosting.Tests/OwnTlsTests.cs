@@ -19,7 +19,7 @@ public sealed class OwnTlsTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(RemoteCertificateMode.NoCertificate, false, true)]
     [InlineData(RemoteCertificateMode.AllowCertificate, false, true)]
     [InlineData(RemoteCertificateMode.RequireCertificate, true, true)]

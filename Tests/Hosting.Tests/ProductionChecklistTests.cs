@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
+[Slow]
 public sealed class ProductionChecklistTests
 {
     [Fact]

@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The grain calls that carry Raft's messages between the silos of an application.</summary>
+[Slow]
 public sealed class RaftTransportTests
 {
     private const int Writes = 20, Reads = 60;

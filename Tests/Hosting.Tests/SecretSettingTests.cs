@@ -97,7 +97,7 @@ public sealed class SecretSettingTests : IDisposable
         }
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task AWeakSecret_StillServes_WithAnErrorAndAnAlarm_UntilAFileReplacesIt()
     {
         await using ApplicationSilos silos = new(1);

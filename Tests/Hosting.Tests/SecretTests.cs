@@ -12,6 +12,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>One secret secures the silos and clients of an application.</summary>
+[Slow]
 public sealed class SecretTests
 {
     private readonly string _secret = ClusterSecret.Create(), _other = ClusterSecret.Create();
@@ -50,7 +51,7 @@ public sealed class SecretTests
         Assert.DoesNotContain(silos.Log, line => line.Contains(_secret, StringComparison.Ordinal));
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task ARunningCluster_TurnsTlsOn_AndChangesItsSecret_NodeByNode()
     {
         await using ApplicationSilos silos = new(3);

@@ -8,6 +8,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Applications that keep their data in a cluster of its own.</summary>
+[Slow]
 public sealed class SeparateStoreTests(SeparateStore store) : IClassFixture<SeparateStore>, IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();

@@ -4,6 +4,7 @@ using Silo = Quorleans.Tests.Shared.Clusters.ApplicationSilos.Silo;
 
 namespace Quorleans.Hosting.Tests;
 
+[Slow]
 public sealed class ServiceIdTests
 {
     [Fact]

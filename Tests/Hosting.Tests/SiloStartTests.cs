@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Starts of silos whose store cannot be used, or not yet.</summary>
+[Slow]
 public sealed class SiloStartTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();

@@ -2,6 +2,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Hosting.Tests;
 
+[Slow]
 public sealed class SingleProcessTests : IDisposable
 {
     private readonly TestDirectory _folder = TestDirectory.OnDisk();

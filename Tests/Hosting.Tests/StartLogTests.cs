@@ -11,6 +11,7 @@ namespace Quorleans.Hosting.Tests;
 /// <summary>The log of a healthy start: no error, no stack trace, and one line about each node's data.</summary>
 /// <remarks>These tests run alone, because the clusters of other tests would use up the timeouts of the same process.</remarks>
 [CollectionDefinition(nameof(StartLogTests), DisableParallelization = true), Collection(nameof(StartLogTests))]
+[Slow]
 public sealed class StartLogTests
 {
     private const int PortsOfOne = 3;

@@ -24,6 +24,7 @@ public sealed class TracedGrain([PersistentState("state")] IPersistentState<List
 public sealed class TelemetryRunsAlone;
 
 [Collection(nameof(TelemetryTests))]
+[Slow]
 public sealed class TelemetryTests(WebSilo shared) : IClassFixture<WebSilo>, IDisposable
 {
     private const string Store = "Quorleans", Requests = "requests";

@@ -12,6 +12,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Addresses that lead to another node, to none, or to a port that is taken.</summary>
+[Slow]
 public sealed class WrongAddressTests
 {
     [Fact]

@@ -15,7 +15,7 @@ public sealed class WrongClockTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact, Slow]
     public async Task Silo_ThatIsADayBehind_Joins_AndAllHostsUseTheTimeOfTheMajority()
     {
         await using ApplicationSilos silos = new(3);
@@ -43,7 +43,7 @@ public sealed class WrongClockTests
             host.GetClusterClock() is ClusterClock clock && (clock.GetAgreedNow() - DateTimeOffset.UtcNow)?.Duration() < Minute);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Clock_ThatIsSetBack_StopsNoActivationAndNoReminder_AndRowsKeepCalendarTimes()
     {
         JumpingClock machine = new(TimeProvider.System) { Error = Day };

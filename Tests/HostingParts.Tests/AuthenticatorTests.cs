@@ -9,7 +9,7 @@ public sealed class AuthenticatorTests
 {
     private readonly FakeTimeProvider _time = new();
 
-    [Fact]
+    [Fact, Slow]
     public async Task Roles_IncludeThoseBefore_AndWrongPasswordsHaveToWait()
     {
         Authenticator users = new(_time);

@@ -21,7 +21,7 @@ public sealed class ClientConnectionTests
     private const int OneNode = 1;
     private static uint _clients;
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public async Task TheLeader_ExecutesWritesAndReads(bool hasTls)
@@ -60,7 +60,7 @@ public sealed class ClientConnectionTests
         await Assert.ThrowsAsync<IOException>(() => replies[0]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task AFollower_NamesTheLeader()
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
@@ -86,7 +86,7 @@ public sealed class ClientConnectionTests
         Assert.Equal(OutcomeStatus.Ok, (await link.SubmitAsync(Group, Put("a", "1"))).Status);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("n1", "other")]
     [InlineData("n2", Cluster)]
     public async Task AnotherNodeOrCluster_IsRefused(string node, string name)

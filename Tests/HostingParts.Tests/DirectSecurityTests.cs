@@ -43,7 +43,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         _folder.Dispose();
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task RaftsMessages_NeedANodesCertificate()
     {
         await StartAsync();
@@ -55,7 +55,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         await _log.HasAsync("Only a node may send Raft's messages");
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task ACertificateThatAClientHasSigned_IsNotANodes()
     {
         using TestAuthority root = new(), client = new(root, isForClients: true);
@@ -76,7 +76,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         Assert.Contains("is not a node's", _log.ToString(), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task AnotherSecret_IsRefused_WithTheCauseOnBothSides()
     {
         await StartAsync();
@@ -94,7 +94,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         await _log.HasAsync("the peer has another secret");
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task APeerWithoutACertificate_IsRefused()
     {
         await StartAsync();
@@ -115,7 +115,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         await _log.HasAsync("without a certificate");
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(TlsMode.Require, false, "It needs the cluster's secret")]
     [InlineData(TlsMode.Prefer, false, null)]
     [InlineData(TlsMode.Allow, false, null)]
@@ -162,7 +162,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         Assert.Null(await ClientConnection.ConnectAsync(new("n1", new Uri(earlier.Urls.Single()), Client), "test", null, default));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task StalledHandshakes_AreLimitedInNumberAndTime_AndDelayNobody()
     {
         await StartAsync();
@@ -193,7 +193,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         }
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task EachBatch_NeedsItsRole_AlsoAfterTheUsersHaveChanged()
     {
         await StartAsync(static cluster => cluster with { HasUsers = true });
@@ -222,7 +222,7 @@ public sealed class DirectSecurityTests : IAsyncDisposable
         Assert.Equal((OperationStatus.Ok, "3"), ValueOf(await silo.SubmitAsync(Group, Get("a"))));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task ALateResponse_GoesOnlyToItsUser()
     {
         await StartAsync(static cluster => cluster with { HasUsers = true });

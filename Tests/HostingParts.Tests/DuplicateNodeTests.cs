@@ -3,6 +3,7 @@ using Quorleans.Hosting;
 
 namespace Quorleans.HostingParts.Tests;
 
+[Slow]
 public sealed class DuplicateNodeTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using Quorleans.KeyValue.Members;
 namespace Quorleans.HostingParts.Tests;
 
 /// <summary>Orleans' requirements for a membership table, tested on three nodes.</summary>
+[Slow]
 public sealed class MembershipTableTests : IAsyncLifetime
 {
     private TableCluster _cluster = null!;

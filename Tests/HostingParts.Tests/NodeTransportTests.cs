@@ -21,7 +21,7 @@ public sealed class NodeTransportTests
     private static readonly Member N1 = new(new MemberId(1), "n1", Guid.NewGuid());
 
     // These nodes have no silos, and HTTP/2 carries only members. So only direct connections can have done it.
-    [Theory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public async Task AllGroupsElectLeaders_OverDirectConnections(bool hasTls)
@@ -31,7 +31,7 @@ public sealed class NodeTransportTests
     }
 
     // A link to the node at a peer's former address would stay open, and the peer would never hear of its leader.
-    [Fact]
+    [Fact, Slow]
     public async Task AllGroupsElectLeaders_AfterNodesHaveTakenOverEachOthersAddresses()
     {
         await using TableCluster cluster = await TableCluster.StartAsync();
@@ -53,7 +53,7 @@ public sealed class NodeTransportTests
     }
 
     // An exception that leaves the thread of the link ends a node's process.
-    [Theory]
+    [Theory, Slow]
     [InlineData(false, 600, 12)]
     [InlineData(true, 60, 2000)]
     public async Task AnAttemptToConnect_CanBeCancelledAtAnyMoment(bool hasTls, int attempts, int spins)
@@ -124,7 +124,7 @@ public sealed class NodeTransportTests
     }
 
     // A leader whose silo is not up could not be reached by clients.
-    [Theory]
+    [Theory, Slow]
     [InlineData(RaftTransport.Direct, false)]
     [InlineData(RaftTransport.GrainCalls, true)]
     public async Task OnlyMembersUsesDirectConnections_ByDefault_AndWhileASiloIsNotUp(RaftTransport option, bool areSilosUp)

@@ -16,7 +16,7 @@ public sealed class SeedListTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public async Task NodeThatKnowsOneAddress_GetsTheListFromThere_AndKeepsItForAStartWithoutTheSeed()
     {
         await using (Node first = await Node.StartAsync(Plan("n1")))

@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.HostingParts.Tests;
 
+[Slow]
 public sealed class SurvivorRecoveryTests
 {
     private const int Silo = 9;

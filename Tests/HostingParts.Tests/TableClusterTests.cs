@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.HostingParts.Tests;
 
 /// <summary>The table while its nodes die, come back, and lose their disks.</summary>
+[Slow]
 public sealed class TableClusterTests
 {
     [Theory]

@@ -18,7 +18,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }
     }
 
-    [Fact]
+    [Fact, Slow]
     public void NothingIsDoneTwice_WhenCoordinatorsDieOrArePaused()
     {
         int takeOvers = 0;
@@ -34,7 +34,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(takeOvers > 100, $"{takeOvers} take-overs are no test");
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(true)]
     [InlineData(false)]
     public void JobEndsOnce_WhateverStepTheCoordinatorIsLostAt(bool dies)

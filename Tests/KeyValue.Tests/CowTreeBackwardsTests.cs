@@ -3,6 +3,7 @@ using Quorleans.KeyValue.Store;
 namespace Quorleans.KeyValue.Tests;
 
 /// <summary>The tree read from its end, compared with the same keys read from the beginning.</summary>
+[Slow]
 public sealed class CowTreeBackwardsTests
 {
     [Fact]

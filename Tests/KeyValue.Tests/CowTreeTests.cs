@@ -119,7 +119,7 @@ public sealed class CowTreeTests
     /// Three levels, where keys keep coming below all that were there, with other beginnings: inner nodes' first keys are then above what they
     /// hold, which splits and merges must mend. Runs of removals make inner nodes merge.
     /// </summary>
-    [Fact]
+    [Fact, Slow]
     public void Tree_KeepsItsOrder_WhenKeysComeBelowAllOthers() => Gen.Int[0, int.MaxValue].Array[20].Sample(dice =>
     {
         var tree = new CowTree<int>();

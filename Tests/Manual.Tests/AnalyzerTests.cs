@@ -8,6 +8,7 @@ using Quorleans.Analyzers;
 namespace Quorleans.Manual.Tests;
 
 /// <summary>Runs the package's analyzer. It must report exactly the lines that have a comment with the id of a rule.</summary>
+[Slow]
 public sealed partial class AnalyzerTests
 {
     private const string Help = "docs/analyzer.md";

@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Manual.Tests;
 
 /// <summary>Compiles each C# example of the manual as an application would, with nullable analysis and without warnings.</summary>
+[Slow]
 public sealed class CodeTests
 {
     private static readonly MetadataReference[] References =

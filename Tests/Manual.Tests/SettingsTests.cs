@@ -15,7 +15,7 @@ public sealed class SettingsTests
 {
     public static TheoryData<string> Pages => Page.With("json");
 
-    [Theory]
+    [Theory, Slow]
     [MemberData(nameof(Pages))]
     public async Task Examples_AreAccepted(string page)
     {

@@ -8,6 +8,7 @@ namespace Quorleans.Manual.Tests;
 /// Runs the commands of each page in their order, against one cluster. A command must succeed and print the lines that the page shows
 /// below it, where a number stands for any number and … for any text. <see cref="NotRun"/> lists the exceptions.
 /// </summary>
+[Slow]
 public sealed partial class TranscriptTests
 {
     public static TheoryData<string> Pages => Page.With("console");

@@ -40,7 +40,7 @@ public sealed class ExtremeInputTests : IDisposable
         Assert.Equal<byte>([0x80, (byte)'\n', 0xc3, (byte)'\n', 0xff, 0x00, 0xfe, (byte)'\n'], _folder.OutputBytes());
     }
 
-    [Fact]
+    [Fact, Slow]
     public void TenThousandSmallFiles_WithEmptyOnes_AreFewTasks()
     {
         for (int i = 0; i < 10_000; i++) _folder.Add($"f{i:00000}", i % 10 == 0 ? "" : $"word w{(char)('a' + i % 26)}");

@@ -10,7 +10,7 @@ public sealed class LocalRunnerTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public void TaskWithoutProgress_FailsTheJob_AndItsRecordIsNamed()
     {
         string path = _folder.Add("a", "good\nbad\n");

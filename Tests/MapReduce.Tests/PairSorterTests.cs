@@ -30,7 +30,7 @@ public sealed class PairSorterTests
 
     public static TheoryData<string, int> Cases() => [.. from shape in Shapes.Keys from count in (int[])[0, 1, 2, 31, 33, 1000, 40_000] select new TheoryDataRow<string, int>(shape, count)];
 
-    [Theory]
+    [Theory, Slow]
     [MemberData(nameof(Cases))]
     public void Entries_AreAsAStableSortHasThem(string shape, int count)
     {

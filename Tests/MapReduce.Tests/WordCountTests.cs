@@ -34,7 +34,7 @@ public sealed class WordCountTests : IDisposable
         Assert.Equal(Corpus.SequentialWordCount(files, 10), _folder.OutputText());
     }
 
-    [Fact]
+    [Fact, Slow]
     public void LittleMemory_SpillsManyRuns_AndChangesNothing()
     {
         for (int i = 0; i < 4; i++) _folder.Add($"{i}", string.Concat(Enumerable.Range(0, 30_000).Select(n => $"{Letters(n)} {Letters(n / 3)} a-word-that-is-longer-than-sixteen-bytes-{Letters(n / 2)}xxxxxxxxxxxxxxxxxx\n")));

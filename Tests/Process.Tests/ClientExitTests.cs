@@ -5,6 +5,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>The client's contract with scripts: exit statuses, one line on standard error, JSON lines.</summary>
+[Slow]
 public sealed class ClientExitTests : IDisposable
 {
     private readonly TestDirectory _data = TestDirectory.OnDisk();

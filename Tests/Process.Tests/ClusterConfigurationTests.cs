@@ -44,7 +44,7 @@ public sealed class ClusterConfigurationTests : IDisposable
         Assert.Contains(gateway, down.OneErrorLine, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("Quorleans__MapReduce__OutputRoot", "/x", "'Quorleans:MapReduce:OutputRoot'; did you mean OutputRoots?")]
     [InlineData("Quorleans__MapReduce__OutputRoots", "/x", "'Quorleans:MapReduce:OutputRoots' is a list")]
     [InlineData("Quorleans__MapReduce__OutputRoots__0", "", "Quorleans__MapReduce__OutputRoots__0 is empty")]
@@ -55,7 +55,7 @@ public sealed class ClusterConfigurationTests : IDisposable
     public async Task Silo_Refuses_SettingsThatNothingReads(string name, string value, string expected) =>
         await RefusesAsync(expected, new Dictionary<string, string> { [name] = value });
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("{\n \"Quorleans\": { \"Nodes\": 1, }\n \"x\": 1 }", "line 3")]
     [InlineData("{ \"Quorleans\": { \"MapReduce\": { \"InputRoot\": [] } } }", "did you mean InputRoots?")]
     [InlineData("", "appsettings.json")]

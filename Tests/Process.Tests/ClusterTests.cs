@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>A cluster of three processes without a database, shared by all tests, which may leave it in any state.</summary>
+[Slow]
 public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output) : IClassFixture<SharedCluster>, IDisposable
 {
     private static readonly TimeSpan Calm = TimeSpan.FromMilliseconds(500);
@@ -68,7 +69,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
         Assert.True(operations.Count(static operation => operation is { IsRead: false, Acknowledged: true }) > 500, "That was no load.");
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task WritesGoOn_WhileTheLeadersProcessIsPaused_NoReadIsStale_AndOnceEvictedItEndsWithItsNamedStatus()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -114,7 +115,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // It learns only during its farewell that the others think it dead.
-    [Fact, Slow]
+    [Fact]
     public async Task APausedProcess_ThatIsToldToStopWhileItSleeps_EndsWhenItWakes()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -136,7 +137,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // The first one is stopped by a command, which leaves its start to the supervisor.
-    [Fact, Slow]
+    [Fact]
     public async Task RollingRestart_UnderLoad_NoOperationFails()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();
@@ -172,7 +173,7 @@ public sealed class ClusterTests(SharedCluster shared, ITestOutputHelper output)
     }
 
     // The last one finds no majority for its farewell.
-    [Fact, Slow]
+    [Fact]
     public async Task NodesThatStopInTurn_AllEndWithStatus0()
     {
         ClusterProcesses cluster = await shared.AllUpAsync();

@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>Data directories and ports that a silo must refuse: status 1, one line that names the thing, and nothing damaged.</summary>
+[Slow]
 public sealed class DirectoryTests : IDisposable
 {
     private readonly TestDirectory _data = TestDirectory.OnDisk();

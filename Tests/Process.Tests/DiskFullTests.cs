@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Processes.Tests;
 
+[Slow]
 public sealed class DiskFullTests(ITestOutputHelper output)
 {
     [Theory]

@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>The Raft library without Orleans: processes of Samples/RaftCluster, as docs/raft.md runs them.</summary>
+[Slow]
 public sealed class RaftSampleTests : IAsyncDisposable
 {
     private const int Seats = 100;

@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Processes.Tests;
 
 /// <summary>Tests that a silo stops when asked, whatever it is doing.</summary>
+[Slow]
 public sealed class SignalTests : IDisposable
 {
     private readonly TestDirectory _data = TestDirectory.OnDisk();

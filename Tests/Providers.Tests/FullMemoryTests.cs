@@ -13,6 +13,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests;
 
 /// <summary>A store at its memory budget, as applications see it.</summary>
+[Slow]
 public sealed class FullMemoryTests : IDisposable
 {
     private const long Budget = 16 << 20;

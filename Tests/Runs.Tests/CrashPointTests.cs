@@ -14,7 +14,7 @@ public sealed class CrashPointTests
 
     public static MatrixTheoryData<CrashMoment, UnsyncedFate> Crashes => new(Enum.GetValues<CrashMoment>(), Enum.GetValues<UnsyncedFate>());
 
-    [Theory]
+    [Theory, Slow]
     [MemberData(nameof(Crashes))]
     public void CommittedRuns_SurviveAndWorkContinues_AfterACrashAtEachOperation(CrashMoment moment, UnsyncedFate fate)
     {

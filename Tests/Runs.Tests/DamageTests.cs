@@ -8,7 +8,7 @@ public sealed class DamageTests
 {
     private readonly SimulatedDisk _disk = new(1);
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(0x01)]
     [InlineData(0x80)]
     [InlineData(0xff)]

@@ -32,7 +32,7 @@ public sealed class ModelTests
         MoveToOtherNode,
     }
 
-    [Fact]
+    [Fact, Slow]
     public void Runs_EqualASortedDictionary_AfterEachStep() =>
         Gen.Select(Changes, Gen.Enum<Then>(), Options, Keys.Array[4], Gen.Int[0, 1000]).Array[1, 10].Sample(
             steps =>

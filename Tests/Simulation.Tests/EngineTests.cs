@@ -11,6 +11,7 @@ using Xunit;
 namespace Quorleans.Simulation.Tests;
 
 /// <summary>Nodes whose data is larger than their caches, in virtual time.</summary>
+[Slow]
 public sealed partial class EngineTests
 {
     private const int ValueBytes = 500;

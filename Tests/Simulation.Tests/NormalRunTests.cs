@@ -29,7 +29,7 @@ public sealed class NormalRunTests
         TestContext.Current.SendDiagnosticMessage($"{totals.Runs} seeds, {totals.Operations} operations, {totals.HoursPerMinute:F1} cluster-hours a minute");
     }
 
-    [Fact]
+    [Fact, Slow]
     public void ShardedSeeds_HoldEveryInvariant_AndReachEveryMark()
     {
         IEnumerable<SimulationOptions> runs = SeedFile.Read(ShardedSimulator.Profile).Concat(Enumerable.Range(1, ShardedSeeds).Select(seed => (ulong)seed))
@@ -42,7 +42,7 @@ public sealed class NormalRunTests
         RequireMarks(campaign.Totals, Marks.RequiredOfSharded);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void Watches_AreCompleteAndInOrder_OverLeaderChangesMovesAndRestarts()
     {
         IEnumerable<SimulationOptions> runs = SeedFile.Read(ShardedSimulator.WatchProfile).Concat(Enumerable.Range(1, WatchSeeds).Select(seed => (ulong)seed))
@@ -54,7 +54,7 @@ public sealed class NormalRunTests
         RequireMarks(campaign.Totals, ["watch: Put", "watch: Append", "watch: Delete", "watch: State", "watch: continues from a token", "watch: has fallen behind", "hand-off: Release, done"]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void TransactionsOverShards_AreStrictlySerializable_OverLeaderChangesMovesAndDeadClients()
     {
         IEnumerable<SimulationOptions> runs = SeedFile.Read(ShardedSimulator.TransactionProfile).Concat(Enumerable.Range(1, TransactionSeeds).Select(seed => (ulong)seed))
@@ -73,7 +73,7 @@ public sealed class NormalRunTests
         ]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void Captures_ShowOneMomentWithItsVersions_OverRestartsMovesAndTransactions()
     {
         IEnumerable<ulong> seeds = Enumerable.Range(1, Depth.Of(100)).Select(seed => (ulong)seed);
@@ -93,7 +93,7 @@ public sealed class NormalRunTests
         ]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void DamagedRunsAndManifests_AreHealedWithoutLoss_OverRestartsTransfersAndMoves()
     {
         IEnumerable<ulong> seeds = Enumerable.Range(1, Depth.Of(60)).Select(seed => (ulong)seed);
@@ -108,7 +108,7 @@ public sealed class NormalRunTests
         ]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void EvictedClients_WriteNothing_OverRestartsTransactionsAndMoves()
     {
         IEnumerable<SimulationOptions> runs = Enumerable.Range(1, Depth.Of(48))
@@ -119,7 +119,7 @@ public sealed class NormalRunTests
         RequireMarks(campaign.Totals, ["eviction: a write is refused", "eviction: a transaction is finished", "hand-off: Release, done"]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void Archive_KeepsEveryCut_AndEachRestoresOneMoment_OverTakeoversMovesAndTransactions()
     {
         IEnumerable<SimulationOptions> runs = Enumerable.Range(1, Depth.Of(100))
@@ -134,11 +134,11 @@ public sealed class NormalRunTests
         ]);
     }
 
-    [Fact]
+    [Fact, Slow]
     public void SameArchiveSeed_GivesTheSameTrace() =>
         Assert.Equal(Trace(3, ShardedSimulator.ArchiveProfile), Trace(3, ShardedSimulator.ArchiveProfile));
 
-    [Fact]
+    [Fact, Slow]
     public void SameCaptureSeed_GivesTheSameTrace() =>
         Assert.Equal(Trace(3, ShardedSimulator.CaptureProfile), Trace(3, ShardedSimulator.CaptureProfile));
 
@@ -167,7 +167,7 @@ public sealed class NormalRunTests
         Assert.Equal(Marks.Required.Count, Marks.Required.Distinct().Count());
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(7)]
     [InlineData(8)]
     [InlineData(9)]

@@ -7,7 +7,7 @@ namespace Quorleans.Simulation.Tests;
 /// <summary>Idle groups send no heartbeats, and still notice each failure as soon as with them.</summary>
 public sealed class QuietGroupTests
 {
-    [Theory]
+    [Theory, Slow]
     [InlineData(1)]
     [InlineData(30)]
     public void IdleGroups_SendNoRequests_AndTheirNumberDoesNotAddPulses(int groups)
@@ -34,7 +34,7 @@ public sealed class QuietGroupTests
         Assert.All(cluster.Nodes, node => Assert.Equal(leader.Core("g1")!.Self, node.Core("g1")!.Leader));
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("dies")]
     [InlineData("restarts at once")]
     [InlineData("loses only this replica")]

@@ -78,7 +78,7 @@ public sealed class ReadLeaseTests
     }
 
     // The leader reaches one follower only. The other one campaigns all the time, and needs just that follower's vote.
-    [Theory]
+    [Theory, Slow]
     [InlineData("slow leader, fast voters")]
     [InlineData("voter restarts")]
     [InlineData("voter learns a later term")]

@@ -9,6 +9,7 @@ namespace Quorleans.Simulation.Tests;
 /// <summary>
 /// Rolling upgrades to a simulated next program: it has transactions, which the program before it cannot read. One node at a time, under load, forward and back.
 /// </summary>
+[Slow]
 public sealed class UpgradeTests
 {
     private const int Next = ClusterFormats.Newest + 1;

@@ -97,7 +97,7 @@ public sealed partial class ApplicationTests
         Assert.Equal("{\"k\":[255]}\n", await app.PrintAsync("sql", "select map_keys(_value) k from votes", "--json"));
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task Hangup_LeavesNoFile()
     {
         using TestDirectory folder = TestDirectory.OnDisk();
@@ -109,7 +109,7 @@ public sealed partial class ApplicationTests
         Assert.Empty(Directory.GetFileSystemEntries(folder.Path));
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task Interrupt_LeavesNoCaptureAndNoFile_AndRemovesThoseOfAKilledRun()
     {
         using TestDirectory folder = TestDirectory.OnDisk();
@@ -135,7 +135,7 @@ public sealed partial class ApplicationTests
         }
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task FullDisk_LeavesNoCaptureAndNoFile()
     {
         using TestDirectory folder = TestDirectory.OnSmallFileSystem(2);

@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Sql.Tests;
 
 /// <summary>The package and the command, on states that the provider has written.</summary>
+[Slow]
 public sealed partial class ApplicationTests(Application app) : IClassFixture<Application>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

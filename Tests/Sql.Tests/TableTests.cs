@@ -22,7 +22,7 @@ public sealed class TableTests : IDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("1|-9223372036854775808", "BIGINT", "1|-9223372036854775808")]
     [InlineData("1|18446744073709551615", "HUGEINT", "1|18446744073709551615")]
     [InlineData("1|1234567890123456.78", "DECIMAL(38,2)", "1.00|1234567890123456.78")]
@@ -197,7 +197,7 @@ public sealed class TableTests : IDisposable
         Assert.Equal((1, "1|true"), (db.SkippedStates, Ask(db, "select x::varchar from t order by _key")));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task LargeState_Loads_OrIsRefusedByName()
     {
         Add($"'{new string('x', 21 << 20)}'");

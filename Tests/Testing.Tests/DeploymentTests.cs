@@ -7,6 +7,7 @@ using Quorleans.Hosting;
 namespace Quorleans.Testing.Tests;
 
 /// <summary>The nodes and votes of silos that Orleans' own methods start and stop.</summary>
+[Slow]
 public sealed class DeploymentTests
 {
     /// <summary>Further rounds show how long the failover test takes in a warm process.</summary>

@@ -6,6 +6,7 @@ namespace Quorleans.Testing.Tests;
 
 public sealed class InProcessFailureTests(InProcessCluster cluster) : FailureTests(cluster), IClassFixture<InProcessCluster>;
 
+[Slow]
 public sealed class ClassicFailureTests(ClassicCluster cluster) : FailureTests(cluster), IClassFixture<ClassicCluster>;
 
 /// <summary>Each kind of failure, on both of Orleans' test clusters.</summary>

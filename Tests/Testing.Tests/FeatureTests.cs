@@ -9,6 +9,7 @@ using Quorleans.Providers;
 namespace Quorleans.Testing.Tests;
 
 /// <summary>Failures together with the store's other features.</summary>
+[Slow]
 public sealed class FeatureTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Orleans.TestingHost;
 
 namespace Quorleans.Testing.Tests;
 
+[Slow]
 public sealed class HungSiloTests
 {
     [Fact]

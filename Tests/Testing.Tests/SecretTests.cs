@@ -7,6 +7,7 @@ using Quorleans.Clerk;
 namespace Quorleans.Testing.Tests;
 
 /// <summary>Silos with a secret, and the client of their test cluster, which has none.</summary>
+[Slow]
 public sealed class SecretTests
 {
     [Fact]

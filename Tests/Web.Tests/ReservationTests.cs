@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Web.Tests;
 
+[Slow]
 public sealed class ReservationTests
 {
     private const string Route = "/carts/ann/reservations";

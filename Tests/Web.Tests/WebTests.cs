@@ -16,7 +16,7 @@ public sealed class WebTests : IDisposable
 
     public void Dispose() => _project.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public async Task ExampleOfTheManual_Passes()
     {
         await using WebApplicationFactory<Program> factory = new();
@@ -37,7 +37,7 @@ public sealed class WebTests : IDisposable
             File.ReadLines(Path.Combine(AppContext.BaseDirectory, $"{name}.txt")).Select(static line => line.Trim());
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task EachFactory_HasItsOwnStoreAndPorts_AndLeavesNothing()
     {
         string[] folders;
@@ -60,7 +60,7 @@ public sealed class WebTests : IDisposable
             : [];
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task ADataDirectoryThatIsSet_KeepsTheDataForTheNextFactory()
     {
         foreach (string expected in (string[])["\"tea\":1", "\"tea\":2"])

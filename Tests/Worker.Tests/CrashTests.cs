@@ -4,6 +4,7 @@ using Quorleans.MapReduce.Tasks.Workers;
 namespace Quorleans.Worker.Tests;
 
 /// <summary>User code may damage or end its process in any way: the attempt fails with the right reason, and the host continues.</summary>
+[Slow]
 public sealed class CrashTests : IAsyncLifetime
 {
     private const int HangSeconds = 4;

@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared.Processes;
 namespace Quorleans.Worker.Tests;
 
 /// <summary><c>mr run --local</c> with users' code in the console's own process.</summary>
+[Slow]
 public sealed class LocalRunTests : IDisposable
 {
     private static readonly TimeSpan MostToStop = TimeSpan.FromMinutes(1);

@@ -6,6 +6,7 @@ using Quorleans.MapReduce.Tasks.Workers;
 namespace Quorleans.Worker.Tests;
 
 /// <summary>When a process is used again, and when it is not.</summary>
+[Slow]
 public sealed class WorkerHostTests : IDisposable
 {
     private readonly JobBench _bench = new();

@@ -23,6 +23,7 @@ public sealed class RunningBank : IAsyncLifetime
 }
 
 /// <summary>Restores a till to a time at which payments were under way. Each payment has its own digit in the till's total.</summary>
+[Slow]
 public sealed class EventsUnderWayTests(RunningBank running) : IClassFixture<RunningBank>
 {
     private readonly Bank _bank = running.Bank;

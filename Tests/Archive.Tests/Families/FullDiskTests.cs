@@ -36,7 +36,7 @@ public sealed class FullDiskTests
         Assert.True(Frees(OperationKind.CompareAndSet, Cleared, number: 7));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Application_ClearsEveryKindOfState()
     {
         using TestDirectory disk = TestDirectory.OnSmallFileSystem(40);

@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Archive.Tests.Families;
 
 /// <summary>Takes each row of <see cref="KeyFamilies"/> through each operation on the store.</summary>
+[Slow]
 public sealed class KeyFamilyTests(SavedBank saved) : IClassFixture<SavedBank>
 {
     [Fact]
@@ -53,7 +54,7 @@ public sealed class KeyFamilyTests(SavedBank saved) : IClassFixture<SavedBank>
         Assert.Equal(saved.AfterRestart, await saved.DescribeAsync(bank));
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task RestoreOfAnEarlierRelease_Warns_AndWaitsForTheClassesOfTheCatalog()
     {
         await using Bank bank = saved.CreateEmpty();

@@ -8,6 +8,7 @@ namespace Quorleans.Archive.Tests;
 /// The weeks of an <see cref="Operator"/>. <c>QUORLEANS_WEEKS_MINUTES</c> tries seeds for that time, on one thread.
 /// <c>QUORLEANS_WEEKS_SEED</c> names the first seed, or without a time the only one.
 /// </summary>
+[Slow]
 public sealed class WeeksTests
 {
     private const int MostFailures = 20;

@@ -7,6 +7,7 @@ using static Quorleans.Archive.Tests.World;
 namespace Quorleans.Archive.Tests;
 
 /// <summary>Single situations of the real writer and reader, in virtual time.</summary>
+[Slow]
 public sealed partial class WriterTests
 {
     private const string FixtureKey = "the-key-of-the-fixture-0123456789";

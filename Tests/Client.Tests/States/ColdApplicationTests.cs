@@ -12,6 +12,7 @@ namespace Quorleans.Client.Tests.States;
 /// An application after a restart, with over three times more data than its cache holds. Each test has its own keys, and checks by the
 /// node's counters that they came from the disk.
 /// </summary>
+[Slow]
 public sealed class ColdApplicationTests(ColdApplicationTests.Application app) : IClassFixture<ColdApplicationTests.Application>
 {
     private const int Count = 40, ValueBytes = 16_000, Fillers = 2_500;

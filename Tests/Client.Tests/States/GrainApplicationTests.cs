@@ -7,6 +7,7 @@ using Quorleans.Hosting;
 namespace Quorleans.Client.Tests.States;
 
 /// <summary>The console on the states of a real application, which it reaches by a gateway and the secret.</summary>
+[Slow]
 public sealed class GrainApplicationTests(GrainApplicationTests.Application app) : IClassFixture<GrainApplicationTests.Application>
 {
     [Fact]

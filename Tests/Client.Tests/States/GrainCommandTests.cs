@@ -142,7 +142,7 @@ public sealed class GrainCommandTests : IDisposable
             "bob\t", Assert.Single((await _bench.RunAsync("grains", "list", "cart", "--cleared")).Lines), StringComparison.Ordinal);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("{\"a\":1,}", "no valid JSON in line 1")]
     [InlineData("{\"a\":1} {}", "no valid JSON")]
     [InlineData("{\"a\":1,\"a\":2}", "no valid JSON")]
@@ -344,7 +344,7 @@ public sealed class GrainCommandTests : IDisposable
     public void PlainState_HasNoIdsAndWrappers(string stored, string plain) =>
         Assert.Equal(plain, Encoding.UTF8.GetString(PlainState.Of(Encoding.UTF8.GetBytes(stored))));
 
-    [Fact]
+    [Fact, Slow]
     public void PlainState_StaysSmall_WhenReferencesDoubleAtEachLevel()
     {
         IEnumerable<string> levels = Enumerable.Range(1, 60)

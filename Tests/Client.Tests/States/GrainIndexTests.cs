@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Client.Tests.States;
 
 /// <summary>The console's writes on states that an application indexes.</summary>
+[Slow]
 public sealed class GrainIndexTests(GrainApplicationTests.Application app) : IClassFixture<GrainApplicationTests.Application>
 {
     internal static readonly GrainIndex<Dictionary<string, int>, int> ByTea = new("tea", "pot", "items", static items => items.Values);

@@ -20,7 +20,7 @@ public sealed class GrainNameTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    [Fact]
+    [Fact, Slow]
     public async Task PrintedName_LeadsBackToItsGrain_AndNeverToAnother()
     {
         (Random random, GrainOptions options) = (new(1), new());

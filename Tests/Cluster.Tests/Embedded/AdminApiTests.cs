@@ -5,6 +5,7 @@ using Quorleans.Hosting;
 
 namespace Quorleans.Cluster.Tests.Embedded;
 
+[Slow]
 public sealed class AdminApiTests
 {
     [Fact]

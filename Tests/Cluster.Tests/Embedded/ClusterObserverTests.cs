@@ -9,7 +9,7 @@ namespace Quorleans.Cluster.Tests.Embedded;
 /// <summary>Tests the data of the status page and <c>doctor</c>.</summary>
 public sealed class ClusterObserverTests
 {
-    [Fact]
+    [Fact, Slow]
     public async Task Overview_FollowsLeadersMovesAndNodes()
     {
         await using RunningCluster running = await RunningCluster.StartAsync();

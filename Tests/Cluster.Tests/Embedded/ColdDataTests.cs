@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Embedded;
 
 /// <summary>A real cluster whose data is several times larger than the memory budget of each node.</summary>
+[Slow]
 public sealed class ColdDataTests
 {
     private const long NodeBudget = 6 << 20;

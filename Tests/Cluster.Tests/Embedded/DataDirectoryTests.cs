@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.Embedded;
 
+[Slow]
 public sealed class DataDirectoryTests(ITestOutputHelper output)
 {
     [Fact]

@@ -12,6 +12,7 @@ namespace Quorleans.Cluster.Tests.Embedded;
 /// The whole data directory of an embedded cluster as earlier programs wrote it: logs, snapshots, two groups with moved shards, transactions, and sessions. There is one for each
 /// cluster version in <c>Fixtures</c>, and each of them never changes. Every later program must open it and find everything. <c>QUORLEANS_WRITE_FIXTURES=1</c> writes that of the newest version if it is missing.
 /// </summary>
+[Slow]
 public sealed class EarlierDataTests
 {
     private const int Keys = 200, Lease = 7;

@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.Embedded;
 
+[Slow]
 public sealed class EmbeddedClusterTests(ITestOutputHelper output) : IDisposable
 {
     private readonly TemporaryDirectory _data = new();

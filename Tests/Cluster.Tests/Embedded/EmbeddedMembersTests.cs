@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Embedded;
 
 /// <summary>The peer ports and the membership table of an embedded cluster.</summary>
+[Slow]
 public sealed class EmbeddedMembersTests : IDisposable
 {
     private readonly TemporaryDirectory _data = new();

@@ -10,6 +10,7 @@ using Quorleans.Raft.Node;
 namespace Quorleans.Cluster.Tests.Embedded;
 
 /// <summary>Programs that host a node without <c>UseQuorleans</c>.</summary>
+[Slow]
 public sealed class OwnHostTests
 {
     [Fact]

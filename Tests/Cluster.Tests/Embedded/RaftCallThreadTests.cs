@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Embedded;
 
 /// <summary>Orleans leaks an object for each call that begins on a thread outside the pool.</summary>
+[Slow]
 public sealed class RaftCallThreadTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Quorleans.Grains.Raft;
 
 namespace Quorleans.Cluster.Tests.Embedded;
 
+[Slow]
 public sealed class UptimeTests
 {
     [Fact]

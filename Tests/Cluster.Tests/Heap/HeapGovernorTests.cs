@@ -8,7 +8,7 @@ public sealed class HeapGovernorTests
 {
     private const long MiB = 1 << 20;
 
-    [Fact]
+    [Fact, Slow]
     public void GrowingApplication_GetsSeventyPercent_AndTheStoreGrowsBack() =>
         Gen.Select(Gen.Int[384, 32_768], Gen.Int[1, 5], Gen.Int[1, 10]).Sample(static (mebibytes, nodes, permilleInStep) =>
         {

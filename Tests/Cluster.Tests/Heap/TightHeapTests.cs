@@ -18,7 +18,7 @@ public sealed class TightHeapTests
     private const int Keys = 600;
     private const int ValueBytes = 10_000;
 
-    [Fact]
+    [Fact, Slow]
     public async Task Store_YieldsToItsApplication_KeepsServing_AndGrowsBack()
     {
         FakeHeap heap = new(HeapBytes);

@@ -9,6 +9,7 @@ namespace Quorleans.Cluster.Tests.MapReduce;
 
 /// <summary>A cluster reads files in the same way as a job in one process.</summary>
 [Collection(PlainCluster.Name)]
+[Slow]
 public sealed class InputTests(SharedCluster cluster)
 {
     private const string Text = "un café noir\nle garçon naïf\nun café à Noël\n";

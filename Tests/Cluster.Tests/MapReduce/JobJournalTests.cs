@@ -8,6 +8,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.MapReduce;
 
 /// <summary>The journal of jobs in a real store, through a Clerk that does not hear of every second transaction.</summary>
+[Slow]
 public sealed class JobJournalTests
 {
     [Fact]

@@ -9,6 +9,7 @@ namespace Quorleans.Cluster.Tests.MapReduce;
 
 /// <summary>Jobs on an embedded cluster of three silos.</summary>
 [Collection(PlainCluster.Name)]
+[Slow]
 public sealed class JobTests(SharedCluster cluster, ITestOutputHelper output)
 {
     [Fact]

@@ -9,6 +9,7 @@ using Quorleans.MapReduce.Tasks;
 namespace Quorleans.Cluster.Tests.MapReduce;
 
 /// <summary>Map outputs over a real connection. <c>SHUFFLE_MB=200</c> makes the figure that it prints mean something.</summary>
+[Slow]
 public sealed class MapOutputEndpointTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Secret = "s3cret";

@@ -16,6 +16,7 @@ public sealed class ApartCluster : SharedCluster
 }
 
 /// <summary>Jobs on silos on several machines.</summary>
+[Slow]
 public sealed class ShuffleTests(ApartCluster cluster, ITestOutputHelper output) : IClassFixture<ApartCluster>
 {
     private const int Many = 300;

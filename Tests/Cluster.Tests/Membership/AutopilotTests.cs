@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Membership;
 
 /// <summary>The autopilot in real silos. Its rules have their tests in Tests/Simulation.Tests.</summary>
+[Slow]
 public sealed class AutopilotTests(ITestOutputHelper output)
 {
     private const string Secret = "tV3qk9XbR0mZ7wLf2HdYs8NcJ5uAe1GoP6iTxK4rBnE=";
@@ -111,7 +112,7 @@ public sealed class AutopilotTests(ITestOutputHelper output)
         }
     }
 
-    [Fact, Slow]
+    [Fact]
     public async Task AddedNode_CarriesData_ADeadOneIsReplacedAndRaisesNoAlarm_AndManualCommandsAreRecorded()
     {
         await using RunningCluster cluster = await RunningCluster.StartAsync(static options =>

@@ -5,6 +5,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Membership;
 
 /// <summary>A running cluster whose group moves from node to node while clients work.</summary>
+[Slow]
 public sealed class MembershipTests(ITestOutputHelper output)
 {
     [Fact]

@@ -4,6 +4,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.Placement;
 
+[Slow]
 public sealed class NodePlacementTests(ITestOutputHelper output)
 {
     private static readonly string[] Nodes = ["n1", "n2", "n3"];

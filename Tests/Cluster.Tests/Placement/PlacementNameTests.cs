@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Placement;
 
 /// <summary>A silo may take the name of a grain's placement from the manifest of a silo with another program.</summary>
+[Slow]
 public sealed class PlacementNameTests : IDisposable
 {
     private const string Property = WellKnownGrainTypeProperties.PlacementStrategy;

@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Replication;
 
 [Collection(PlainCluster.Name)]
+[Slow]
 public sealed class FailoverTests(SharedCluster shared, ITestOutputHelper output)
 {
     [Fact]

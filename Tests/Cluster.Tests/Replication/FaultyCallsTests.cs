@@ -5,6 +5,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Cluster.Tests.Replication;
 
+[Slow]
 public sealed class FaultyCallsTests(ITestOutputHelper output)
 {
     private const int MostRounds = 40;

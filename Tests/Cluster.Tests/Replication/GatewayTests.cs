@@ -11,6 +11,7 @@ using Quorleans.GrainInterfaces;
 namespace Quorleans.Cluster.Tests.Replication;
 
 [Collection(PlainCluster.Name)]
+[Slow]
 public sealed class GatewayTests(SharedCluster shared, ITestOutputHelper output)
 {
     /// <remarks>

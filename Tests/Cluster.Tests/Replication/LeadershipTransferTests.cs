@@ -7,6 +7,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Replication;
 
 /// <summary>Transfers while Raft's clock stands still. No election timeout expires, so only a transfer can change the leader.</summary>
+[Slow]
 public sealed class LeadershipTransferTests
 {
     private static readonly string[] Groups = ["members", "ctl", "g1"];

@@ -7,6 +7,7 @@ namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Tests refusals of the shard controller on a running cluster, and cases that the labs define.</summary>
 [Collection(PlainCluster.Name)]
+[Slow]
 public sealed class BadInputTests(SharedCluster cluster)
 {
     [Fact]

@@ -6,6 +6,7 @@ using Quorleans.KeyValue;
 namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Ranges of captured keys over the shards of two groups, and the removal of a range.</summary>
+[Slow]
 public sealed class CaptureRangeTests
 {
     private const int Count = 2_500;

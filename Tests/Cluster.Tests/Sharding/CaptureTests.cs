@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Captures of a store whose groups are written to.</summary>
+[Slow]
 public sealed class CaptureTests
 {
     private const int Writers = 16, Captures = 20, Accounts = 12;

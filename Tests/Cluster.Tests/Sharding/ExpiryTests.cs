@@ -8,6 +8,7 @@ namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Keys that expire in a running cluster that has nothing else to do.</summary>
 [Collection(PlainCluster.Name)]
+[Slow]
 public sealed class ExpiryTests(SharedCluster cluster, ITestOutputHelper output)
 {
     [Fact]

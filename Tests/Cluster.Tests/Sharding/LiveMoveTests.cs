@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Groups join and leave a running cluster, and shards move while clients write to them.</summary>
+[Slow]
 public sealed class LiveMoveTests(ITestOutputHelper output)
 {
     private const int Writers = 8;

@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Transfers money between accounts of one shard, which moves between groups. The sum never changes, and no reader sees a partial transfer.</summary>
+[Slow]
 public sealed class TransactionTests(ITestOutputHelper output)
 {
     private const int Accounts = 5;

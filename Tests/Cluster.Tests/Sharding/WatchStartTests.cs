@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Watches that begin beside transactions over several shards.</summary>
+[Slow]
 public sealed class WatchStartTests
 {
     // The shard with the higher number is the primary of a transaction.

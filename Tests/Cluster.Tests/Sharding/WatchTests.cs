@@ -8,6 +8,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.Sharding;
 
 /// <summary>Watches of a running cluster.</summary>
+[Slow]
 public sealed class WatchTests(ITestOutputHelper output)
 {
     private const int Writers = 6;

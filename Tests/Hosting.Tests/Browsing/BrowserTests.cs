@@ -16,6 +16,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The content of the browser's views.</summary>
+[Slow]
 public sealed partial class BrowserTests(BrowsedSilo silo) : IClassFixture<BrowsedSilo>
 {
     private const string Markup = "\"'><img src=x>";

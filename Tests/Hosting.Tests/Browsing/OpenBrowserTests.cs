@@ -30,7 +30,7 @@ public sealed class OpenBrowserTests
         Assert.Equal(warns, logged.Contains(270));
     }
 
-    [Fact]
+    [Fact, Slow]
     public async Task Checklist_NamesTheFallbackPolicy()
     {
         using TestDirectory folder = TestDirectory.OnDisk();

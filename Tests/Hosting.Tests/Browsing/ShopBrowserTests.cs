@@ -34,6 +34,7 @@ public sealed class ArchivedShop : IAsyncLifetime
 }
 
 /// <summary>The browser in Chromium, used with the keyboard. With <c>QUORLEANS_PICTURES=FOLDER</c> the pictures are kept.</summary>
+[Slow]
 public sealed class ShopBrowserTests(ArchivedShop shop) : IClassFixture<ArchivedShop>
 {
     private const string Home = "/quorleans/browser";

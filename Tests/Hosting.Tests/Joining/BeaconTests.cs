@@ -13,7 +13,7 @@ public sealed class BeaconTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _silos.DisposeAsync();
 
-    [Fact]
+    [Fact, Slow]
     public async Task FirstNode_AtAnotherAddress_GetsBeaconsByTheNameInJoin()
     {
         ConfiguredNode replacement = FirstNode(slot: 2);

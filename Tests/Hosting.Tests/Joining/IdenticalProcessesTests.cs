@@ -12,6 +12,7 @@ using Silo = Quorleans.Tests.Shared.Clusters.ApplicationSilos.Silo;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Processes with the same settings on one machine.</summary>
+[Slow]
 public sealed class IdenticalProcessesTests
 {
     // Other tests use Orleans' default ports at 127.0.0.1.

@@ -7,6 +7,7 @@ using Silo = Quorleans.Tests.Shared.Clusters.ApplicationSilos.Silo;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>Processes that join by one address and the secret, and the ways into a second store.</summary>
+[Slow]
 public sealed class JoinTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;

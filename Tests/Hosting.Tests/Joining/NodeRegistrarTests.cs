@@ -10,7 +10,7 @@ public sealed class NodeRegistrarTests
     // The senders are values: no request leaves the process, and every registered address is one of the test's own ports.
     private static readonly IPAddress Elsewhere = IPAddress.Parse("198.51.100.7");
 
-    [Fact]
+    [Fact, Slow]
     public async Task Requests_GetOneNameForEachAddress_AndStrangersNone()
     {
         await using ApplicationSilos silos = new();

@@ -5,6 +5,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Hosting.Tests;
 
 /// <summary>The guards against a second store in the server's kind of node, which has a file and no application.</summary>
+[Slow]
 public sealed class ServerGuardTests : IAsyncDisposable
 {
     private readonly ApplicationSilos _silos = new();

@@ -6,7 +6,7 @@ public sealed class StartSimulationTests
 {
     private const int Seeds = 300;
 
-    [Theory]
+    [Theory, Slow]
     [InlineData("three listed hosts", false)]
     [InlineData("three listed hosts", true)]
     [InlineData("five hosts that create no store", true)]

@@ -18,7 +18,7 @@ public sealed class StoreDecisionTests
         Silent,
     }
 
-    [Fact]
+    [Fact, Slow]
     public void EveryCombination_KeepsTheRules()
     {
         HashSet<Type> seen = [];

@@ -10,6 +10,7 @@ using static Quorleans.KeyValue.Tests.TestStore;
 namespace Quorleans.KeyValue.Tests;
 
 /// <summary>The cost of scans, counts, captures and watches on items that are only on disk.</summary>
+[Slow]
 public sealed partial class ColdRangeTests : IDisposable
 {
     private static readonly ShardFunction Shards = ShardFunction.HashTag(4);

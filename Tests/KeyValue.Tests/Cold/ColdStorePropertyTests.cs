@@ -10,6 +10,7 @@ namespace Quorleans.KeyValue.Tests;
 /// Replicas with files follow the log of a store that keeps everything in memory. Between any two steps they evict, write checkpoints,
 /// merge, finish old fetches, lose their power and receive each other's runs.
 /// </summary>
+[Slow]
 public sealed class ColdStorePropertyTests
 {
     [Fact]

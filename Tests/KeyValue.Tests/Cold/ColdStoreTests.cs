@@ -225,7 +225,7 @@ public sealed class ColdStoreTests : IDisposable
         static string Describe(OperationResult step) => Transactions.RenderStep(step.Status, step.Version, UTF8.GetString(step.Value.Span));
     }
 
-    [Fact]
+    [Fact, Slow]
     public void ReadTransaction_ReadsNoLongValues_IfItsResultIsTooLarge()
     {
         _memory.Apply1(1, Put(++_sequence, "{t}short", Kilobyte(0)));

@@ -7,7 +7,7 @@ namespace Quorleans.KeyValue.Tests;
 /// <summary>The costs of a long tail, and what clients see of it.</summary>
 public sealed class ColdTailTests
 {
-    [Fact]
+    [Fact, Slow]
     public void LongTail_LeavesMemoryAndManifests_AndSurvivesARestart()
     {
         using ColdStore cold = new(static () => new KeyValueStateMachine(), 1, 4096);

@@ -29,7 +29,7 @@ public sealed class PatchEncoderTests
         Assert.Equal(next, Apply(patch, [old]));
     }
 
-    [Fact]
+    [Fact, Slow]
     public void RandomEdits_AreReproduced_FromOneValueAndFromPieces()
     {
         string[] scraps = ["$", "$id\":\"", "$ref\":\"", "\"", "0", "7", "999999999", "1234567890", "},{"];

@@ -4,6 +4,7 @@ using Quorleans.MapReduce.Engine;
 namespace Quorleans.MapReduce.Tests.Input;
 
 /// <summary>No damage to a compressed file changes its text silently, and an intact file is not called damaged.</summary>
+[Slow]
 public sealed class DamagedInputTests : IDisposable
 {
     private const string Text = "ann,100\nbob,250\n";

@@ -11,6 +11,7 @@ namespace Quorleans.MapReduce.Tests.Input;
 /// Compares the readers with Sep and System.Text.Json on seeded random files, intact and with one change. An intact file must give the
 /// same records. A changed file must give the same records or an error, and an error if the other parser refuses it.
 /// </summary>
+[Slow]
 public sealed class ParserComparisonTests : IDisposable
 {
     private static readonly int Seeds = Environment.GetEnvironmentVariable("QUORLEANS_THOROUGH") == "1" ? 6000 : 1000;

@@ -260,7 +260,7 @@ public sealed class JobOutputTests(ITestOutputHelper output) : IDisposable
     }
 
     // 0 is the coordinator of generation 1, which may be paused anywhere; 1 takes over: publishes, or cancels the job.
-    [Theory]
+    [Theory, Slow]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]

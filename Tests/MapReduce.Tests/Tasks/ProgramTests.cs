@@ -5,6 +5,7 @@ using Quorleans.MapReduce.Tasks;
 namespace Quorleans.MapReduce.Tests.Tasks;
 
 /// <summary>Any programs as mapper and reducer.</summary>
+[Slow]
 public sealed class ProgramTests : IDisposable
 {
     private const string Words = "tr -s ' ' '\\n'";

@@ -24,7 +24,7 @@ public sealed class TaskRunnerTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory]
+    [Theory, Slow]
     [MemberData(nameof(Jobs))]
     public void Tasks_MakeWhatTheLocalRunnerMakes_ByteForByte(string application, string arguments, int machines)
     {

@@ -12,6 +12,7 @@ namespace Quorleans.Providers.Tests.Differential;
 /// A state without outbox and inbox behaves as on Orleans' memory storage. <c>QUORLEANS_DIFFERENTIAL_MINUTES</c> runs random seeds for that
 /// time, and <c>QUORLEANS_DIFFERENTIAL_SEED</c> sets the first seed.
 /// </summary>
+[Slow]
 public sealed class DifferentialTests(ITestOutputHelper output)
 {
     /// <summary>Whether the application registers a factory of states, before or after the store.</summary>

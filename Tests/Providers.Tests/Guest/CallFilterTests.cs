@@ -13,6 +13,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Guest;
 
+[Slow]
 public sealed class CallFilterTests
 {
     private const string Remedy = "if (context.IsQuorleansCall()) return context.Invoke()";

@@ -12,6 +12,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Guest;
 
+[Slow]
 public sealed class TestClusterTests
 {
     [Fact]

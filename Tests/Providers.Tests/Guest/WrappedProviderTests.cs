@@ -8,6 +8,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Guest;
 
 /// <summary>Libraries decorate a provider, or create one for each tenant.</summary>
+[Slow]
 public sealed class WrappedProviderTests(WrappedProviderTests.Application application) : IClassFixture<WrappedProviderTests.Application>
 {
     private static readonly GrainIndex<Cart, string> ByOwner =

@@ -13,6 +13,7 @@ namespace Quorleans.Providers.Tests.Indexes;
 
 /// <summary>States that are deleted when they were not written for a time.</summary>
 [Collection(nameof(IndexedNode))]
+[Slow]
 public sealed class ExpiryTests(OneNode node)
 {
     private readonly Application _application = new(node);

@@ -11,6 +11,7 @@ namespace Quorleans.Providers.Tests.Indexes;
 
 /// <summary>New, changed and removed indexes, and writers that do not declare them.</summary>
 [Collection(nameof(IndexedNode))]
+[Slow]
 public sealed class IndexBuildTests(OneNode node)
 {
     private readonly Application _application = new(node);

@@ -47,7 +47,7 @@ public sealed class IndexedGrainTests
     private static readonly GrainIndex<User, string> ByMail =
         new("mail", "member", "profile", static user => [user.Mail]) { IsUnique = true };
 
-    [Fact]
+    [Fact, Slow]
     public async Task IndexAndExpiry_BeginAfterARollingUpgrade_AndWorkAcrossSilos()
     {
         bool isUpgraded = false;

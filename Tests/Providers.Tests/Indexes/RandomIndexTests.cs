@@ -13,6 +13,7 @@ namespace Quorleans.Providers.Tests.Indexes;
 /// Concurrent writers with lost and late requests and lost responses, during builds and expiry. Each index must equal a scan afterwards.
 /// </summary>
 [Collection(nameof(IndexedNode))]
+[Slow]
 public sealed class RandomIndexTests(OneNode node)
 {
     private static readonly string[] Keys = [.. Enumerable.Range(0, 12).Select(static i => $"u{i:D2}")];

@@ -4,6 +4,7 @@ using Quorleans.Providers.Tests.Indexes;
 namespace Quorleans.Providers.Tests.Lists;
 
 [Collection(nameof(ListsNode))]
+[Slow]
 public sealed class GeneratedListTests(OneNode node)
 {
     // The terminators, markers and escapes of the encoding, their neighbours, and characters whose order differs in UTF-16.

@@ -78,6 +78,7 @@ public sealed class InvoiceSilos : IAsyncLifetime
     }
 }
 
+[Slow]
 public sealed class ListClusterTests(InvoiceSilos cluster) : IClassFixture<InvoiceSilos>
 {
     private const int Invoices = 40, Changing = 12, Days = 10, Writers = 2;

@@ -9,6 +9,7 @@ using static Quorleans.Providers.Tests.Indexes.Application;
 namespace Quorleans.Providers.Tests.Lists;
 
 [Collection(nameof(ListsNode))]
+[Slow]
 public sealed class ListTests(OneNode node)
 {
     private static readonly GrainIndex<User, (string?, int)> Oldest =

@@ -18,6 +18,7 @@ namespace Quorleans.Providers.Tests.Migration;
 
 /// <summary>A provider with <c>MigrateFrom</c>, over an old one whose calls a test can delay and fail.</summary>
 [Collection(nameof(IndexedNode))]
+[Slow]
 public sealed class MigrateFromTests(OneNode node) : IDisposable
 {
     private readonly ScriptedStorage _old = new(node.Services.GetRequiredService<IGrainStorageSerializer>());

@@ -9,6 +9,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>Mistakes with <see cref="IAtomicState{TState}"/> that compile. Each is harmless, fails, or leaves a dead letter.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class AtomicMistakeTests(MailCluster cluster)
 {
     private readonly string _name = Guid.NewGuid().ToString("N");

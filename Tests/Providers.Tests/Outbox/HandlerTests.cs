@@ -12,6 +12,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>Handlers beside other calls, in the cases that Tests/GrainPrograms does not generate.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class HandlerTests(MailCluster cluster) : IDisposable
 {
     private readonly string _name = Guid.NewGuid().ToString("N");

@@ -13,6 +13,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>An event takes effect once, however often it is delivered.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class InboxTests(MailCluster cluster)
 {
     private const string Floor = "0700000000000000" + "00000000000000000000000000000000" + "6400000000000000" + "FFFFFF7F";

@@ -18,6 +18,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>A state and its events become durable together, and the events enter their stream once and in order.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class OutboxTests(MailCluster cluster) : IDisposable
 {
     private readonly string _name = Guid.NewGuid().ToString("N");

@@ -14,6 +14,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>Where subscriptions begin, and what their streams leave in <c>PubSubStore</c>.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class SubscriptionTests(MailCluster cluster)
 {
     private readonly string _name = Guid.NewGuid().ToString("N");

@@ -10,6 +10,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>The cases of timed events that Tests/GrainPrograms does not generate.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class TimedEventTests(MailCluster cluster)
 {
     private readonly string _name = Guid.NewGuid().ToString("N");

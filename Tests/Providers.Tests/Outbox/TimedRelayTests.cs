@@ -11,6 +11,7 @@ namespace Quorleans.Providers.Tests.Outbox;
 
 /// <summary>The relay of timed events, step by step, on a real store.</summary>
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class TimedRelayTests(MailCluster cluster)
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);

@@ -5,6 +5,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Outbox;
 
 [Collection(nameof(SharedMail))]
+[Slow]
 public sealed class TracingTests(MailCluster cluster)
 {
     [Theory]

@@ -9,6 +9,7 @@ namespace Quorleans.Providers.Tests.Recipes;
 
 /// <summary>Locks and elections. A process that has died is one whose clock stands still: it renews nothing.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class LockTests(OneNode cluster)
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(1), Short = TimeSpan.FromSeconds(5);

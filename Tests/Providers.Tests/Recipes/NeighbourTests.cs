@@ -6,6 +6,7 @@ namespace Quorleans.Providers.Tests.Recipes;
 
 /// <summary>Recipes whose range of keys also has keys of other recipes, or of the application.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class NeighbourTests(OneNode cluster)
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);

@@ -8,6 +8,7 @@ namespace Quorleans.Providers.Tests.Recipes;
 
 /// <summary>Queues, rate limits and counters.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class QueueTests(OneNode cluster)
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(1), Short = TimeSpan.FromSeconds(5);

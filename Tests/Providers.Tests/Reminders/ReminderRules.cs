@@ -163,10 +163,12 @@ public abstract class ReminderRules(ProviderCluster cluster)
 }
 
 [Collection(nameof(RulesOnOneNode))]
+[Slow]
 public sealed class ReminderRulesOnOneNode(OneNode cluster) : ReminderRules(cluster);
 
 [Collection(nameof(RulesOnThreeNodes))]
 public sealed class ReminderRulesOnThreeNodes(ThreeNodes cluster) : ReminderRules(cluster);
 
 [Collection(nameof(RulesOnKilledNodes))]
+[Slow]
 public sealed class ReminderRulesWhileNodesAreKilled(KilledNodes cluster) : ReminderRules(cluster);

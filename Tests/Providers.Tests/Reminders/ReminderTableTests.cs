@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Reminders;
 
 /// <summary>The table beyond Orleans' rules: many reminders, and a store that does not answer.</summary>
+[Slow]
 public sealed class ReminderTableTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private readonly ReminderKeys _keys = new(Guid.NewGuid().ToString("N"), "");

@@ -17,6 +17,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>The stored catalog, and the check that uses it.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class CatalogTests(OneNode node) : IDisposable
 {
     private const string First =

@@ -13,6 +13,7 @@ public sealed class ClassesNode : ICollectionFixture<OneNode>;
 
 /// <summary>A newer build reads the states of an older one.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class ChangedClassTests(OneNode node) : IDisposable
 {
     private const string Credit = "class S { [Id(0)] public int Credit; }";

@@ -5,6 +5,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>The comparison of a build with its file. The class E is in no state, as that of an event.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class ClassFileTests(OneNode node) : IDisposable
 {
     private const string Released = """

@@ -8,6 +8,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>The declarations, and the limits of the inferences that remain without strict classes.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class DeclaredChangeTests(OneNode node) : IDisposable
 {
     private const string Token = "class S { [Id(0)] public int Token; }", Nickname = "class S { [Id(0)] public int Nickname; }";

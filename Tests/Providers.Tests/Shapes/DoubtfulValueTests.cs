@@ -4,6 +4,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>Values whose change refuses no write.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class DoubtfulValueTests(OneNode node) : IDisposable
 {
     private readonly Builds _builds = new(node.Clerk);

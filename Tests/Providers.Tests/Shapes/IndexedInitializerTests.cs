@@ -6,6 +6,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>An index on a new member whose initializer has no constant value.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class IndexedInitializerTests(OneNode node) : IDisposable
 {
     private readonly Builds _builds = new(node.Clerk);

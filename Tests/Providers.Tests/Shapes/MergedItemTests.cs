@@ -5,6 +5,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>A new build takes two stored items for equal.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class MergedItemTests(OneNode node) : IDisposable
 {
     private readonly Builds _builds = new(node.Clerk);

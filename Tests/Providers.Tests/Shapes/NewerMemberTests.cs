@@ -7,6 +7,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>An older build changes the states of a newer one. It has read the catalog before that one appeared.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class NewerMemberTests(OneNode node) : IDisposable
 {
     private readonly Builds _builds = new(node.Clerk);

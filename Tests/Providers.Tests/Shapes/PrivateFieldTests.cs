@@ -4,6 +4,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>Private fields of a class without attributes.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class PrivateFieldTests(OneNode node) : IDisposable
 {
     private readonly Builds _builds = new(node.Clerk) { AllowsAllTypes = false };

@@ -11,6 +11,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>Random values in random pairs of classes. A read may fail only in a direction in which a type has become narrower.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class RandomClassTests(OneNode node)
 {
     private const BindingFlags All = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;

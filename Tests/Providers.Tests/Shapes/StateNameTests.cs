@@ -8,6 +8,7 @@ namespace Quorleans.Providers.Tests.Shapes;
 
 /// <summary>The names of journals and transactional states. The facet has the properties of Orleans' attribute.</summary>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class StateNameTests(OneNode node) : IDisposable
 {
     private const string First = """

@@ -6,6 +6,7 @@ namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>States of the types that Orleans' activator cannot create.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class EmptyStateTests(OneNode cluster)
 {
     [Theory]

@@ -250,10 +250,12 @@ public abstract class GrainStorageRules(ProviderCluster cluster)
 }
 
 [Collection(nameof(RulesOnOneNode))]
+[Slow]
 public sealed class GrainStorageRulesOnOneNode(OneNode cluster) : GrainStorageRules(cluster);
 
 [Collection(nameof(RulesOnThreeNodes))]
 public sealed class GrainStorageRulesOnThreeNodes(ThreeNodes cluster) : GrainStorageRules(cluster);
 
 [Collection(nameof(RulesOnKilledNodes))]
+[Slow]
 public sealed class GrainStorageRulesWhileNodesAreKilled(KilledNodes cluster) : GrainStorageRules(cluster);

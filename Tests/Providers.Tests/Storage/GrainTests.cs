@@ -9,6 +9,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>Grains with persistent states, as applications write them.</summary>
+[Slow]
 public sealed class GrainTests(RestartedNodes cluster) : IClassFixture<RestartedNodes>
 {
     [Fact]

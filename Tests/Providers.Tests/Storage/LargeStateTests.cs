@@ -10,6 +10,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>States that do not fit into one value of the store.</summary>
+[Slow]
 public sealed class LargeStateTests(ThreeNodes cluster) : IClassFixture<ThreeNodes>
 {
     // Small values, so that small states have many parts.

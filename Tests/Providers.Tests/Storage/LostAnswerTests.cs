@@ -9,6 +9,7 @@ using Quorleans.Providers.Tests.Clusters;
 namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>Writes whose outcome the Clerk does not know.</summary>
+[Slow]
 public sealed class LostAnswerTests : IClassFixture<OneNode>
 {
     private readonly OneNode _cluster;

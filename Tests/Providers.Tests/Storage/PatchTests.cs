@@ -12,6 +12,7 @@ namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>Writes of large states send their differences.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class PatchTests(OneNode node)
 {
     private const int PartBytes = 8_000;

@@ -13,7 +13,7 @@ namespace Quorleans.Providers.Tests.Storage;
 /// <summary>Which serializer a provider uses.</summary>
 public sealed class SerializerChoiceTests
 {
-    [Theory]
+    [Theory, Slow]
     [InlineData("nothing", typeof(StateJsonSerializer))]
     [InlineData("streams", typeof(StateJsonSerializer))]
     [InlineData("all types", typeof(StateJsonSerializer))]

@@ -28,6 +28,7 @@ public sealed class NearGrain([PersistentState("writes")] IPersistentState<int> 
     }
 }
 
+[Slow]
 public sealed class StateLeaderPlacementTests : IDisposable
 {
     private readonly TestDirectory _directory = TestDirectory.OnDisk();

@@ -5,6 +5,7 @@ namespace Quorleans.Providers.Tests.Storage;
 
 /// <summary>The threads on which reads and writes of states end.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class ThreadTests(OneNode node)
 {
     private IThreadGrain Grain => node.Grains.GetGrain<IThreadGrain>(Guid.NewGuid());

@@ -11,6 +11,7 @@ using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Streams;
 
+[Slow]
 public sealed class AppenderClusterTests
 {
     private const string Provider = "Events";

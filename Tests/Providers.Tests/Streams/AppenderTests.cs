@@ -11,6 +11,7 @@ namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>A writer and its appender on a real store. The test carries the calls between them, so it can lose and delay them.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class AppenderTests
 {
     private readonly FakeTimeProvider _time = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));

@@ -49,7 +49,7 @@ public sealed class EventReaderTests : IDisposable
         Assert.Single(Assert.IsType<MovedOrder[]>(read[2]));
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]

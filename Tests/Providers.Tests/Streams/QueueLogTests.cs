@@ -12,6 +12,7 @@ namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>A queue in the store, without Orleans' runtime.</summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class QueueLogTests(OneNode node)
 {
     private static readonly StreamId Stream = StreamId.Create("orders", "ann");

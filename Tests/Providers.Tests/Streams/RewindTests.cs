@@ -7,6 +7,7 @@ namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>Subscribers that begin or resume at a token.</summary>
 [Collection(nameof(SharedStreams))]
+[Slow]
 public sealed class RewindTests(StreamCluster cluster)
 {
     [Theory]

@@ -11,6 +11,7 @@ namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>Subscribers that fail or hang, queues that change their reader, and a store that does not answer.</summary>
 [Collection(nameof(SharedStreams))]
+[Slow]
 public sealed class StreamFailureTests(StreamCluster cluster)
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -15,6 +15,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>The configuration of stream providers, and stores that refuse events.</summary>
+[Slow]
 public sealed class StreamHostingTests
 {
     private const string Name = "orders";

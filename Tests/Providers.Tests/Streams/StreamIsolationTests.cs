@@ -9,6 +9,7 @@ namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>Whatever an event, a stream or a subscriber does, the other streams of its queue go on, and no event disappears.</summary>
 [Collection(nameof(SharedStreams))]
+[Slow]
 public sealed class StreamIsolationTests(StreamCluster cluster)
 {
     private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -16,6 +16,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Providers.Tests.Streams;
 
 /// <summary>Two silos, of which only the second has the classes of the subscribers. The first stores the data.</summary>
+[Slow]
 public sealed class SubscriberClassTests : IAsyncDisposable
 {
     private const string Name = "events";

@@ -4,6 +4,7 @@ using Xunit;
 namespace Quorleans.Raft.Tests.Node;
 
 /// <summary>A sample of what <c>dotnet run -c Release --project Tests/CrashPoints</c> runs in full.</summary>
+[Slow]
 public sealed class CrashPointTests
 {
     [Fact]

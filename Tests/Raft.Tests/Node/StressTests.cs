@@ -34,7 +34,7 @@ public sealed class StressTests(ITestOutputHelper output)
         await CheckAsync(folder.Path);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public async Task AllCallsAtOnce_OnADiskThatFails_LoseNothingAcknowledged(bool afterAReplica)

@@ -23,7 +23,7 @@ public sealed class BitFlipTests
         Corrupt,
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public void FlippedBitOfALog_IsHarmlessCutOrCorrupt_ByItsPlace(bool isSealed)

@@ -5,7 +5,7 @@ namespace Quorleans.Raft.Tests;
 
 public sealed class WalCrashTests
 {
-    [Fact]
+    [Fact, Slow]
     public void AcknowledgedBatchesSurvive_WhenThePowerGoesAtAnyDiskOperation()
     {
         const int Seed = 42, Steps = 420;

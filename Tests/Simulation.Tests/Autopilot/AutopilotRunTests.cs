@@ -5,6 +5,7 @@ using Xunit;
 namespace Quorleans.Simulation.Tests;
 
 /// <summary>Some seeds of the profile <c>autopilot</c>. Tests/Simulation/README.md has the command for many.</summary>
+[Slow]
 public sealed class AutopilotRunTests
 {
     private static readonly string[] Steps =

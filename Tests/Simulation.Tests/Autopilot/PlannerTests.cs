@@ -287,7 +287,7 @@ public sealed class PlannerTests
         Assert.Empty(cluster.Last.Warnings);
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
@@ -334,7 +334,7 @@ public sealed class PlannerTests
         Assert.Empty(cluster.Taken.OfType<MoveLeader>());
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(3)]
     [InlineData(5)]
     public void FiveNodes_ScaleDownToThree_AndUpAgain(int voters)
@@ -352,7 +352,7 @@ public sealed class PlannerTests
         Assert.All(cluster.Groups.Values, group => Assert.Equal(voters, group.Members.Count));
     }
 
-    [Fact]
+    [Fact, Slow]
     public void SevenNodes_ScaleDownTwice_IfTheOperatorWaitsWhileAGroupIsExposed()
     {
         ModelCluster cluster = new(nodes: 7);
@@ -388,7 +388,7 @@ public sealed class PlannerTests
         Assert.Equal(isExposed, cluster.Last.Exposed.Contains("g1"));
     }
 
-    [Fact]
+    [Fact, Slow]
     public void DepartedNodes_AreBounded_ButAFounderIsNeverRemoved()
     {
         ModelCluster cluster = new(nodes: 3);

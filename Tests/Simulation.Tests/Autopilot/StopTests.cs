@@ -137,7 +137,7 @@ public sealed class StopTests
     }
 
     // Nodes ask at random times, stop some time after their grants, and return late or never. Others lag or miss surveys.
-    [Fact]
+    [Fact, Slow]
     public void RandomSchedules_KeepEveryMajority_AndGrantEveryRequest()
     {
         for (int seed = 0; seed < Depth.Of(360); seed++) RunSchedule(seed);
@@ -183,7 +183,7 @@ public sealed class StopTests
         string[] Some(IEnumerable<string> all, int oneOf) => [.. all.Where(_ => random.Next(oneOf) == 0)];
     }
 
-    [Theory]
+    [Theory, Slow]
     [InlineData(6)]
     [InlineData(9)]
     public void ScaleDownToThree_EndsLongBeforeANodeIsDead_AndTheGroupsBecomeWhole(int nodes)

@@ -6,6 +6,7 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Cluster.Tests.MapReduce.Faults;
 
 /// <summary>Failing disks, damaged files and wrong clocks. A job has the right output or fails with an error that names the cause. It never leaves a partial output or other files.</summary>
+[Slow]
 public sealed class FaultTests(FaultyCluster cluster, ITestOutputHelper output) : IClassFixture<FaultyCluster>, IDisposable
 {
     private readonly JobFolders _folders = new(files: 3, bytesEach: 60_000);

@@ -6,6 +6,7 @@ using Quorleans.MapReduce.Tasks;
 namespace Quorleans.Cluster.Tests.MapReduce.Faults;
 
 /// <summary>Silos are killed at places that are hard to hit by chance; the job ends as it would have. Map outputs go over the network.</summary>
+[Slow]
 public sealed class KilledSiloTests(FaultyCluster cluster, ITestOutputHelper output) : IClassFixture<FaultyCluster>, IAsyncDisposable
 {
     private readonly JobFolders _folders = new(files: 4, bytesEach: 60_000);

@@ -9,6 +9,7 @@ namespace Quorleans.Providers.Tests.Shapes.Histories;
 /// <summary>Deploys random histories of classes, with rollbacks, while all builds that have started edit the states.</summary>
 /// <remarks>QUORLEANS_HISTORIES_MINUTES tries random seeds for that time, and QUORLEANS_HISTORIES_SEED repeats one.</remarks>
 [Collection(nameof(ClassesNode))]
+[Slow]
 public sealed class HistoryTests(OneNode node, ITestOutputHelper output)
 {
     private const int HistoriesPerSeed = 40, StatesPerHistory = 4;

@@ -20,7 +20,7 @@ public sealed class LargeJsonTests(OpenSerializers serializers) : IClassFixture<
         Assert.InRange(Allocated(() => Assert.Throws<StateTooLargeException>(() => Own.Serialize(state, Size / 256))), 0, Size / 2);
     }
 
-    [Theory]
+    [Theory, Slow]
     [MemberData(nameof(Shapes))]
     public void State_AtTheLimit_IsReadBack_WithLittleMemoryBesideItself(string shape, bool isPlain)
     {
@@ -37,7 +37,7 @@ public sealed class LargeJsonTests(OpenSerializers serializers) : IClassFixture<
         Assert.True(state.Text == copy.Text && state.Bytes.AsSpan().SequenceEqual(copy.Bytes) && state.Lines.SequenceEqual(copy.Lines));
     }
 
-    [Fact]
+    [Fact, Slow]
     public void LongValues_AreReadBack_InUntypedAndSharedMembers()
     {
         string text = new('x', LongTexts.LeastBytes);

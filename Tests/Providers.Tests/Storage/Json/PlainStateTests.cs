@@ -36,7 +36,7 @@ public sealed partial class PlainStateTests(OpenSerializers serializers, Seriali
 
     private StateJsonSerializer Own => (StateJsonSerializer)serializers.Own;
 
-    [Fact]
+    [Fact, Slow]
     public void RandomStates_HaveTheBytesOfACheckedWrite() => Assert.All(
         [typeof(Numbers), typeof(Times), typeof(Position), typeof(Nested), typeof(Dictionary<string, string>), typeof(List<decimal?>),
             typeof(Dictionary<Guid, DateTimeOffset>), typeof(Dictionary<long, double>), typeof(Dictionary<int, DateTime?>),
@@ -44,12 +44,12 @@ public sealed partial class PlainStateTests(OpenSerializers serializers, Seriali
         (Type type) => Assert.InRange(CountPlain(type, seeds: Depth.Of(2000)), Depth.Of(200), Depth.Of(2000)));
 
     /// <summary>These classes were made to show losses.</summary>
-    [Fact]
+    [Fact, Slow]
     public void RandomStates_OfAllClassesOfTheTests_AreCheckedOrPass() => Assert.NotEqual(0, typeof(Numbers).Assembly.GetTypes()
         .Where(static type => type is { IsAbstract: false, ContainsGenericParameters: false } && OrleansMembers.HasSerializer(type))
         .Sum(type => CountPlain(type, seeds: 40)));
 
-    [Fact]
+    [Fact, Slow]
     public void RandomTypes_AreWrittenReadAndRefused_AsWithTheWholeCheck()
     {
         double minutes = double.Parse(Environment.GetEnvironmentVariable("QUORLEANS_PLAIN_MINUTES") ?? "0", CultureInfo.InvariantCulture);

@@ -16,6 +16,7 @@ namespace Quorleans.Providers.Tests.Storage.Json;
 /// States of many shapes. "Earlier" is a provider with Orleans' default serializer and the same keys, as silos of c20f92d4 have it.
 /// </summary>
 [Collection(nameof(SharedNode))]
+[Slow]
 public sealed class StateJsonTests(OneNode cluster)
 {
     private const string DateText = "2024-05-06T07:08:09+02:00";
