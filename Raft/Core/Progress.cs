@@ -28,6 +28,9 @@ internal sealed class Progress(Member member)
     /// <summary>Ticks since <see cref="InFlight"/> was sent.</summary>
     internal int InFlightTicks { get; set; }
 
+    /// <summary>The leader's tick at which it last sent entries to the follower.</summary>
+    internal long AppendedAt { get; set; } = int.MinValue;
+
     /// <summary>How often the retransmission timeout is doubled: once for each consecutive request without an answer, up to <see cref="MaxBackOff"/>.</summary>
     internal int BackOff { get; private set; }
 

@@ -186,6 +186,7 @@ public sealed partial class RaftCore
     {
         if (term > Term)
         {
+            if (Role == RaftRole.Follower && !Leader.IsNone) Suspect(_electionElapsed);
             SetHardState(term, MemberId.None);
             // The same member may lead again. Its answers of the earlier term are ignored as stale, so these reads would wait forever.
             FailForwardedReads();
@@ -210,6 +211,7 @@ public sealed partial class RaftCore
         ChangeRole(RaftRole.Leader, Self);
         _electionElapsed = 0;
         _heartbeatElapsed = 0;
+        _failedQuorumChecks = 0;
         ResetReads();
         _peers.Clear();
         SyncPeers();
@@ -232,7 +234,7 @@ public sealed partial class RaftCore
     private void ResetElectionTimer()
     {
         _electionElapsed = 0;
-        _electionTimeout = _options.ElectionTicks + _random.Next(_options.ElectionTicks);
+        _electionTimeout = ElectionTicks + _random.Next(ElectionTicks);
     }
 
     private RaftMessage VoteReply(RaftMessage request, bool granted, Term term) => new()

@@ -165,6 +165,7 @@ public sealed partial class RaftCore
     /// <summary>A voter campaigns. A member without a vote sends a pre-vote, whose answer tells it whether it was removed.</summary>
     private void OnElectionTimeout()
     {
+        if (!Leader.IsNone || Role == RaftRole.Candidate) Suspect(_electionElapsed);
         // The leader is silent. A member that cannot campaign itself must not stay loyal to it, or it would refuse its vote to those that can.
         if (!Leader.IsNone) ChangeRole(Role, MemberId.None);
         // A leader with a full disk soon transfers its leadership, and each election uses space in the log. So let another member campaign first.

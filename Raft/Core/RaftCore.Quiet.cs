@@ -50,6 +50,7 @@ public sealed partial class RaftCore
     internal void OnLeaderAlive(LogTime time)
     {
         if (time > _heardTime) _heardTime = time;
+        Patience?.OnSilenceEnded(_electionElapsed);
         ResetElectionTimer();
     }
 }

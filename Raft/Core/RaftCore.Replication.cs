@@ -25,13 +25,12 @@ public sealed partial class RaftCore
         _leaderTicks++;
         _leavingTicks = Membership.IsMember(Self) ? 0 : _leavingTicks + 1;
         // A transfer that takes longer than an election timeout has failed (dissertation §3.10).
-        if (!_transferTarget.IsNone && ++_transferTicks >= _options.ElectionTicks) _transferTarget = MemberId.None;
+        if (!_transferTarget.IsNone && ++_transferTicks >= ElectionTicks) _transferTarget = MemberId.None;
         if (_electionElapsed >= _options.ElectionTicks)
         {
             _electionElapsed = 0;
-            if (!HasActiveQuorum())
+            if (HasLostQuorum())
             {
-                // CheckQuorum (dissertation §6.2): without contact to a majority, another leader may exist already.
                 BecomeFollower(Term, MemberId.None);
                 return;
             }
@@ -41,7 +40,7 @@ public sealed partial class RaftCore
         {
             if (peer.QuietTicks != Progress.NeverHeard) peer.QuietTicks++;
             if (peer.PauseTicks > 0) peer.PauseTicks--;
-            if (peer.InFlight != 0 && ++peer.InFlightTicks >= _options.RetransmitTicks << peer.BackOff) peer.Unanswered();
+            if (peer.InFlight != 0 && ++peer.InFlightTicks >= RetransmitTicks << peer.BackOff) peer.Unanswered();
         }
 
         TickReads();
@@ -56,7 +55,7 @@ public sealed partial class RaftCore
         foreach (Progress peer in _peers.Values)
         {
             // The follower may never return, and its snapshot's file would be kept as long. If it returns, it gets the newest snapshot.
-            if (!peer.RecentlyActive) peer.EndSnapshot();
+            if (!peer.RecentlyActive && peer.QuietTicks >= ElectionTicks - _options.ElectionTicks) peer.EndSnapshot();
             peer.RecentlyActive = false;
         }
 
@@ -92,12 +91,22 @@ public sealed partial class RaftCore
         bool held = Log.TryTermAt(previous, out Term previousTerm);
         Invariant.Check(held, $"Entry {previous} before what is sent to {peer.Id} is not in the log ({Log.BaseIndex}..{Log.LastIndex}).");
         peer.Sent(++_sequence);
+        peer.AppendedAt = _leaderTicks;
+        PostponeHeartbeats();
         SendNow(new RaftMessage
         {
             Kind = MessageKind.AppendEntries, From = Self, To = peer.Id, Term = Term, Sequence = _sequence,
             Index = previous, IndexTerm = previousTerm, Entries = entries, Commit = StoredCommit, ReadRound = _readRound, Time = Now,
         });
         if (!peer.Probing && entries.Length > 0) peer.SentUpTo(entries[^1].Index);
+    }
+
+    // Entries reset a follower's timer, too. So heartbeats are due only when one of them has had none for an interval.
+    private void PostponeHeartbeats()
+    {
+        long longestPause = 0;
+        foreach (Progress peer in _peers.Values) longestPause = Math.Max(longestPause, _leaderTicks - peer.AppendedAt);
+        _heartbeatElapsed = (int)Math.Min(_heartbeatElapsed, longestPause);
     }
 
     /// <summary>Sends an empty AppendEntries to all members, in addition to requests in flight.</summary>

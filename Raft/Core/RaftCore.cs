@@ -9,7 +9,7 @@ namespace Quorleans.Raft;
 /// <remarks>
 /// Storage is always asynchronous: the core continues while its writes are in progress. It holds back everything that must not be sent before
 /// they are durable: granted votes, acknowledgements, its own vote, and its own share in a commit. The files are split by topic: Election, Replication,
-/// Reads, Snapshots, Durability, Transfer, Configuration, Membership, Quiet.
+/// Reads, Snapshots, Durability, Transfer, Configuration, Membership, Quiet, Suspicion.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftCore
@@ -120,6 +120,7 @@ public sealed partial class RaftCore
         ArgumentNullException.ThrowIfNull(message);
         Invariant.Check(message.To == Self, $"Member {Self} was given a message for {message.To}.");
         if (IsRemoved || AnswerIfRemoved(message)) return;
+        NoteSignOfLife(message);
         if (message.Term > Term && !AdoptTerm(message)) return;
         if (message.Term < Term)
         {

@@ -109,7 +109,8 @@ internal sealed partial class NodeLoop
 
     private void AddReplica(GroupId id, MemberId self, RaftRestore restore, LogGroup log, IStateMachine machine, string? snapshotFile = null, long snapshotBytes = 0)
     {
-        Replica replica = new(this, new RaftCore(Options.Raft, id, self, restore, Options.NextSeed()), log, machine, snapshotFile, snapshotBytes, _admission);
+        RaftCore core = new(Options.Raft, id, self, restore, Options.NextSeed()) { Patience = Clock.Patience };
+        Replica replica = new(this, core, log, machine, snapshotFile, snapshotBytes, _admission);
         if (!_ports.TryAdd(id.Name, replica)) throw new InvalidOperationException($"Group {id.Name} has a replica here already.");
         SetReplicas([.. _replicas, replica]);
         replica.MemoryMeter.Measure();

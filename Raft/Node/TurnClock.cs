@@ -7,7 +7,9 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     internal static readonly TimeSpan TurnLimit = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The number of ticks since the start.</summary>
-    internal long Ticks { get; private set; }
+    internal long Ticks => Patience.Now;
+
+    internal Patience Patience { get; } = new(options.ElectionTicks);
 
     /// <summary>The timestamp at which this turn began.</summary>
     internal long TurnStarted { get; private set; }
@@ -21,7 +23,7 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
 
     internal void BeginTurn() => TurnStarted = time.GetTimestamp();
 
-    internal void Advance(int ticks) => Ticks += ticks;
+    internal void Advance(int ticks) => Patience.Advance(ticks);
 
     internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);
 
