@@ -13,16 +13,22 @@ internal readonly record struct ContainerHeap(long LimitBytes, long HighLoadByte
         get
         {
             GCMemoryInfo memory = GC.GetGCMemoryInfo();
-            return new ContainerHeap(memory.TotalAvailableMemoryBytes, memory.HighMemoryLoadThresholdBytes);
+            return new ContainerHeap(memory.TotalAvailableMemoryBytes, memory.HighMemoryLoadThresholdBytes)
+            {
+                HasHardLimit = GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0,
+            };
         }
     }
+
+    /// <summary>Whether a setting or a container has given the limit, however high it is.</summary>
+    public bool HasHardLimit { get; init; }
 
     /// <summary>The lower limit that leaves room for the native memory; null if the present one does.</summary>
     public long? SafeLimitBytes
     {
         get
         {
-            bool hasOwnLimit = LimitBytes < HighLoadBytes;
+            bool hasOwnLimit = HasHardLimit || LimitBytes < HighLoadBytes;
             long room = Math.Max(HighLoadBytes - NativeBytes, HighLoadBytes / 2);
             return hasOwnLimit && room < LimitBytes ? room : null;
         }

@@ -5,6 +5,12 @@ public sealed class ContainerHeapTests
     private const long MiB = 1 << 20;
 
     [Theory]
+    [InlineData(461)]
+    [InlineData(512)]
+    public void LimitOfNearlyTheWholeContainer_IsLoweredToo(long limit) =>
+        Assert.Equal(310, new ContainerHeap(limit * MiB, 512 * MiB / 10 * 9) { HasHardLimit = true }.SafeLimitBytes / MiB);
+
+    [Theory]
     [InlineData(256, 192, 115L, true)]
     [InlineData(512, 384, 310L, true)]
     [InlineData(512, 300, null, false)]
