@@ -9,7 +9,7 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
     private const int SmallCall = 64;
 
     private readonly List<ClerkOperation> _batch = [];
-    private readonly List<NodeGate> _gates = [];
+    private readonly List<NodeGate> _gates = [], _readGates = [];
     private readonly WriteBatchBuilder _writeBuilder = new(options.Limits);
     private readonly ReadBatchBuilder _readBuilder = new(options.Limits);
 
@@ -26,8 +26,15 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
     {
         if (!options.Batching) return !group.Locator.IsSuspect;
         if (lane.InFlight >= options.MaxBatchesInFlight) return false;
+        NodeGate gate = GateOf(group.Locator.Leader!, lane.Kind);
+        if (gate.IsBusy && gate.Holding > 0) return CanJoin(lane, gate);
         if (lane.Kind != AttemptKind.Write) return lane.InFlight == 0 || ReadsInFlight() < options.MaxBatchesInFlight;
-        return CanJoin(lane, GateOf(group.Locator.Leader!)) || CanCall(GateOf(group.Locator.Leader!));
+        return CanJoin(lane, gate) || CanCall(gate);
+    }
+
+    internal void OnAnswered(ClerkAttempt attempt, long nowMs)
+    {
+        if (clerk.Groups.Count > 1 && attempt.Count > 0) GateOf(attempt.Replica, attempt.Kind).RoundTrips.Add(nowMs - attempt.SentMs);
     }
 
     private static bool CanJoin(Lane lane, NodeGate gate) => gate.Current is { } call && lane.LastCall != call;
@@ -57,14 +64,17 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
     internal void BeginCalls(long nowMs)
     {
         foreach (NodeGate gate in _gates) gate.Expire(nowMs);
+        foreach (NodeGate gate in _readGates) gate.Expire(nowMs);
         foreach (NodeGate gate in _gates) gate.Waiting = 0;
         foreach (GroupState group in clerk.Groups)
-            if (group.Writes.Queue.Count > 0 && group.Locator.Leader is { } leader) GateOf(leader).Waiting += group.Writes.Queue.Count;
+            if (group.Writes.Queue.Count > 0 && group.Locator.Leader is { } leader)
+                GateOf(leader, AttemptKind.Write).Waiting += group.Writes.Queue.Count;
     }
 
     internal void EndCalls()
     {
         foreach (NodeGate gate in _gates) gate.Current = null;
+        foreach (NodeGate gate in _readGates) gate.Current = null;
     }
 
     private int ReadsInFlight()
@@ -74,18 +84,21 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
         return sum;
     }
 
-    private NodeGate GateOf(Replica replica)
+    private NodeGate GateOf(Replica replica, AttemptKind kind) =>
+        kind == AttemptKind.Write ? replica.Gate ??= Find(_gates, replica.Node) : replica.ReadGate ??= Find(_readGates, replica.Node);
+
+    private static NodeGate Find(List<NodeGate> gates, string node)
     {
-        if (replica.Gate is { } known) return known;
-        foreach (NodeGate gate in _gates)
-            if (gate.Node == replica.Node) return replica.Gate = gate;
-        _gates.Add(replica.Gate = new NodeGate(replica.Node));
-        return replica.Gate;
+        foreach (NodeGate gate in gates)
+            if (gate.Node == node) return gate;
+        gates.Add(new NodeGate(node));
+        return gates[^1];
     }
 
     private void PassGate(Lane lane, ClerkAttempt attempt, long nowMs)
     {
-        NodeGate gate = GateOf(attempt.Replica);
+        NodeGate gate = GateOf(attempt.Replica, lane.Kind);
+        if (lane.Kind != AttemptKind.Write && !gate.IsBusy) return;
         attempt.Call = lane.LastCall = CanJoin(lane, gate) ? gate.Current! : gate.Begin(nowMs);
         gate.Add(attempt.Call, attempt);
     }
@@ -111,7 +124,7 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
             }
 
             group.Await(attempt);
-            if (options.Batching && lane.Kind == AttemptKind.Write) PassGate(lane, attempt, nowMs);
+            if (options.Batching) PassGate(lane, attempt, nowMs);
             clerk.Effects.Sends.Add(attempt);
         }
     }
@@ -179,10 +192,10 @@ internal sealed class BatchSender(ClerkCore clerk, ClerkOptions options, int sha
         return _batch.Count < options.MaxBatchOperations && bytes + next.Bytes <= options.MaxBatchBytes ? next : null;
     }
 
-    internal long GatesOpenAtMs()
+    internal long GatesOpenAtMs(Lane lane)
     {
         long next = long.MaxValue;
-        foreach (NodeGate gate in _gates) next = Math.Min(next, gate.OpensAtMs);
+        foreach (NodeGate gate in lane.Kind == AttemptKind.Write ? _gates : _readGates) next = Math.Min(next, gate.OpensAtMs);
         return next;
     }
 }

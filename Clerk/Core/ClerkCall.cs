@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace Quorleans.Clerk;
 
 /// <summary>
-/// Attempts with writes for several groups that are sent to one node in one message. Each has its own answer or failure.
+/// Attempts of one kind for several groups that are sent to one node in one message. Each has its own answer or failure.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClerkCall

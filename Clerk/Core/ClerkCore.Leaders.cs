@@ -113,11 +113,13 @@ public sealed partial class ClerkCore
         next = Math.Min(next, Math.Min(ResendsAtMs(group, group.Writes), ResendsAtMs(group, group.Reads)));
         LeaderLocator locator = group.Locator;
         if (locator.IsSearching && group.HasWork) next = Math.Min(next, locator.ProbeAtMs);
-        if (locator.Leader is null) return next;
-        if (group.Writes.Queue.Count > 0)
-            next = Math.Min(next, _sender.CanSend(group, group.Writes) ? group.Writes.NotBeforeMs : _sender.GatesOpenAtMs());
-        if (group.Reads.Queue.Count > 0 && _sender.CanSend(group, group.Reads)) next = Math.Min(next, group.Reads.NotBeforeMs);
-        return next;
+        return locator.Leader is null ? next : Math.Min(next, Math.Min(SendsAtMs(group, group.Writes), SendsAtMs(group, group.Reads)));
+    }
+
+    private long SendsAtMs(GroupState group, Lane lane)
+    {
+        if (lane.Queue.Count == 0) return long.MaxValue;
+        return _sender.CanSend(group, lane) ? lane.NotBeforeMs : _sender.GatesOpenAtMs(lane);
     }
 
     internal void AskReplicas(GroupState group, AttemptKind kind, byte[] payload, long nowMs)

@@ -182,6 +182,7 @@ public sealed partial class ClerkCore
         group.LearnLogTime(attempt, reply.LogTimeMs, nowMs);
         group.HasOnePhase = reply.HasOnePhase;
         group.LearnLatency(nowMs - attempt.SentMs);
+        _sender.OnAnswered(attempt, nowMs);
         group.ProvenBy = Math.Max(group.ProvenBy, attempt.Id);
         if (!group.Locator.Found(attempt.Replica, nowMs)) return;
 

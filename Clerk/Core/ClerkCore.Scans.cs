@@ -12,6 +12,10 @@ public sealed partial class ClerkCore
         {
             ShardBits.Add(wanted, only);
         }
+        else if (scan.Scan.Shards is { } shards)
+        {
+            foreach (ShardId shard in shards) ShardBits.Add(wanted, shard);
+        }
         else
         {
             for (int i = 0; i < _shards.Length; i++) ShardBits.Add(wanted, new ShardId(i));

@@ -122,6 +122,9 @@ public sealed partial class ClerkCore
     /// <summary>The node that last proved to lead the group of a shard; null if none is known.</summary>
     internal string? LeaderOf(ShardId shard) => _shards[shard.Value].Group.Locator.Leader?.Node;
 
+    /// <summary>The number of the group that serves a shard, as far as known.</summary>
+    internal int GroupOf(ShardId shard) => _shards[shard.Value].Group.Gid;
+
     /// <summary>The number of the newest configuration received from the controller; -1 before the first.</summary>
     public long ConfigurationNumber => _maps.Map?.Number ?? -1;
 

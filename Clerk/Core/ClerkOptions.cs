@@ -66,7 +66,8 @@ public sealed class ClerkOptions
     /// The maximum number of batches of one kind (writes, or reads) in flight to a group. Default: 2. One gives the largest batches; two
     /// keep the leader's disk busy during a round trip. While as many calls are in flight, each further leading node gets one at a time. While
     /// 64 or more operations are in flight, a smaller call also waits until another one is answered, 10 ms at most. So does a call with
-    /// fewer than half as many writes as are in flight to its node.
+    /// fewer than half as many writes as are in flight to its node. With several groups, a busy node gets one call at a time, and the
+    /// wait lasts up to 200 ms.
     /// </summary>
     public int MaxBatchesInFlight { get; set; } = 2;
 

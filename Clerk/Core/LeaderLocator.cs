@@ -12,6 +12,9 @@ internal sealed class Replica(string group, string node)
     /// <summary>The gate for writes to its node, after the first one.</summary>
     public NodeGate? Gate { get; set; }
 
+    /// <summary>The same for reads.</summary>
+    public NodeGate? ReadGate { get; set; }
+
     /// <summary>The unanswered probe, or null. A replica that hangs gets only one at a time.</summary>
     public ClerkAttempt? Probe { get; set; }
 

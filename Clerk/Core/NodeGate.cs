@@ -3,17 +3,29 @@ namespace Quorleans.Clerk;
 /// <summary>
 /// Batches the writes of all groups that one node leads: while a call to the node is in flight, writes for any of these groups wait for the next one.
 /// Otherwise each group would send its own, smaller batches, and the cost depends on the number of batches.
+/// Reads have a gate of their own, which they pass only while the node is busy.
 /// </summary>
 internal sealed class NodeGate(string node)
 {
     // A group that cannot commit must not delay the others on its node for longer. This is several times the duration of a call with a fast disk. With a slow disk,
     // additional calls cost little in comparison.
-    private const int MaxHoldMs = 10;
+    private const int CalmHoldMs = 10;
+
+    // Calls to a busy node take longer than that. If each opened the gate before its answer, the node would get ever smaller ones.
+    private const int LongestHoldMs = 200, HoldPerQueuedMs = 3;
 
     private readonly Queue<ClerkCall> _holding = new();
 
     /// <summary>The node's name.</summary>
     public string Node { get; } = node;
+
+    /// <summary>The recent calls to the node. A Clerk with a single group adds none, because its batches do not fall apart.</summary>
+    public RoundTrips RoundTrips { get; } = new();
+
+    /// <summary>Whether calls to the node wait in queues.</summary>
+    public bool IsBusy => HoldMs > CalmHoldMs;
+
+    private int HoldMs => Math.Clamp(HoldPerQueuedMs * RoundTrips.QueuedMs, CalmHoldMs, LongestHoldMs);
 
     /// <summary>The call to which attempts are being added, or null.</summary>
     public ClerkCall? Current { get; set; }
@@ -33,7 +45,7 @@ internal sealed class NodeGate(string node)
         get
         {
             while (_holding.TryPeek(out ClerkCall? oldest) && !oldest.IsHolding) _holding.Dequeue();
-            return _holding.TryPeek(out ClerkCall? first) ? first.SentMs + MaxHoldMs : long.MaxValue;
+            return _holding.TryPeek(out ClerkCall? first) ? first.SentMs + HoldMs : long.MaxValue;
         }
     }
 

@@ -1,3 +1,5 @@
+using Quorleans.KeyValue;
+
 namespace Quorleans.Clerk;
 
 /// <summary>The result of a read.</summary>
@@ -33,6 +35,9 @@ public sealed record ScanRequest
 
     /// <summary>The token of the previous page; null for the first page.</summary>
     public string? Continuation { get; init; }
+
+    /// <summary>The shards to read; null for all. The scan then does not depend on the groups of other shards.</summary>
+    internal IReadOnlyList<ShardId>? Shards { get; init; }
 }
 
 /// <summary>One page of a scan.</summary>

@@ -7,7 +7,8 @@ namespace Quorleans.Clerk;
 /// <param name="timeout">How long an operation waits.</param>
 /// <param name="time">The clock.</param>
 /// <param name="explain">Returns the reason why the connection is not open yet, and the remedy. Null in a silo, whose start opens the store.</param>
-internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout, TimeProvider time, Func<string>? explain = null) : IClerk, ISystemKeyClerk, ICapturingClerk
+internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout, TimeProvider time, Func<string>? explain = null)
+    : IClerk, ISystemKeyClerk, ICapturingClerk, IKnowsGroups
 {
     private IClerk? _unrestricted;
 
@@ -20,6 +21,8 @@ internal sealed class DeferredClerk(Lazy<Task<IClerk>> opening, TimeSpan timeout
 
     /// <inheritdoc/>
     public ShardFunction Shards => Opened?.Shards ?? ShardFunction.Default;
+
+    int IKnowsGroups.GroupOf(ShardId shard) => Opened?.GroupOf(shard) ?? 0;
 
     /// <inheritdoc/>
     public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>

@@ -5,9 +5,14 @@ namespace Quorleans.Clerk;
 /// <summary>The operations themselves, for any key.</summary>
 public sealed partial class OrleansClerk
 {
-    private sealed class AllKeys(OrleansClerk clerk) : IClerk
+    private sealed class AllKeys(OrleansClerk clerk) : IClerk, IKnowsGroups
     {
         public ShardFunction Shards => clerk._shards;
+
+        public int GroupOf(ShardId shard)
+        {
+            lock (clerk._lock) return clerk._core.GroupOf(shard);
+        }
 
         public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
             clerk.Start(new PendingGet(key) { MayEndAtOnce = GrainScheduler.IsCurrent }, cancellationToken);

@@ -223,9 +223,11 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     }
 
     /// <summary>The node that led the group of a key at its last response; null if none is known.</summary>
-    internal string? LeaderOf(ReadOnlySpan<byte> key)
+    internal string? LeaderOf(ReadOnlySpan<byte> key) => LeaderOf(_shards.Of(key));
+
+    /// <summary>The same for a shard.</summary>
+    internal string? LeaderOf(ShardId shard)
     {
-        ShardId shard = _shards.Of(key);
         lock (_lock) return _core.LeaderOf(shard);
     }
 

@@ -17,8 +17,9 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
 
     // Several times the duration of a commit with a fast disk. Clients wait for later replies separately, which costs little compared
-    // with a slow disk.
-    private static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(20);
+    // with a slow disk. A busy node waits longer, because each of its replies would otherwise need a second call.
+    private const int CalmWaitMs = 20, LongestWaitMs = 200, WaitPerQueuedMs = 3;
+    private readonly RoundTrips _writes = new(), _reads = new();
 
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>
     public Func<string, ReadOnlyMemory<byte>, int>? DelayOfWrites { get; set; }
@@ -67,13 +68,22 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         }
 
         if (isSingle) await replies[0].ConfigureAwait(false);
+        else if (batches.Length > 1 && Array.TrueForAll(batches, static batch => batch.IsQuery))
+            await AwaitReadsAsync(replies).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (shared is null) return replies;
         foreach (GroupBatch batch in shared) tails.OnWrite(batch.Group);
-        Task<Outcome>[] outcomes = await raft.ProposeBatchesAsync(shared, BatchTimeout).ConfigureAwait(false);
+        Task<Outcome>[] outcomes = await raft.ProposeBatchesAsync(shared, WaitFor(_writes)).ConfigureAwait(false);
         for (int i = 0, next = 0; i < batches.Length; i++)
             replies[i] ??= ReplyAsync(raft, groups[i], batches[i], outcomes[next++], arrived);
         return replies;
     }
+
+    private static TimeSpan WaitFor(RoundTrips recent)
+    {
+        lock (recent) return TimeSpan.FromMilliseconds(Math.Clamp(WaitPerQueuedMs * recent.QueuedMs, CalmWaitMs, LongestWaitMs));
+    }
+
+    private Task AwaitReadsAsync(Task[] replies) => Task.WhenAll(replies).WaitAsync(WaitFor(_reads));
 
     private static Task<SubmitReply>[] RefuseAll(SubmitRequest[] batches, OutcomeStatus status, string? error) =>
         [.. Enumerable.Repeat(Refuse(status, error), batches.Length)];
@@ -145,6 +155,12 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     private async Task<SubmitReply> ReplyAsync(RaftNode raft, string group, SubmitRequest batch, Task<Outcome> pending, long arrived)
     {
         Outcome outcome = await pending.ConfigureAwait(false);
+        if (outcome.Status == OutcomeStatus.Ok)
+        {
+            RoundTrips recent = batch.IsQuery ? _reads : _writes;
+            lock (recent) recent.Add(Stopwatch.GetElapsedTime(arrived).TotalMilliseconds);
+        }
+
         if (outcome.Status == OutcomeStatus.Invalid && !batch.IsQuery)
             outcome = await ConfirmRefusalAsync(raft, group, batch.Payload, outcome).ConfigureAwait(false);
         return Reply(group, batch, outcome, arrived);

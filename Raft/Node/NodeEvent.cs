@@ -83,17 +83,3 @@ internal sealed class Undelivered(ReplicaPort port, RaftMessage request) : Repli
 
     internal override void Abandon(string reason) { }
 }
-
-/// <summary>Several events that arrived together. They share a turn of the loop, and so a write to the log.</summary>
-internal sealed class EventBatch(NodeEvent[] events) : NodeEvent
-{
-    internal override void Run(NodeLoop loop)
-    {
-        foreach (NodeEvent next in events) next.Run(loop);
-    }
-
-    internal override void Abandon(string reason)
-    {
-        foreach (NodeEvent next in events) next.Abandon(reason);
-    }
-}

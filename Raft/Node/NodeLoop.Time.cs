@@ -42,7 +42,7 @@ internal sealed partial class NodeLoop
             return;
         }
 
-        bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal || DiskHealth.IsInUse;
+        bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal || DiskHealth.IsInUse || Requests.AreWaiting;
         int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
         if (Pulses.DueAt is { } nextPulse) idle = (int)Math.Clamp(nextPulse - Ticks, 1, idle);

@@ -27,7 +27,6 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
     private readonly ILogger _logger;
     private readonly Func<GroupId, IStateMachine> _machines;
     private readonly Admission _admission;
-    private readonly TrafficStatistics _traffic;
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -43,7 +42,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
         INodeScheduler scheduler, ILogger logger, Func<GroupId, IStateMachine> machines, WatchedDisk disk, WriteAheadLog log,
         ReplicaLedger ledger)
     {
-        (Options, _inbox, _ports, _admission, _traffic, _transport) = (options, inbox, ports, admission, traffic, transport);
+        (Options, _inbox, _ports, _admission, _transport) = (options, inbox, ports, admission, transport);
         (_scheduler, _logger, _machines, Log, _ledger) = (scheduler, logger, machines, log, ledger);
         Snapshots = new SnapshotStore(disk);
         DiskHealth = new DiskHealth(disk, options.Raft.TickMilliseconds);
@@ -51,6 +50,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
         Watchdog = new DiskWatchdog(Clock);
         Memory = new NodeMemory(options);
         Pulses = new NodePulses(this, options, Clock, transport, inbox);
+        Requests = new PeerRequests(options, Clock, transport, inbox, traffic);
         Started = LeaseTime;
         if (options.MaxGather > TimeSpan.Zero) _gatherTimer = options.Time.CreateTimer(OnGathered, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         log.Completed = _ => OnLogCompleted();
@@ -65,6 +65,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
     internal NodeJobs Jobs { get; } = new();
 
     internal NodePulses Pulses { get; }
+
+    internal PeerRequests Requests { get; }
 
     internal ILogger Logger => _logger;
 
@@ -234,7 +236,7 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
         Flush();
         if (ticks > 0) SealIfIdle();
         ForEachDirty(static replica => replica.Send());
-        SendBundles();
+        Requests.Flush();
         ForEachDirty(static replica => replica.Finish());
         foreach (Replica replica in _dirty)
         {

@@ -263,7 +263,7 @@ internal sealed partial class Replica : ReplicaPort
             }
             else
             {
-                _node.SendRequest(this, Quiet.Mark(message));
+                _node.Requests.Add(this, Quiet.Mark(message));
             }
         }
     }
@@ -438,6 +438,7 @@ internal sealed partial class Replica : ReplicaPort
         Applied = Core.Applied,
         Snapshot = Core.Snapshot?.Index ?? LogIndex.Zero,
         LogBytes = LogGroup.LiveBytes,
+        FileBytes = DiskUse.FileBytes,
         PendingEntries = Core.PendingEntries,
         PendingBytes = Core.PendingBytes,
         Writes = Writes.Count,

@@ -26,7 +26,7 @@ internal sealed class ReplicaIo(Replica replica, NodeLoop node) : IBackgroundIo,
         }
     }
 
-    public void Send(RaftMessage request) => node.SendRequest(replica, request);
+    public void Send(RaftMessage request) => node.Requests.Add(replica, request);
 
     public void OnDamaged(Exception reason) => node.Post(new DiskDamaged(replica, reason));
 

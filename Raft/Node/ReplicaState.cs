@@ -27,6 +27,9 @@ public sealed record ReplicaState
     /// <summary>The time that operations of the node's disk took, if it is or recently was slow; otherwise 0.</summary>
     internal int DiskDelayMs { get; init; }
 
+    /// <summary>The bytes of its state machine's files.</summary>
+    internal long FileBytes { get; init; }
+
     /// <summary>Whether an operation of the node's disk has been in progress for seconds.</summary>
     internal bool DiskHangs { get; init; }
 

@@ -39,6 +39,8 @@ internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRe
         long askedMs = clock.NowMs;
         _earliestMs = askedMs + ShortestPauseMs;
         ClusterOverview overview = await AssessAsync(stopping).ConfigureAwait(false);
+        if (overview.Nodes.Count > LargeCluster) _earliestMs = askedMs + (ShortestPauseMs * (overview.Nodes.Count - LargeCluster));
+
         // This silo is still joining, or was frozen during the survey. The silence of the others then says nothing about them.
         if (!overview.Nodes.Any(node => node.Name == overview.Node && node.IsRunning)) return AnswerTimeout;
         if (_watch is null)
