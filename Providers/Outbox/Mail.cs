@@ -37,6 +37,7 @@ internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder orde
             return;
         }
 
+        foreach (OutboxEvent added in events) await added.Provider.Queues.SettleAsync(cancellationToken).ConfigureAwait(false);
         bool hasTimed = Array.Exists(events, static one => one.DueMs is not null);
         TransactionStep[] timed = hasTimed ? await PutTimedAsync(cancellationToken).ConfigureAwait(false) : [];
         OutboxEvent[] untimed = hasTimed ? Array.FindAll(events, static one => one.DueMs is null) : events;

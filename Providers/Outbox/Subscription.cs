@@ -16,7 +16,8 @@ internal sealed class Subscription(StreamAdapter provider, StreamId stream, bool
 
     public StreamAdapter Provider => provider;
 
-    public QueueOutbox Queue => field ??= provider.QueueOf(stream);
+    /// <summary>The queue. It is final from the first delivery on, which brings the stored number of queues.</summary>
+    public QueueOutbox Queue => provider.QueueOf(stream);
 
     public StreamId Stream => stream;
 

@@ -20,11 +20,14 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     /// </remarks>
     private static readonly TimeSpan MaxRangeTime = TimeSpan.FromMinutes(5);
 
+    // The reminders of a group that is left out rest until Orleans reads the table again. So a start or a failover is waited for.
+    private static readonly TimeSpan WaitForAllGroups = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan RangePause = TimeSpan.FromSeconds(1), WarningPause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
     private readonly StartedReminders _started = new();
-    private long? _warnedAt;
+    private long? _warnedAt, _leftOutAt;
 
     /// <summary>
     /// The clock of Orleans' reminder service; null if that has another one. Rows keep calendar times, and the service gets them by this
@@ -183,14 +186,16 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         {
             try
             {
-                await ReadAsync(new ScanRequest { From = from, To = to, Limit = PageRows }, rows, cancellationToken).ConfigureAwait(false);
+                ScanRequest range = new() { From = from, To = to, Limit = PageRows };
+                if (time.GetElapsedTime(start) < WaitForAllGroups) await ReadAsync(range, rows, cancellationToken).ConfigureAwait(false);
+                else await ReadAvailableAsync(range, rows, cancellationToken).ConfigureAwait(false);
                 rows.RemoveAll(HasNoPeriod);
                 return;
             }
             catch (ClerkException e) when (e.Error is ClerkError.DeadlineExceeded or ClerkError.Busy && time.GetElapsedTime(start) < MaxRangeTime)
             {
                 rows.RemoveRange(before, rows.Count - before);
-                if (IsWarningDue()) LogWaiting(e.Message);
+                if (IsWarningDue(ref _warnedAt)) LogWaiting(e.Message);
                 await Task.Delay(RangePause, time, cancellationToken).ConfigureAwait(false);
             }
             catch (ClerkException e)
@@ -200,13 +205,37 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
         }
     }
 
+    /// <summary>Reads a range from the groups that answer. It fails only if none does.</summary>
+    private async Task ReadAvailableAsync(ScanRequest range, List<ReminderEntry> rows, CancellationToken cancellationToken)
+    {
+        Task<List<ReminderEntry>>[] groups = [.. clerk.AllShards().GroupBy(clerk.GroupOf).Select(ReadGroupAsync)];
+        try
+        {
+            await Task.WhenAll(groups).ConfigureAwait(false);
+        }
+        catch (ClerkException e) when (Array.Exists(groups, static group => group.IsCompletedSuccessfully))
+        {
+            if (IsWarningDue(ref _leftOutAt)) LogGroupLeftOut(e.Message);
+        }
+
+        foreach (Task<List<ReminderEntry>> group in groups.Where(static group => group.IsCompletedSuccessfully))
+            rows.AddRange(await group.ConfigureAwait(false));
+
+        async Task<List<ReminderEntry>> ReadGroupAsync(IEnumerable<ShardId> shards)
+        {
+            List<ReminderEntry> found = [];
+            await ReadAsync(range with { Shards = [.. shards] }, found, cancellationToken).ConfigureAwait(false);
+            return found;
+        }
+    }
+
     // Orleans reads dozens of ranges at once, and all fail for the same reason.
-    private bool IsWarningDue()
+    private bool IsWarningDue(ref long? warnedAt)
     {
         lock (_lock)
         {
-            if (_warnedAt is { } last && time.GetElapsedTime(last) < WarningPause) return false;
-            _warnedAt = time.GetTimestamp();
+            if (warnedAt is { } last && time.GetElapsedTime(last) < WarningPause) return false;
+            warnedAt = time.GetTimestamp();
             return true;
         }
     }
@@ -248,6 +277,10 @@ internal sealed partial class QuorleansReminderTable(IClerk clerk, ReminderKeys 
     [LoggerMessage(81, LogLevel.Warning,
         "The reminders of this silo cannot be read yet, and do not fire until they are. Trying again. {Problem}")]
     private partial void LogWaiting(string problem);
+
+    [LoggerMessage(83, LogLevel.Warning,
+        "Some reminders of this silo do not fire until their group is back, and Orleans has read the table again. {Problem}")]
+    private partial void LogGroupLeftOut(string problem);
 
     [LoggerMessage(82, LogLevel.Error,
         "Reminder '{Name}' of {Grain} has the period {Period}, so it does not fire. Register it again with a longer one, or "

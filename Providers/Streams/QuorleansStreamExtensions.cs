@@ -42,6 +42,7 @@ public static class QuorleansStreamExtensions
             services.AddKeyedSingleton(name, (provider, _) => new ClassDirectory(provider, name));
             services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
                 provider => provider.GetRequiredKeyedService<ClassDirectory>(name));
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new QueueCountFollower(provider, name));
             services.AddOptions<StreamPullingAgentOptions>(name).Configure<IOptionsMonitor<QuorleansStreamOptions>>((agent, own) =>
                 (agent.GetQueueMsgsTimerPeriod, agent.MaxEventDeliveryTime) = (PumpPeriod, own.Get(name).MaxDeliveryTime));
         }
@@ -50,7 +51,7 @@ public static class QuorleansStreamExtensions
         return builder;
     }
 
-    /// <summary>Adds a stream provider to a client, which needs the silos' ServiceId and number of queues.</summary>
+    /// <summary>Adds a stream provider to a client, which needs the silos' ServiceId.</summary>
     /// <param name="name">The provider's name on the silos.</param>
     /// <param name="configure">Sets options, or null for the defaults. A client uses only the number of queues and the Clerk's key.</param>
     /// <param name="configureOrleans">Sets Orleans' own options of a persistent stream provider.</param>

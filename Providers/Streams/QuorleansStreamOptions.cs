@@ -5,7 +5,7 @@ public sealed class QuorleansStreamOptions
 {
     /// <summary>
     /// The number of queues that the streams are spread over, 1 to 256. Default: 8. One silo at a time reads a queue. The first event
-    /// fixes the number: a silo or client with another one neither sends nor delivers events.
+    /// fixes the number, and each process then adopts the stored one. Give a new provider about one for each silo that you expect.
     /// </summary>
     public int Queues { get; set; } = 8;
 

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Configuration.Overrides;
 using Orleans.Serialization;
 using Orleans.Streams;
 using Quorleans.Clerk;
@@ -30,9 +29,6 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     private readonly ConcurrentDictionary<QueueId, QueueReceiver> _receivers = [];
     private readonly QuorleansStreamOptions _options;
     private readonly StreamPullingAgentOptions _agent;
-    private readonly HashRingBasedStreamQueueMapper _mapper;
-    private readonly StreamStore _store;
-    private readonly QueueWriter[] _writers;
     private readonly InboxSweeper _inboxes;
     private readonly Serializer _serializer;
     private readonly IServiceProvider _services;
@@ -44,15 +40,9 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         (Name, _services) = (name, services);
         _options = services.GetRequiredService<IOptionsMonitor<QuorleansStreamOptions>>().Get(name);
         _agent = services.GetRequiredService<IOptionsMonitor<StreamPullingAgentOptions>>().Get(name);
-        _mapper = new HashRingBasedStreamQueueMapper(new HashRingStreamQueueMapperOptions { TotalQueueCount = _options.Queues }, name);
-        string serviceId = services.GetProviderClusterOptions(name).Value.ServiceId;
-        _store = new StreamStore(
-            services.GetClerk(_options.ClerkKey), StreamStore.NameOf(serviceId, name), _options.Queues, services.GetClusterClock());
-        KeyValueLimits limits = services.GetLimits(_options.ClerkKey);
-        Forwarder? forwarder = ClerkKey is null && services.GetService<IAppenderDirectory>() is { } all ? new(all, name, _store) : null;
-        _writers = [.. _store.Queues.Select(queue => new QueueWriter(_store, queue, limits, forwarder))];
-        _maxValueBytes = limits.MaxValueBytes;
-        _inboxes = new InboxSweeper(services.GetClerk(_options.ClerkKey), _store.Time);
+        Queues = new ProviderQueues(services, name, _options);
+        _maxValueBytes = services.GetLimits(_options.ClerkKey).MaxValueBytes;
+        _inboxes = new InboxSweeper(services.GetClerk(_options.ClerkKey), Store.Time);
         _serializer = services.GetRequiredService<Serializer>();
         _logger = services.GetRequiredService<ILogger<StreamAdapter>>();
     }
@@ -72,6 +62,10 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     /// <summary>The key of the store's Clerk; null for the default one.</summary>
     public object? ClerkKey => _options.ClerkKey;
 
+    public ProviderQueues Queues { get; }
+
+    private StreamStore Store => Queues.Store;
+
     /// <summary>Creates the adapter of a provider.</summary>
     public static IQueueAdapterFactory Create(IServiceProvider services, string name) => new StreamAdapter(services, name);
 
@@ -82,7 +76,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     public IQueueAdapterCache GetQueueAdapterCache() => this;
 
     /// <inheritdoc/>
-    public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
+    public IStreamQueueMapper GetStreamQueueMapper() => Queues;
 
     /// <inheritdoc/>
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult<IStreamFailureHandler>(this);
@@ -92,24 +86,36 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     {
         // An agent creates its cache and then its receiver, each time it takes the queue.
         IGrainContext agent = _services.GetRequiredService<IGrainContextAccessor>().GrainContext;
-        Signal work = new(_store.Time);
-        QueueCache cache = new(_services.GetRequiredService<EventReader>(), _store.Time, work)
+        Signal work = new(Store.Time);
+        QueueCache cache = new(_services.GetRequiredService<EventReader>(), Store.Time, work)
         {
             DeliversSingly = _agent.BatchContainerBatchSize <= 1,
         };
         int number = (int)queueId.GetNumericId();
-        _receivers[queueId] = new QueueReceiver(_store, number, _options, work, _inboxes, _logger)
+        StreamStore store = Store;
+        QueueOutbox outbox = store.Outboxes[number];
+        IClerk clerk = _services.GetClerk(ClerkKey);
+        KeyValueLimits limits = _services.GetLimits(ClerkKey);
+        TimeProvider calendar = _services.GetCalendar();
+        _receivers[queueId] = new QueueReceiver(store, number, _options, work, _inboxes, _logger)
         {
             Provider = Name, Agent = agent, Cache = cache, InactivityPeriod = _agent.StreamInactivityPeriod,
-            Registrar = new StreamRegistrar(_services, Name, agent, cache, _store.Time, _logger),
+            Registrar = new StreamRegistrar(_services, Name, agent, cache, Store.Time, _logger),
             Loops = _services.GetService<BackgroundLoops>(), Producers = number == 0 ? new ProducerSweeper(_services, Name) : null,
-            Relay = new OutboxRelay(_store.Outboxes[number], _services.GetLimits(ClerkKey), _store.Time, _logger),
-            TimedRelay = new TimedRelay(_store.Outboxes[number], _services.GetLimits(ClerkKey), _store.Time, _logger)
+            Relays = new($"the outbox of {outbox}", outbox.Prefix, clerk, NewRelay, store.Time, _logger),
+            TimedRelays = new($"the timed events of {outbox}", outbox.Timed.Prefix, clerk, NewTimedRelay, store.Time, _logger)
             {
-                Calendar = _services.GetCalendar(), Progress = () => (cache.Read, cache.Progress.Delivered.Sequence),
+                DueMsOf = TimedOutbox.DueMsOf,
             },
         };
         return cache;
+
+        OutboxRelay NewRelay(RelayShards shards) => new(outbox, limits, store.Time) { Shards = shards };
+
+        TimedRelay NewTimedRelay(RelayShards shards) => new(outbox, limits, store.Time)
+        {
+            Shards = shards, Calendar = calendar, Progress = () => (cache.Read, cache.Progress.Delivered.Sequence),
+        };
     }
 
     /// <inheritdoc/>
@@ -131,7 +137,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         {
             try
             {
-                return AppendAsync(Encode(streamId, all, requestContext));
+                return Queues.AppendAsync(Encode(streamId, all, requestContext));
             }
             catch (QuorleansStorageException e)
             {
@@ -141,13 +147,13 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     }
 
     /// <summary>Whether this provider has the same queues as one of another silo, in the silos' own store.</summary>
-    public bool Appends(string layout) => ClerkKey is null && layout == _store.Layout;
+    public bool Appends(string layout) => ClerkKey is null && layout == Store.Layout;
 
     /// <summary>Appends the batch of another silo.</summary>
-    public Task<ForwardOutcome> AppendAsync(ForwardedBatch batch) => _writers[batch.Queue].AppendAsync(batch);
+    public Task<ForwardOutcome> AppendAsync(ForwardedBatch batch) => Queues.Writers[batch.Queue].AppendAsync(batch);
 
     /// <summary>The outbox of a stream's queue.</summary>
-    public QueueOutbox QueueOf(StreamId stream) => _store.Outboxes[(int)_mapper.GetQueueForStream(stream).GetNumericId()];
+    public QueueOutbox QueueOf(StreamId stream) => Queues.OutboxOf(stream);
 
     /// <summary>Serializes events with their request context.</summary>
     /// <exception cref="QuorleansStorageException">They are far above the limit. The callers check the exact size.</exception>
@@ -156,10 +162,10 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         // A codec may ask for more room than it fills.
         BoundedBuffer bytes = new(4L * _maxValueBytes, () => new QuorleansStorageException(
             ClerkError.ValueTooLarge, OperationOutcome.DidNotHappen,
-            $"The events for the stream {stream} of {_store.Name} were not stored. They exceed the limit of a value, "
+            $"The events for the stream {stream} of {Store.Name} were not stored. They exceed the limit of a value, "
             + $"{_maxValueBytes} bytes. Send smaller batches, or store large content elsewhere and send its key."));
         _serializer.Serialize(events, bytes);
-        return StreamRecord.Create(stream, _store.Time.GetLatestNow(), events.Count, Serialize(context), bytes.WrittenSpan);
+        return StreamRecord.Create(stream, Store.Time.GetLatestNow(), events.Count, Serialize(context), bytes.WrittenSpan);
     }
 
     /// <summary>
@@ -170,8 +176,8 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     {
         try
         {
-            DateTimeOffset now = _store.Time.GetLatestNow();
-            await AppendAsync(StreamRecord.Create(stream, now, 0, [], []).Resend(subscription, now)).ConfigureAwait(false);
+            DateTimeOffset now = Store.Time.GetLatestNow();
+            await Queues.AppendAsync(StreamRecord.Create(stream, now, 0, [], []).Resend(subscription, now)).ConfigureAwait(false);
         }
         catch (QuorleansStorageException e)
         {
@@ -184,7 +190,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         GuidId subscriptionId, string streamProviderName, StreamId streamIdentity, StreamSequenceToken? sequenceToken) =>
         sequenceToken is null
             ? Task.CompletedTask
-            : _receivers[_mapper.GetQueueForStream(streamIdentity)].EndFailedRoundAsync(streamIdentity, subscriptionId.Guid);
+            : _receivers[Queues.GetQueueForStream(streamIdentity)].EndFailedRoundAsync(streamIdentity, subscriptionId.Guid);
 
     /// <inheritdoc/>
     public Task OnSubscriptionFailure(
@@ -205,7 +211,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         foreach (StreamRecord record in await queue.ReadAsync(position.Sequence - 1, position.Sequence, 1, CancellationToken.None))
         {
             SetAsideRecord failure = new(
-                record.Sequence, subscription.Id, $"{record.Stream}", $"{subscriber}", count, record.SentAt, _store.Time.GetUtcNow(), error)
+                record.Sequence, subscription.Id, $"{record.Stream}", $"{subscriber}", count, record.SentAt, Store.Time.GetUtcNow(), error)
             {
                 StackTrace = cause is null ? null : EventText.StackOf(cause),
             };
@@ -222,8 +228,6 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
     {
         foreach (QueueReceiver receiver in _receivers.Values) receiver.Dispose();
     }
-
-    private Task AppendAsync(StreamRecord record) => _writers[_mapper.GetQueueForStream(record.Stream).GetNumericId()].AppendAsync(record);
 
     // The product's own entries hold a password or the nodes' secret, and every user who may read keys can read a record.
     private byte[] Serialize(IEnumerable<KeyValuePair<string, object>>? context)

@@ -44,10 +44,15 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         _ => context.Invoke(),
     };
 
-    private static Task ReceiveAsync(IIncomingGrainCallContext context, StreamDelivery[] deliveries) =>
-        context.TargetContext?.GetComponent<DeadLetters>() is { } letters
+    private Task ReceiveAsync(IIncomingGrainCallContext context, StreamDelivery[] deliveries)
+    {
+        string provider = ((QualifiedStreamId)context.Request.GetArgument(1)!).ProviderName;
+        if (deliveries[0].Queues > 0 && services.GetKeyedService<IQueueAdapterFactory>(provider) is StreamAdapter adapter)
+            adapter.Queues.Adopt(deliveries[0].Queues);
+        return context.TargetContext?.GetComponent<DeadLetters>() is { } letters
             ? letters.DeliverAsync(context, deliveries, OutboxStateFactory.InvokeAsync)
             : OutboxStateFactory.InvokeAsync(context);
+    }
 
     private static Task Skip(IGrainCallContext context)
     {
@@ -72,6 +77,7 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         cursor.BeginAttempt(subscription, context.TargetId);
         QueueReceiver receiver =
             QueueReceiver.Of(context.SourceContext) ?? throw new SiloUnavailableException("The queue's reader has stopped.");
+        deliveries[0].Queues = receiver.Queues;
         GrainType type = context.TargetId.Type;
         long start = Stopwatch.GetTimestamp();
         await receiver.Windows.EnterAsync(context.TargetId);

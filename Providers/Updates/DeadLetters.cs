@@ -41,10 +41,11 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     {
         try
         {
+            await subscription.Provider.Queues.SettleAsync(CancellationToken.None);
             long end = (await subscription.Queue.Log.ReadPositionsAsync(CancellationToken.None)).End.Sequence;
             StreamOf(subscription).Added = (subscription.Id, end);
         }
-        catch (ClerkException)
+        catch (Exception e) when (e is ClerkException or QuorleansStorageException)
         {
             // The subscription exists, so the call must succeed. Without the position, more events are set aside, and none is lost.
         }

@@ -74,10 +74,10 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     public BackgroundLoops? Loops { get; init; }
 
     /// <summary>Moves the events of the queue's outbox into it.</summary>
-    public required OutboxRelay Relay { get; init; }
+    public required GroupRelays<OutboxRelay> Relays { get; init; }
 
     /// <summary>Moves the timed events into the queue.</summary>
-    public required TimedRelay TimedRelay { get; init; }
+    public required GroupRelays<TimedRelay> TimedRelays { get; init; }
 
     /// <summary>Cleans <c>PubSubStore</c>; null for all queues but one.</summary>
     public ProducerSweeper? Producers { get; init; }
@@ -87,6 +87,9 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
 
     /// <summary>The queue's number.</summary>
     public int Queue => _queue.Number;
+
+    /// <summary>The number of the provider's queues. The receiver compares it with the stored one before it reads.</summary>
+    public int Queues => _store.Queues.Count;
 
     /// <summary>The agent's cache.</summary>
     public required QueueCache Cache { get; init; }
@@ -120,8 +123,8 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         // A watch that works never ends, so the host would take an earlier failure for a lasting one.
         BackgroundLoop watch = new($"the watch of queue {Queue} of '{Provider}'", WatchAsync, _time, _logger) { LogError = Report };
         _background = Task.WhenAll(
+            Relays.RunAsync(Loops, _stop.Token), TimedRelays.RunAsync(Loops, _stop.Token), _inboxes.RunAsync(Loops, _stop.Token),
             watch.RunAsync(host: null, _stop.Token), _keeper.RunAsync(Provider, Report, Loops, _stop.Token),
-            Relay.RunAsync(Loops, _stop.Token), TimedRelay.RunAsync(Loops, _stop.Token), _inboxes.RunAsync(Loops, _stop.Token),
             Producers is null ? Task.CompletedTask : new BackgroundLoop("the removal of old producers", Producers.StepAsync, _time, _logger)
             {
                 HasLongSteps = true, FirstPause = ProducerSweeper.Interval,
@@ -309,8 +312,8 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
                 _head = head;
             }
 
-            Relay.Observe(head);
-            TimedRelay.Observe(head);
+            if (head.HasOutbox) Relays.Observe(head);
+            if (head.HasTimed) TimedRelays.Observe(head);
             _work.Set();
         }
 

@@ -58,6 +58,10 @@ internal sealed class StreamDelivery : IBatchContainer
     public StreamDelivery(EventReader reader, StreamCursor cursor, long sequence, int index) =>
         (_reader, _cursor, _stream, _sequence, _lastIndex) = (reader, cursor, cursor.Stream, sequence, index);
 
+    /// <summary>The provider's number of queues, on which the keys of the subscriber's inbox depend; 0 from versions before 0.10.</summary>
+    [Id(5)]
+    public int Queues { get; set; }
+
     /// <inheritdoc/>
     public StreamId StreamId => _stream;
 

@@ -14,7 +14,8 @@ internal static class StreamMetrics
     [
         Gauge("quorleans.streams.backlog", "{event}", "Events from the oldest undelivered one on.", static queue => queue.Backlog.Events),
         Gauge("quorleans.streams.backlog_size", "By", "Bytes of these events.", static queue => queue.Backlog.Bytes),
-        Gauge("quorleans.streams.outbox", "{event}", "Committed events that wait for their queue.", static queue => queue.Relay.Waiting),
+        Gauge("quorleans.streams.outbox", "{event}", "Committed events that wait for their queue.",
+            static queue => queue.Relays.All.Sum(static relay => relay.Waiting)),
         Gauge("quorleans.streams.lag", "s", "The age of the oldest undelivered event.", static queue => queue.Backlog.Lag.TotalSeconds),
     ];
 

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Streams.Queues;
@@ -10,7 +9,7 @@ namespace Quorleans.Providers.Streams.Delivery;
 /// It remembers only a cursor before which no entry waits, and does not use the store until the cursor's time. A watch reports new
 /// entries, which may move the cursor back. Decision 0067 has the reasons.
 /// </remarks>
-internal sealed class TimedRelay
+internal sealed class TimedRelay : IRelay
 {
     /// <summary>The entries that are moved before the subscribers must catch up.</summary>
     public const int PageEntries = 512;
@@ -23,11 +22,9 @@ internal sealed class TimedRelay
     // Timers do not notice when the date jumps, or when a test advances its own clock.
     private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(10), ClockPause = TimeSpan.FromMilliseconds(250);
     private readonly Lock _lock = new();
-    private readonly TaskCompletionSource _enabled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly QueueOutbox _outbox;
     private readonly MovePlanner _planner;
     private readonly TimeProvider _time;
-    private readonly BackgroundLoop _mover, _watcher;
 
     // The watches write these two under the lock: the queue's head, and the earliest time of the entries since the last step.
     private QueueHead _head;
@@ -42,13 +39,11 @@ internal sealed class TimedRelay
     private (long Sequence, long MovedAt)? _lastPage;
 
     /// <summary>Creates the relay. It uses the store only after the queue's head has said that there are timed events.</summary>
-    public TimedRelay(QueueOutbox outbox, KeyValueLimits limits, TimeProvider time, ILogger logger)
+    public TimedRelay(QueueOutbox outbox, KeyValueLimits limits, TimeProvider time)
     {
-        _outbox = outbox.Copy();
+        _outbox = outbox;
         _time = time;
         _planner = new MovePlanner(_outbox, limits, time);
-        _mover = new BackgroundLoop($"the timed events of {outbox}", StepAsync, time, logger);
-        _watcher = new BackgroundLoop($"the watch of the timed events of {outbox}", WatchAsync, time, logger) { HasLongSteps = true };
     }
 
     /// <summary>The clock that decides whether an entry is due.</summary>
@@ -56,6 +51,9 @@ internal sealed class TimedRelay
 
     /// <summary>Returns the sequence numbers up to which the queue's reader has read, and delivered.</summary>
     public required Func<(long Read, long Delivered)> Progress { get; init; }
+
+    /// <summary>Null for all shards.</summary>
+    public RelayShards? Shards { get; init; }
 
     private TimedOutbox Entries => _outbox.Timed;
 
@@ -67,29 +65,20 @@ internal sealed class TimedRelay
         }
     }
 
-    /// <summary>Runs until it is stopped.</summary>
-    public Task RunAsync(BackgroundLoops? host, CancellationToken stopping) =>
-        Task.WhenAll(_mover.RunAsync(host, stopping), _watcher.RunAsync(null, stopping));
-
-    /// <summary>Follows the queue's head. A restore writes entries in any order, so the relay waits for its end.</summary>
+    /// <inheritdoc/>
     public void Observe(QueueHead head)
     {
-        if (!head.HasTimed) return;
-        bool isNew;
-        lock (_lock)
-        {
-            isNew = !_head.HasTimed || head.Epoch != _head.Epoch;
-            _head = head;
-        }
-
-        if (!isNew) return;
-        _enabled.TrySetResult();
-        Notice(dueMs: 0);
+        lock (_lock) _head = head;
     }
 
-    /// <summary>Moves one page of entries, if any are due.</summary>
-    /// <returns>The pause before the next step.</returns>
-    internal async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public void Notice(long dueMs)
+    {
+        lock (_lock) _addedMs = Math.Min(_addedMs, dueMs);
+    }
+
+    /// <inheritdoc/>
+    public async Task<TimeSpan> StepAsync(CancellationToken cancellationToken)
     {
         if (Head is not { HasTimed: true, IsRestoring: false } head) return Timeout.InfiniteTimeSpan;
         TakeAdded();
@@ -98,11 +87,13 @@ internal sealed class TimedRelay
         if (_cursor.DueMs > nowMs) return PauseUntil(_cursor.DueMs);
         if (IsReaderBehind(head)) return OutboxRelay.LockedPause;
 
+        IReadOnlyList<ShardId>? shards = Shards?.Invoke();
+        if (shards is []) return Timeout.InfiniteTimeSpan;
         byte[] firstLater = Entries.PrefixAt(nowMs + 1);
         KeyRange due = new(_cursor.Key ?? Entries.PrefixAt(_cursor.DueMs), firstLater);
-        ScanPage page = await Entries.ReadAsync(due, PageEntries, cancellationToken).ConfigureAwait(false);
+        ScanPage page = await Entries.ReadAsync(due, shards, PageEntries, cancellationToken).ConfigureAwait(false);
         if (!await MoveAsync(page, head.Epoch, cancellationToken).ConfigureAwait(false)) return OutboxRelay.LockedPause;
-        if (page.Continuation is null) return await EndPassAsync(firstLater, cancellationToken).ConfigureAwait(false);
+        if (page.Continuation is null) return await EndPassAsync(firstLater, shards, cancellationToken).ConfigureAwait(false);
 
         ReadOnlyMemory<byte> last = page.Items[^1].Key;
         _cursor = new Cursor(TimedOutbox.DueMsOf(last.Span), [.. last.Span, 0]);
@@ -149,9 +140,9 @@ internal sealed class TimedRelay
         return true;
     }
 
-    private async Task<TimeSpan> EndPassAsync(byte[] firstLater, CancellationToken cancellationToken)
+    private async Task<TimeSpan> EndPassAsync(byte[] firstLater, IReadOnlyList<ShardId>? shards, CancellationToken cancellationToken)
     {
-        ScanPage later = await Entries.ReadAsync(new KeyRange(firstLater, default), limit: 1, cancellationToken).ConfigureAwait(false);
+        ScanPage later = await Entries.ReadAsync(new(firstLater, default), shards, limit: 1, cancellationToken).ConfigureAwait(false);
         long nextMs = later.Items is [var next] ? TimedOutbox.DueMsOf(next.Key.Span) : Never;
         _cursor = new Cursor(Math.Min(nextMs, _skippedMs));
         _skippedMs = Never;
@@ -167,32 +158,6 @@ internal sealed class TimedRelay
         TimeSpan longest = Calendar == _time ? LongestSleep : ClockPause;
         double leftMs = (double)dueMs - Calendar.GetUtcNow().ToUnixTimeMilliseconds();
         return TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 1, longest.TotalMilliseconds));
-    }
-
-    private void Notice(long dueMs)
-    {
-        lock (_lock) _addedMs = Math.Min(_addedMs, dueMs);
-        _mover.Wake();
-    }
-
-    private async Task<TimeSpan> WatchAsync(CancellationToken cancellationToken)
-    {
-        await _enabled.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            await foreach (WatchEvent change in Entries.Watch().WithCancellation(cancellationToken).ConfigureAwait(false))
-            {
-                // Entries of any time may have been added before this watch began.
-                if (change.Kind == WatchEventKind.Ready) Notice(dueMs: 0);
-                if (change.Kind == WatchEventKind.Put) Notice(TimedOutbox.DueMsOf(change.Key.Span));
-            }
-        }
-        catch (ClerkException e) when (e.Error == ClerkError.WatchFellBehind)
-        {
-            // The next watch begins with a scan, which finds the entries that this one has missed.
-        }
-
-        return OutboxRelay.LockedPause;
     }
 
     /// <summary>The place at which the next scan begins. A scan from the first key would pass all tombstones of moved entries.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Quorleans.Clerk;
@@ -12,6 +13,7 @@ namespace Quorleans.Providers.Streams.Queues;
 /// An entry's key is <c>$outbox/SERVICE/PROVIDER/QUEUE/{GRAIN}/NUMBER-RANDOM</c>. Its tag puts it into the shard of the grain's states,
 /// and its number orders the entries of a grain. One transaction deletes entries and appends their records, so that happens exactly once.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
 internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
 {
     /// <summary>The length of the random end of an entry's key. An <see cref="OutboxHold"/> has its id there.</summary>
@@ -27,6 +29,7 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
 
     // An instance makes one append at a time, and the producers have the other one.
     private readonly QueueLog _appends = new(clerk, store.Name, number, store.Time);
+    private readonly SemaphoreSlim _moving = new(1);
 
     /// <summary>The beginning of all entries' keys.</summary>
     public ReadOnlyMemory<byte> Prefix { get; } = Encoding.ASCII.GetBytes(FormattableString.Invariant($"$outbox/{store.Name}/{number}/"));
@@ -104,10 +107,14 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     /// <summary>Counts the entries that wait.</summary>
     /// <param name="grain">The tag of one grain; empty for all.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<OutboxBacklog> ReadBacklogAsync(byte[] grain, CancellationToken cancellationToken)
+    public Task<OutboxBacklog> ReadBacklogAsync(byte[] grain, CancellationToken cancellationToken) =>
+        ReadBacklogAsync(grain, shards: null, cancellationToken);
+
+    /// <summary>Counts those in some shards.</summary>
+    public async Task<OutboxBacklog> ReadBacklogAsync(byte[] grain, IReadOnlyList<ShardId>? shards, CancellationToken cancellationToken)
     {
         OutboxBacklog sum = default;
-        ScanRequest request = new() { Prefix = (byte[])[.. Prefix.Span, .. grain] };
+        ScanRequest request = new() { Prefix = (byte[])[.. Prefix.Span, .. grain], Shards = shards };
         await foreach (ScanItem item in clerk.ScanAllAsync(request, cancellationToken).ConfigureAwait(false))
         {
             long entry = QueueKeys.SequenceOf(item.Key.Span[..^(RandomDigits + 1)]);
@@ -125,9 +132,10 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     /// <param name="from">The result of an earlier call; empty for the first grain.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The entries, and where the next page begins; null if no entry follows.</returns>
-    public async Task<(List<OutboxEntry> Entries, byte[]? Next)> ReadAsync(byte[] from, CancellationToken cancellationToken)
+    public async Task<(List<OutboxEntry> Entries, byte[]? Next)> ReadAsync(
+        byte[] from, IReadOnlyList<ShardId>? shards, CancellationToken cancellationToken)
     {
-        ScanRequest request = new() { Prefix = Prefix, From = from, Limit = PageEntries };
+        ScanRequest request = new() { Prefix = Prefix, From = from, Shards = shards, Limit = PageEntries };
         ScanPage page = await clerk.ScanAsync(request, cancellationToken).ConfigureAwait(false);
 
         // The page's own continuation lies within a grain, and could pass entries that the grain adds meanwhile.
@@ -140,23 +148,31 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     /// <param name="epoch">The queue's <see cref="QueueHead.Epoch"/>. A restore that has begun since refuses the move.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>False if another reader has moved one of them.</returns>
-    public Task<bool> MoveAsync(List<OutboxEntry> entries, long epoch, CancellationToken cancellationToken) => _appends.AppendAsync(
-        [.. entries.SelectMany(static entry => entry.Records!)],
+    public async Task<bool> MoveAsync(List<OutboxEntry> entries, long epoch, CancellationToken cancellationToken)
+    {
+        StreamRecord[] records = [.. entries.SelectMany(static entry => entry.Records!)];
+        TransactionStep[] deletions = [.. entries.Select(static entry => Do.Delete(entry.Key))];
+        TransactionCompare[] areUnchanged =
         [
             When.Version(_keys.State, CompareOperator.Equal, epoch),
             .. entries.Select(static entry => When.Version(entry.Key, CompareOperator.Equal, entry.Version)),
-        ],
-        [.. entries.Select(static entry => Do.Delete(entry.Key))], cancellationToken);
+        ];
+
+        // Each move locks the queue's tail, so the relays of several groups would only refuse each other.
+        await _moving.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await _appends.AppendAsync(records, areUnchanged, deletions, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _moving.Release();
+        }
+    }
 
     /// <summary>Reads the hold of an entry; null if it has none.</summary>
     public Task<OutboxHold?> ReadHoldAsync(OutboxEntry entry, CancellationToken cancellationToken) =>
         OutboxHold.ReadAsync(clerk, entry.Key, cancellationToken);
-
-    /// <summary>Creates an instance whose moves may overlap those of this one.</summary>
-    public QueueOutbox Copy() => new(clerk, store, number);
-
-    /// <summary>Watches the entries.</summary>
-    public IWatch Watch() => clerk.Watch(new WatchRequest { Prefix = Prefix, Start = WatchStart.State, RestartsWhenBehind = true });
 
     /// <summary>The beginning of an entry's key, up to the end of its grain.</summary>
     public static ReadOnlyMemory<byte> GrainOf(ReadOnlyMemory<byte> key) => key[..(key.Span.IndexOf((byte)'}') + 1)];

@@ -36,6 +36,12 @@ internal sealed class StreamStore
     /// <summary>The name and the number of queues, which together decide the keys of a stream.</summary>
     public string Layout => field ??= FormattableString.Invariant($"{Name}/{Queues.Count}");
 
+    /// <summary>Whether the store is known to have this number of queues.</summary>
+    public bool IsCreated => _isCreated;
+
+    /// <summary>Receives the stored number of queues before an operation fails because of it.</summary>
+    public Action<int>? Differs { get; init; }
+
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; }
 
@@ -82,13 +88,26 @@ internal sealed class StreamStore
     /// <exception cref="QuorleansStorageException">The provider has another number of queues.</exception>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
+        if (_isCreated) return;
         GetResult stored = await _clerk.GetAsync(Providers + Name, cancellationToken).ConfigureAwait(false);
         if (stored.Found) Compare(Parse(stored.Value.Span));
+    }
+
+    /// <summary>Waits until the number of queues is stored. If it is this one, the queues no longer depend on its group.</summary>
+    public async Task<int> AwaitCountAsync(CancellationToken cancellationToken)
+    {
+        WatchRequest record = new() { Key = Encoding.ASCII.GetBytes(Providers + Name), Start = WatchStart.State };
+        WatchEvent found = await _clerk.Watch(record)
+            .FirstAsync(static one => one.Kind is WatchEventKind.State or WatchEventKind.Put, cancellationToken).ConfigureAwait(false);
+        int stored = Parse(found.Value.Span);
+        if (stored == Queues.Count) _isCreated = true;
+        return stored;
     }
 
     private void Compare(int stored)
     {
         if (stored == Queues.Count) return;
+        Differs?.Invoke(stored);
         throw new QuorleansStorageException(ClerkError.Invalid, OperationOutcome.DidNotHappen,
             $"The stream provider {Name} has {stored} queues in the store, but Queues = {Queues.Count} in this process. Another number "
             + $"would strand and reorder events. Set Queues = {stored}, or add a provider with a new name.");

@@ -40,9 +40,9 @@ internal sealed class TimedOutbox(IClerk clerk, string queue)
         entries.Select((entry, number) => Owned.Put(QueueOutbox.NewKey(PrefixAt(dueMs), grain, number), entry));
 
     /// <summary>Reads one page of a range. It is empty only if the range is.</summary>
-    public async Task<ScanPage> ReadAsync(KeyRange range, int limit, CancellationToken cancellationToken)
+    public async Task<ScanPage> ReadAsync(KeyRange range, IReadOnlyList<ShardId>? shards, int limit, CancellationToken cancellationToken)
     {
-        ScanRequest request = new() { Prefix = Prefix, From = range.From, To = range.To, Limit = limit };
+        ScanRequest request = new() { Prefix = Prefix, From = range.From, To = range.To, Shards = shards, Limit = limit };
         while (true)
         {
             ScanPage page = await clerk.ScanAsync(request, cancellationToken).ConfigureAwait(false);
@@ -67,9 +67,6 @@ internal sealed class TimedOutbox(IClerk clerk, string queue)
 
         return new TimedBacklog(events, now - oldest);
     }
-
-    /// <summary>Watches the later changes. It does not read the entries that exist, which may be millions.</summary>
-    public IWatch Watch() => clerk.Watch(new WatchRequest { Prefix = Prefix, Start = WatchStart.Now });
 }
 
 /// <summary>The timed events that have not entered their queue.</summary>

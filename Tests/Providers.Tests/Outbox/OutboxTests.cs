@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Core;
 using Orleans.Storage;
@@ -130,7 +129,7 @@ public sealed class OutboxTests(MailCluster cluster) : IDisposable
 
             // A second relay has read the same entries, and moves them late.
             QueueOutbox late = cluster.Outbox;
-            List<OutboxEntry> entries = (await late.ReadAsync([], Cancel)).Entries[..3];
+            List<OutboxEntry> entries = (await late.ReadAsync([], shards: null, Cancel)).Entries[..3];
             long epoch = (await late.Log.WatchAsync(Cancel).FirstAsync(Cancel)).Epoch;
             Assert.False(await late.MoveAsync(entries, epoch + 1, Cancel));
             Assert.True(await cluster.Outbox.MoveAsync(entries[..1], epoch, Cancel));
@@ -402,7 +401,7 @@ public sealed class OutboxTests(MailCluster cluster) : IDisposable
         OutboxHold hold = OutboxHold.For(cluster.Clerk, crashed);
         await hold.StageAsync(crashed, KeyValueLimits.Default, Cancel);
         await cluster.Clerk.ExecuteAsync((await order.PutAsync(outbox, [Entry(3)], null, Cancel))[0], Cancel);
-        OutboxRelay relay = new(outbox, KeyValueLimits.Default, time, NullLogger.Instance);
+        OutboxRelay relay = new(outbox, KeyValueLimits.Default, time);
         relay.Observe(await outbox.Log.WatchAsync(Cancel).FirstAsync(Cancel) with { HasOutbox = true });
 
         Assert.NotEqual(Timeout.InfiniteTimeSpan, await relay.StepAsync(Cancel));

@@ -1,5 +1,4 @@
 using System.Text;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
@@ -150,7 +149,7 @@ public sealed class TimedRelayTests(MailCluster cluster)
 
     private async Task<TimedRelay> OpenAsync(TimeProvider? calendar = null)
     {
-        TimedRelay relay = new(_outbox, KeyValueLimits.Default, _time, NullLogger.Instance)
+        TimedRelay relay = new(_outbox, KeyValueLimits.Default, _time)
         {
             Calendar = calendar ?? _time, Progress = () => _progress,
         };

@@ -186,16 +186,17 @@ public sealed class StreamScenarioTests(StreamCluster cluster)
     }
 
     [Fact]
-    public async Task Producer_WithAnotherNumberOfQueues_IsRefused()
+    public async Task Producer_WithAnotherNumberOfQueues_AdoptsTheStoredOne()
     {
         await cluster.SendAsync(Plain, NewStream(), 0, 1);
-        using IHost other = await cluster.StartClientAsync(plainQueues: 4);
-        IAsyncStream<Note> notes =
-            other.Services.GetRequiredService<IClusterClient>().GetStreamProvider(Plain).GetStream<Note>(NewStream());
-        QuorleansStorageException failure = await Assert.ThrowsAsync<QuorleansStorageException>(() => notes.OnNextAsync(Note.Of(0)));
+        using IHost other = await cluster.StartClientAsync(plainQueues: 64);
+        IStreamProvider provider = other.Services.GetRequiredService<IClusterClient>().GetStreamProvider(Plain);
+        (StreamId Stream, Inbox Inbox)[] listened = [.. Enumerable.Range(0, 8).Select(_ => NewListened())];
+
+        await Task.WhenAll(listened.Select(one => provider.GetStream<Note>(one.Stream).OnNextAsync(Note.Of(0))));
+
         await other.StopAsync(TestContext.Current.CancellationToken);
-        Assert.Equal((ClerkError.Invalid, OperationOutcome.DidNotHappen), (failure.Error, failure.Outcome));
-        Assert.Contains("has 8 queues in the store, but Queues = 4", failure.Message, StringComparison.Ordinal);
+        foreach ((_, Inbox inbox) in listened) await inbox.HasAsync(0);
     }
 
     [Fact]
