@@ -121,6 +121,21 @@ public static class QuorleansHostingExtensions
         return silo;
     }
 
+    /// <summary>
+    /// Runs grains on the silo that leads their data, so that throughput grows with the nodes. It applies to each class that has a state in
+    /// the store and no placement of its own. With a single group, as on three nodes, it changes nothing. Call it on all silos.
+    /// </summary>
+    /// <remarks>
+    /// Silos that lead nothing still get their share. Two minutes after a shard or a leader has moved, the grains that are in use follow by
+    /// Orleans' migration, unless their class is <c>[Immovable]</c>. See <c>docs/scaling.md</c>.
+    /// </remarks>
+    public static ISiloBuilder UseQuorleansPlacement(this ISiloBuilder silo)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        DataPlacement.AddTo(silo.Services);
+        return silo;
+    }
+
     /// <summary>Lets a client of the application find the silos by the same table. <see cref="IClerk"/> comes along.</summary>
     /// <param name="configure">Sets options; they win over the section <c>Orleans:Quorleans</c> of the configuration. The nodes must be named.</param>
     public static IClientBuilder UseQuorleansClustering(this IClientBuilder client, Action<QuorleansOptions>? configure = null)

@@ -17,15 +17,19 @@ internal sealed class StateLeaderPlacement : PlacementStrategy
     public static bool IsUsed(IServiceProvider silo) => silo.GetRequiredService<IClusterManifestProvider>().Current.AllGrainManifests
         .Any(static manifest => manifest.Grains.Values.Any(StateLeaderPlacementAttribute.IsOn));
 
+    /// <summary>This silo's properties of a class. Orleans asks a resolver once, with those of any silo, which may be older.</summary>
+    public static GrainProperties? OwnPropertiesOf(GrainType type, IClusterManifestProvider manifests)
+    {
+        if (GenericGrainType.TryParse(type, out GenericGrainType generic)) type = generic.GetUnconstructedGrainType().GrainType;
+        return manifests.LocalGrainManifest.Grains.GetValueOrDefault(type);
+    }
+
     private sealed class Resolver(IClusterManifestProvider manifests) : IPlacementStrategyResolver
     {
         public bool TryResolvePlacementStrategy(
             GrainType grainType, GrainProperties? properties, [NotNullWhen(true)] out PlacementStrategy? result)
         {
-            // Orleans asks once, with the properties of any silo. In a rolling upgrade, that silo may lack the attribute.
-            if (GenericGrainType.TryParse(grainType, out GenericGrainType generic))
-                grainType = generic.GetUnconstructedGrainType().GrainType;
-            if (manifests.LocalGrainManifest.Grains.TryGetValue(grainType, out GrainProperties? own)) properties = own;
+            properties = OwnPropertiesOf(grainType, manifests) ?? properties;
             result = properties is not null && StateLeaderPlacementAttribute.IsOn(properties) ? new StateLeaderPlacement() : null;
             return result is not null;
         }

@@ -13,6 +13,9 @@ builder.UseOrleans(silo =>
     // After a change of a class, only names and attributes decide where a stored value belongs. Tests/ClassTests.cs checks them.
     silo.UseQuorleansStrictClasses();
 
+    // From the fourth node on, each grain runs on the silo that leads its data.
+    silo.UseQuorleansPlacement();
+
     // In a small container, .NET's limit for the heap leaves too little for the rest of the process.
     silo.UseQuorleansHeapLimit();
 
