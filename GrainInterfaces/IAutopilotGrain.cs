@@ -72,4 +72,7 @@ internal sealed record AutopilotStatus
 
     /// <summary>Whether the application of this node's process is still starting.</summary>
     [Id(13)] public bool IsStarting { get; init; }
+
+    /// <summary>The disks that no move can relieve, and the space that they lack; otherwise null.</summary>
+    [Id(14)] public string? MissingSpace { get; init; }
 }

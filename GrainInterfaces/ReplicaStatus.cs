@@ -88,6 +88,9 @@ public sealed record ReplicaStatus
     /// <summary>The time that operations of its node's disk took, if the disk is or recently was slow; otherwise 0.</summary>
     [Id(30)] internal int DiskDelayMs { get; init; }
 
+    /// <summary>The estimated disk space of each shard, by number; null without keys, and from versions before 0.10.</summary>
+    [Id(32)] internal long[]? ShardDiskBytes { get; init; }
+
     /// <summary>Whether an operation of its node's disk has been in progress for seconds.</summary>
     [Id(31)] internal bool DiskHangs { get; init; }
 

@@ -54,6 +54,7 @@ internal sealed class ReplicaReports(LocalReplicas replicas, StateMachines machi
             AppliedIndex = state.Applied.Value,
             SnapshotIndex = state.Snapshot.Value,
             LogBytes = state.LogBytes,
+            ShardDiskBytes = machines.FindStore(group) is { } store ? ShardMeter.EstimateDiskBytes(store, state) : null,
             Keys = machines.FindStore(group)?.Statistics.Keys ?? 0,
             Voters = [.. state.Membership.Voters.Select(static voter => voter.Node)],
             NodeId = replicas.DiskId,

@@ -1,5 +1,6 @@
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue.Store;
+using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
 
@@ -17,6 +18,17 @@ internal sealed class ShardMeter(Func<string, KeyValueStateMachine?> findStore, 
 
     /// <summary>Returns the current sizes, with the load of the last 10 to 20 seconds.</summary>
     public ShardUse[] Measure() => [.. _stores.SelectMany(Measure)];
+
+    /// <summary>Divides a replica's space among its shards by their content, because shards share files and the log.</summary>
+    public static long[] EstimateDiskBytes(KeyValueStateMachine store, ReplicaState replica)
+    {
+        (int Shard, long Keys, long Bytes)[] served = [.. store.MeasureShards()];
+        long content = Math.Max(1, served.Sum(static shard => shard.Bytes));
+        double space = replica.FileBytes + Math.Min(replica.LogBytes, content);
+        long[] sizes = new long[served is [.., var last] ? last.Shard + 1 : 0];
+        foreach ((int shard, _, long bytes) in served) sizes[shard] = (long)(space * bytes / content);
+        return sizes;
+    }
 
     private LedStore Advance(KeyValueStateMachine store)
     {

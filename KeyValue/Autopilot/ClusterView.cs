@@ -1,3 +1,5 @@
+using Quorleans.KeyValue.Controller;
+
 namespace Quorleans.KeyValue.Autopilot;
 
 /// <summary>The input of the <see cref="Planner"/>: the answers of a cluster's nodes in one survey.</summary>
@@ -18,6 +20,9 @@ internal sealed record ClusterView
     /// <summary>Whether grains are placed beside their leaders, so that a node that leads no data would get none of them.</summary>
     public bool GrainsFollowLeaders { get; init; }
 
+    /// <summary>Whether grains are placed beside their leaders where there are several. Three nodes then keep their one group.</summary>
+    public bool GrainsFollowShards { get; init; }
+
     /// <summary>The group whose leader runs the planner.</summary>
     public string HomeGroup { get; init; } = "";
 
@@ -32,7 +37,29 @@ internal sealed record ClusterView
 /// <param name="Count">The number of shards.</param>
 /// <param name="IsMoving">Whether a shard moves, or a group joins or leaves.</param>
 /// <param name="Nodes">The registered nodes with their disks. A new group begins on these disks.</param>
-internal sealed record ShardsView(int Count, bool IsMoving, IReadOnlyList<(string Node, Guid Disk)> Nodes);
+internal sealed record ShardsView(int Count, bool IsMoving, IReadOnlyList<(string Node, Guid Disk)> Nodes)
+{
+    /// <summary>The group of each shard, and its bytes on one disk; empty if they are unknown.</summary>
+    public IReadOnlyList<ShardView> All { get; init; } = [];
+
+    /// <summary>The groups that the shard controller would give the shards after a join.</summary>
+    /// <param name="gids">The present groups and the new ones.</param>
+    public int[] SpreadOver(IEnumerable<int> gids)
+    {
+        int[] owners = [.. All.Select(static shard => shard.Gid)];
+        int[] targets = [.. owners];
+        Rebalancer.Spread(targets, owners, [.. gids.Order()]);
+        return targets;
+    }
+}
+
+/// <summary>A shard.</summary>
+internal readonly record struct ShardView(int Number, int Gid, long Bytes);
+
+/// <summary>The disk of a node.</summary>
+/// <param name="FreeBytes">The space that the node may still write.</param>
+/// <param name="ReserveBytes">The free space below which the node raises an alarm.</param>
+internal sealed record SpaceView(long FreeBytes, long ReserveBytes);
 
 /// <summary>The condition of a node.</summary>
 internal enum NodeHealth
@@ -69,6 +96,9 @@ internal sealed record NodeView(string Name, NodeHealth Health)
 
     /// <summary>Whether it has memory and disk space for another replica.</summary>
     public bool HasRoom { get; init; } = true;
+
+    /// <summary>Its disk; null if the node cannot measure it.</summary>
+    public SpaceView? Space { get; init; }
 
     /// <summary>
     /// Whether the cluster began on it. It is never removed, because its process may look for the cluster by its own name.

@@ -7,19 +7,24 @@ namespace Quorleans.KeyValue.Autopilot;
 /// <param name="settings">The times.</param>
 internal sealed class History(PlannerSettings settings)
 {
+    // A rolling update and its rollback restart each node twice.
+    private const int ReturnsOfFlapping = 3;
     private Dictionary<string, NodeHistory> _nodes = [];
     private Dictionary<(string Group, int Id), MemberHistory> _members = [];
     private Dictionary<Mark, long> _requestedAt = [];
     private Mark[] _manual = [];
     private long? _observedAt;
     private bool _isInterrupted;
-    private long _now, _disturbedAt, _manualAt;
+    private long _now, _disturbedAt, _manualAt, _movedAt;
 
     /// <summary>The time since a node came, went or returned, an operator changed a placement, or a step for balance failed.</summary>
     public long CalmMs => _now - _disturbedAt;
 
     /// <summary>The time since an operator changed a placement.</summary>
     public long SinceManualMs => _now - _manualAt;
+
+    /// <summary>The time since a shard has moved, or a member has left a group.</summary>
+    public long SinceMoveMs => _now - _movedAt;
 
     /// <summary>Advances the durations to a view.</summary>
     public void Observe(ClusterView view, long nowMs)
@@ -38,10 +43,15 @@ internal sealed class History(PlannerSettings settings)
         HashSet<string> heard = [.. view.Groups.SelectMany(static group => group.Members).Where(static member => member.IsActive)
             .Select(static member => member.Node)];
         _nodes = view.Nodes.ToDictionary(static node => node.Name, node => Observe(node, heard.Contains(node.Name)));
+        int members = _members.Count;
         // A group without a leader reports no members, so their durations begin again.
         _members = view.Groups.SelectMany(static group => group.Members, static (group, member) => (Key: (group.Name, member.Id), member))
             .ToDictionary(static one => one.Key, one => Observe(_members.GetValueOrDefault(one.Key), one.member));
+        if (view.Shards is { IsMoving: true } || _members.Count < members) OnMove();
     }
+
+    /// <summary>Notes that data leaves a node.</summary>
+    public void OnMove() => _movedAt = _now;
 
     /// <summary>Excludes the time until the next view.</summary>
     public void Interrupt() => _isInterrupted = true;
@@ -71,6 +81,9 @@ internal sealed class History(PlannerSettings settings)
 
     /// <summary>Whether a node that had worked was silent a short time ago.</summary>
     public bool IsSuspect(string node) => _now < _nodes[node].SuspectUntil;
+
+    /// <summary>Whether a node has returned several times, and has not run for the time until dead in between or since.</summary>
+    public bool IsFlapping(string node) => _nodes[node].Returns >= ReturnsOfFlapping;
 
     /// <summary>Whether a learner has failed on a node a short time ago.</summary>
     public bool IsShunned(string node) => _now < _nodes[node].ShunnedUntil;
@@ -112,7 +125,12 @@ internal sealed class History(PlannerSettings settings)
         if (history.WasAbsent)
         {
             history.SuspectUntil = _now + settings.SuspectMs;
-            Disturb();
+            history.ReturnedAt = _now;
+            if (++history.Returns <= ReturnsOfFlapping) Disturb();
+        }
+        else if (_now - history.ReturnedAt >= settings.DeadMs)
+        {
+            history.Returns = 0;
         }
 
         (history.DownSince, history.WasAbsent) = (null, false);
@@ -137,6 +155,10 @@ internal sealed class History(PlannerSettings settings)
         public long? SilentSince { get; set; }
 
         public bool WasAbsent { get; set; }
+
+        public int Returns { get; set; }
+
+        public long ReturnedAt { get; set; }
 
         public long SuspectUntil { get; set; }
 

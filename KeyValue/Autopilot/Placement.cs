@@ -31,6 +31,23 @@ internal sealed class Placement
         return new Risk(Pairs(nodes, static node => node.Zone), Pairs(nodes, static node => node.Machine), isOnLast);
     }
 
+    /// <summary>Chooses the nodes of a new group: those with room, then by risk, then by their replicas.</summary>
+    /// <param name="load">The number of replicas on each candidate. The new ones are added.</param>
+    /// <param name="voters">The number of nodes.</param>
+    /// <param name="hasRoom">Whether a node has room for one more.</param>
+    public IReadOnlyList<string> ChooseNodes(Dictionary<string, int> load, int voters, Func<string, bool> hasRoom)
+    {
+        List<string> chosen = [];
+        while (chosen.Count < voters)
+        {
+            chosen.Add(load.Keys.Except(chosen).OrderByDescending(hasRoom).ThenBy(node => RiskOf([.. chosen, node]).Score)
+                .ThenBy(node => load[node]).ThenBy(RankOf).First());
+            load[chosen[^1]]++;
+        }
+
+        return chosen;
+    }
+
     private static int Pairs(NodeView[] nodes, Func<NodeView, string> domain) =>
         nodes.Select(domain).Where(static name => name.Length > 0).CountBy(static name => name)
             .Sum(static same => same.Value * (same.Value - 1) / 2);
@@ -50,4 +67,7 @@ internal readonly record struct Risk(int ZonePairs, int MachinePairs, bool IsOnL
 {
     /// <summary>The risk as a key for sorting.</summary>
     public int Score => (ZonePairs << 16) + (MachinePairs << 1) + (IsOnLastNodes ? 1 : 0);
+
+    /// <summary>The same for zones and machines alone. Unlike a scale-down, their failures come without notice.</summary>
+    public int OfFailures => Score >> 1;
 }

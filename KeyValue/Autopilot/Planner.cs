@@ -26,7 +26,8 @@ internal sealed class Planner(PlannerSettings settings)
     public void OnEnded(Step step, bool isDone)
     {
         // An attempt may stall a group's writes, so it must not be repeated in every round.
-        if (!isDone && step is MoveLeader or CreateGroups) _history.Disturb();
+        if (!isDone && step is MoveLeader or CreateGroups or MoveShard) _history.Disturb();
+        if (step is CreateGroups or MoveShard) _history.OnMove();
         if (isDone && step is ChangeMembers { Remove: { IsVoter: false } learner } change) _history.OnRemoved(change.Group, learner);
     }
 }

@@ -8,6 +8,9 @@ internal sealed record PlannerSettings(int Voters, long DeadMs)
     /// <summary>The number of the first group that the planner creates. Lower numbers stay free for the command <c>join</c>.</summary>
     public const int FirstGid = 101;
 
+    /// <summary>The number of shards that a group has at least, which limits the number of groups.</summary>
+    public const int LeastShardsPerGroup = 2;
+
     /// <summary>The number of departed nodes that may still return. Beyond it, the oldest one is removed for good.</summary>
     public const int MostDeparted = 16;
 

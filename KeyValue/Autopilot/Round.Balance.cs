@@ -1,14 +1,19 @@
 namespace Quorleans.KeyValue.Autopilot;
 
-// Spreads groups, replicas and leaders, one step at a time. Each move lowers a group's risk, or keeps it and makes the load more even.
-// Neither can fall forever, so the moves end.
+// Spreads groups, replicas and leaders. Each move lowers a group's risk, or relieves a filling disk, or makes the load more even, and
+// undoes none that ranks higher. None of these can go on forever, so the moves end.
 internal sealed partial class Round
 {
-    private const int LeastDifference = 2, LeastShardsPerGroup = 2;
+    private const int LeastDifference = 2;
+
+    // The groups that may change for balance: all but those with a voter in a crash loop.
+    private readonly List<GroupView> _whole = [];
+    private readonly Dictionary<string, Risk> _risks = [];
 
     private void Balance()
     {
-        if (!KnowsAllGroups || !_view.Groups.SelectMany(static group => group.Voters).All(Works)) return;
+        _whole.AddRange(_view.Groups.Where(group => !IsOnFlappingNode(group)));
+        if (!KnowsAllGroups || !_whole.SelectMany(static group => group.Voters).All(Works)) return;
         if (_view.Shards is { IsMoving: true })
         {
             Wait("Shards are moving.");
@@ -16,49 +21,45 @@ internal sealed partial class Round
         }
 
         if (!AreNodesSettled) return;
-        Step? step = (Step?)PlanGroups() ?? PlanReplica();
-        long calmMs = step is null ? _settings.SuspectMs : _settings.CalmMs;
-        if ((step ?? PlanLeader()) is not { } next) return;
-        if (_history.CalmMs >= calmMs) Take(next);
-        else Wait($"In {Seconds(calmMs - _history.CalmMs)}: {next.Text}");
-    }
-
-    // With as many groups as nodes, each node holds a like share of the data and leads one group. Several groups on the same nodes are
-    // slower than one, so a cluster without spare nodes keeps its single group, unless that would put all grains on one silo.
-    private CreateGroups? PlanGroups()
-    {
-        if (_view.Shards is not { } shards || Record.Has(MarkKind.Shards)) return null;
-        NodeView[] nodes = [.. _view.Nodes.Where(node => TakesLoad(node) && shards.Nodes.Contains((node.Name, node.Disk)))];
-        int[] gids = [.. _view.Groups.Where(static group => group.HoldsData).Select(static group => group.Gid)];
-        int lacking = Math.Min(nodes.Length, shards.Count / LeastShardsPerGroup) - gids.Length;
-        if (nodes.Length < _settings.Voters + (_view.GrainsFollowLeaders ? 0 : 1) || lacking <= 0) return null;
-        Dictionary<string, int> load = nodes.ToDictionary(static node => node.Name, node => LoadOf(node.Name));
-        List<(int, IReadOnlyList<string>)> groups = [];
-        for (int gid = Math.Max(PlannerSettings.FirstGid, gids.DefaultIfEmpty().Max() + 1); groups.Count < lacking; gid++)
+        // A node frees the files of data that has left some time later. Until then it looks fuller than it is.
+        if (_history.SinceMoveMs < _settings.SuspectMs && _nodes.Keys.Any(node => _disks.MissingOn(node) > 0))
         {
-            List<string> chosen = [];
-            while (chosen.Count < _settings.Voters)
-            {
-                chosen.Add(load.Keys.Except(chosen).OrderBy(node => _placement.RiskOf([.. chosen, node]).Score)
-                    .ThenBy(node => load[node]).ThenBy(_placement.RankOf).First());
-                load[chosen[^1]]++;
-            }
-
-            groups.Add((gid, chosen));
+            Wait("The nodes free the space of data that has moved.");
+            return;
         }
 
-        return new CreateGroups(groups, $"{nodes.Length} nodes shall share the data");
+        Step[] copies = PlanCopies();
+        if (copies.Length == 0) WarnOfMissingSpace();
+        long calmMs = copies.Length == 0 ? _settings.SuspectMs : _settings.CalmMs;
+        foreach (Step step in copies.Length == 0 && PlanLeader() is { } leader ? [leader] : copies)
+        {
+            if (_history.CalmMs >= calmMs) Take(step);
+            else Wait($"In {Seconds(calmMs - _history.CalmMs)}: {step.Text}");
+        }
     }
 
-    private ChangeMembers? PlanReplica()
+    private Step[] PlanCopies()
     {
-        Move? best = (from one in _view.Groups
-                      where !one.Learners.Any()
-                      from node in CandidatesFor(one)
-                      select FindMove(one, node.Name)).OfType<Move>().MaxBy(static move => move.Gain);
-        return best is null
-            ? null
-            : new ChangeMembers(best.Group, $"Add a learner of {best.Group.Name} on {best.To}", best.Reason) { Add = _nodes[best.To] };
+        Func<IEnumerable<Step>>[] kinds = [PlanGroups, PlanReplicas, PlanShardsForSpace, PlanShardForBalance];
+        return kinds.Select(static plan => plan().ToArray()).FirstOrDefault(static steps => steps.Length > 0) ?? [];
+    }
+
+    // Moves that share neither a group nor a node run side by side.
+    private IEnumerable<Step> PlanReplicas()
+    {
+        IEnumerable<Move> moves = (from one in _whole
+                                   where !one.Learners.Any()
+                                   from node in CandidatesFor(one)
+                                   where !_receiving.Contains(node.Name)
+                                   select FindMove(one, node.Name)).OfType<Move>().OrderByDescending(static move => move.Gain);
+        List<Move> chosen = [];
+        foreach (Move move in moves)
+        {
+            if (!chosen.Exists(other => move.OnlyMakesWay || move.Overlaps(other))) chosen.Add(move);
+        }
+
+        return chosen.Select(move =>
+            new ChangeMembers(move.Group, $"Add a learner of {move.Group.Name} on {move.To}", move.Reason) { Add = _nodes[move.To] });
     }
 
     /// <summary>The best move of one of a group's voters to a node; null if none is an improvement.</summary>
@@ -67,22 +68,78 @@ internal sealed partial class Round
     private Move? RateMove(GroupView group, string to)
     {
         if (group.Voters.Any(voter => voter.Node == to)) return null;
-        string[] nodes = [.. group.Voters.Select(static voter => voter.Node)];
-        Risk before = _placement.RiskOf(nodes);
-        return (from voter in @group.Voters
-                where !IsKept(@group, voter.Node) && !Record.Has(MarkKind.Lead, @group.Name, voter.Node)
-                let after = _placement.RiskOf(nodes.Where(node => node != voter.Node).Append(to))
-                let difference = @group.HoldsData ? LoadOf(voter.Node) - LoadOf(to) : 0
-                where after.Score < before.Score || (after == before && difference >= LeastDifference)
-                let gain = (before.Score - after.Score, difference, voter.Node != @group.Leader)
-                select new Move(@group, voter, to, gain, ExplainMove(before, after, voter.Node, to))).MaxBy(static move => move.Gain);
+        return MovableVotersOf(group).Select(voter => RateMove(group, voter, to)).OfType<Move>().MaxBy(static move => move.Gain);
     }
+
+    private IEnumerable<MemberView> MovableVotersOf(GroupView group) =>
+        group.Voters.Where(voter => !IsKept(group, voter.Node) && !Record.Has(MarkKind.Lead, group.Name, voter.Node));
+
+    private Risk RiskOf(GroupView group) =>
+        _risks.TryGetValue(group.Name, out Risk known) ? known : _risks[group.Name] = _placement.RiskOf(VoterNodesOf(group));
+
+    private Risk RiskAfterMove(GroupView group, string from, string to) =>
+        _placement.RiskOf(VoterNodesOf(group).Where(node => node != from).Append(to));
+
+    // No replica of a busy node may suit an idle one. A node between the two then passes one on, and takes one of the busy node.
+    private bool CouldRelieveAnother(string node) => _loads.Values.Max() > LoadOf(node) && TakesLoad(_nodes[node]) &&
+        (from one in DataGroups
+         where !one.IsOn(node) && !one.Learners.Any() && !IsOnFlappingNode(one) && _disks.Fits(node, _disks.BytesOf(one), DiskBudget.Roomy)
+         from voter in MovableVotersOf(one)
+         where LoadOf(voter.Node) > LoadOf(node) && RiskAfterMove(one, voter.Node, node) == RiskOf(one)
+         select voter).Any();
+
+    private Move? RateMove(GroupView group, MemberView voter, string to)
+    {
+        string from = voter.Node;
+        Risk before = RiskOf(group);
+        int difference = group.HoldsData ? LoadOf(from) - LoadOf(to) : 0;
+        bool isUneven = difference >= LeastDifference || (difference == 1 && CouldRelieveAnother(from));
+        if (before.Score == 0 && !isUneven && !IsFilling(from)) return null;
+
+        Risk after = RiskAfterMove(group, from, to);
+        long bytes = _disks.BytesOf(group);
+        bool isSafer = after.Score < before.Score && Fits(after.OfFailures < before.OfFailures ? DiskBudget.Full : DiskBudget.Roomy);
+        bool relieves = bytes > 0 && IsFilling(from) && after.OfFailures <= before.OfFailures && Fits(LevelOfRelief(from, bytes));
+        bool evens = after == before && isUneven && Fits(DiskBudget.Roomy);
+        if (!isSafer && !relieves && !evens) return null;
+        string reason = isSafer || !relieves ? ExplainMove(before, after, from, to) : ExplainFill(from);
+        int lessRisk = isSafer ? before.Score - after.Score : 0;
+        return new Move(group, voter, to, (lessRisk, relieves ? _disks.FillOf(from) : 0, difference, from != group.Leader), reason);
+
+        // A learner's copy had room when it began.
+        bool Fits(double level) => group.IsOn(to) || _disks.Fits(to, bytes, level);
+    }
+
+    private bool IsFilling(string node) => _disks.FillOf(node) > DiskBudget.Filling;
+
+    // If all nodes fill up, a move still helps as long as its target stays emptier than its source.
+    private double LevelOfRelief(string source, long bytes) =>
+        Math.Clamp(_disks.FillOf(source, -bytes), DiskBudget.Filling, DiskBudget.Full);
+
+    private static string ExplainFill(string node) => $"the disk of {node} is filling up";
 
     private string ExplainMove(Risk before, Risk after, string from, string to) =>
         after.ZonePairs < before.ZonePairs ? $"{from} shares its zone with another voter"
         : after.MachinePairs < before.MachinePairs ? $"{from} shares its machine with another voter"
         : after != before ? "the last two nodes hold its majority, and a scale-down would stop both"
         : $"{from} has {LoadOf(from)} replicas with data and {to} has {LoadOf(to)}";
+
+    private void WarnOfMissingSpace()
+    {
+        string[] filling = [.. _nodes.Keys.Where(node => _disks.MissingOn(node) > 0).OrderBy(_placement.RankOf)];
+        if (filling.Length == 0) return;
+        _missingSpace = $"The disks of {string.Join(", ", filling)} are filling up, and no move can relieve them. "
+            + $"They lack about {Roughly(filling.Sum(_disks.MissingOn))} in all.";
+        _warnings.Add($"{_missingSpace} Enlarge them, or add nodes.");
+    }
+
+    // Each new text of a warning is logged, so the figure has a single digit.
+    private static string Roughly(long bytes)
+    {
+        (double number, string unit) = bytes >> 30 > 0 ? ((double)bytes / (1 << 30), "GiB") : ((double)bytes / (1 << 20), "MiB");
+        double step = Math.Pow(10, Math.Floor(Math.Log10(Math.Max(1, number))));
+        return $"{(long)(Math.Ceiling(number / step) * step)} {unit}";
+    }
 
     private void WarnOfRisks()
     {
@@ -107,9 +164,22 @@ internal sealed partial class Round
             !IsDead(node.Name) && node.HasRoom && !IsAvoided(node.Name) && RateMove(group, node.Name) is { Gain.Risk: > 0 });
 
     /// <summary>Whether a node may get replicas for balance. One from which an operator has taken a replica may be about to go.</summary>
-    private bool TakesLoad(NodeView node) => IsSteady(node) && node.HasRoom && !_history.IsShunned(node.Name) && !IsAvoided(node.Name);
+    private bool TakesLoad(NodeView node) =>
+        IsSteady(node) && node.HasRoom && !_history.IsShunned(node.Name) && !_history.IsFlapping(node.Name) && !IsAvoided(node.Name);
 
-    private int LoadOf(string node) => _view.Groups.Count(group => group.HoldsData && group.Voters.Any(voter => voter.Node == node));
+    private bool IsOnFlappingNode(GroupView group) => group.Members.Any(member => _history.IsFlapping(member.Node));
 
-    private sealed record Move(GroupView Group, MemberView From, string To, (int Risk, int Load, bool KeepsLeader) Gain, string Reason);
+    private int LoadOf(string node) => _loads.GetValueOrDefault(node);
+
+    private static string[] VoterNodesOf(GroupView group) => [.. group.Voters.Select(static voter => voter.Node)];
+
+    private sealed record Move(
+        GroupView Group, MemberView From, string To, (int Risk, double Fill, int Load, bool KeepsLeader) Gain, string Reason)
+    {
+        public bool OnlyMakesWay => Gain is { Risk: 0, Fill: 0, Load: < LeastDifference };
+
+        public bool Overlaps(Move other) => Group == other.Group || Uses(other.From.Node) || Uses(other.To);
+
+        private bool Uses(string node) => node == From.Node || node == To;
+    }
 }

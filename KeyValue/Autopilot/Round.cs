@@ -12,11 +12,14 @@ internal sealed partial class Round
     private readonly PlannerSettings _settings;
     private readonly Dictionary<string, NodeView> _nodes;
     private readonly Placement _placement;
+    private readonly DiskBudget _disks;
+    private readonly Dictionary<string, int> _loads;
     private readonly HashSet<string> _receiving;
     // Members of different groups can be equal.
     private readonly HashSet<MemberView> _missed = new(ReferenceEqualityComparer.Instance);
     private readonly List<Step> _steps = [];
     private readonly List<string> _waits = [], _warnings = [], _exposed = [];
+    private string? _missingSpace;
 
     /// <summary>Prepares the round.</summary>
     /// <param name="view">The view.</param>
@@ -27,6 +30,8 @@ internal sealed partial class Round
         (_view, _history, _settings) = (view, history, settings);
         _nodes = view.Nodes.ToDictionary(static node => node.Name);
         _placement = new Placement(view.Nodes.Where(node => !IsDead(node.Name)).Select(node => history.LastSeen(node.Name)));
+        _disks = new DiskBudget(view);
+        _loads = DataGroups.SelectMany(VoterNodesOf).CountBy(static node => node).ToDictionary();
         _missed.UnionWith(view.Groups.SelectMany(one => one.Members.Where(member => history.MissedMs(one, member) >= settings.DeadMs)));
         _receiving = [.. from one in view.Groups
                          from learner in one.Learners
@@ -48,8 +53,8 @@ internal sealed partial class Round
     /// <summary>Whether the view names every group with its members.</summary>
     private bool KnowsAllGroups => _view.Shards is not null && _view.Groups.All(static group => group.Leader is not null);
 
-    /// <summary>Whether every node either works or is dead.</summary>
-    private bool AreNodesSettled => _view.Nodes.All(node => IsDead(node.Name) || IsSteady(node));
+    /// <summary>Whether every node works, is dead, or is in a crash loop that may never end.</summary>
+    private bool AreNodesSettled => _view.Nodes.All(node => IsDead(node.Name) || IsSteady(node) || _history.IsFlapping(node.Name));
 
     /// <summary>Makes the plan.</summary>
     public Plan Make()
@@ -57,14 +62,20 @@ internal sealed partial class Round
         PlanStops();
         if (_view.FoundersBeforeRecord is { } founders && !Record.Has(MarkKind.Adopted)) Adopt(founders);
         else PlanAll();
-        return new Plan(_steps, _waits, _warnings) { Exposed = _exposed, HeldStops = _heldStops };
+        return new Plan(_steps, _waits, _warnings) { Exposed = _exposed, HeldStops = _heldStops, MissingSpace = _missingSpace };
     }
 
     private void PlanAll()
     {
         // A node receives one copy at a time, so the groups that are nearest to losing their majority choose first.
-        foreach (GroupView group in _view.Groups.OrderBy(SpareVotes)) PlanGroup(group);
-        bool areGroupsDone = _steps.Count + _waits.Count == 0;
+        bool areGroupsDone = _waits.Count == 0;
+        foreach (GroupView group in _view.Groups.OrderBy(SpareVotes))
+        {
+            int waits = _waits.Count;
+            PlanGroup(group);
+            areGroupsDone &= _waits.Count == waits || IsOnFlappingNode(group);
+        }
+
         PlanNodes();
         WarnOfRisks();
         if (areGroupsDone && _steps.Count == 0) Balance();
@@ -123,11 +134,13 @@ internal sealed partial class Round
     /// <summary>The nodes that may get a replica of a group. A drained node, which an operator has emptied, gets none.</summary>
     private IEnumerable<NodeView> CandidatesFor(GroupView group) => _view.Nodes.Where(node =>
         IsSteady(node) && node.HasRoom && !_history.IsShunned(node.Name) && !group.IsOn(node.Name) && !IsAvoided(group, node.Name)
+        && _disks.Fits(node.Name, _disks.BytesOf(group), DiskBudget.Full)
         && (!IsAvoided(node.Name) || _view.Groups.Any(other => other.IsOn(node.Name))));
 
-    /// <summary>The best node to join others in a group: by risk, then by the number of its replicas. Null if there is none.</summary>
+    /// <summary>The best node to join others in a group: by risk, space, and the number of its replicas. Null if there is none.</summary>
     private NodeView? Choose(GroupView group, IEnumerable<MemberView> others) => CandidatesFor(group)
         .OrderBy(node => _placement.RiskOf(others.Select(static member => member.Node).Append(node.Name)).Score)
+        .ThenByDescending(node => _disks.Fits(node.Name, _disks.BytesOf(group), DiskBudget.Filling))
         .ThenBy(node => _view.Groups.Count(other => other.HoldsData == group.HoldsData && other.IsOn(node.Name)))
         .ThenBy(node => _placement.RankOf(node.Name)).FirstOrDefault();
 

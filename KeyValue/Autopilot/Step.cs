@@ -11,6 +11,9 @@ internal sealed record Plan(IReadOnlyList<Step> Steps, IReadOnlyList<string> Wai
 
     /// <summary>The reason for each request to stop that cannot be granted yet, in a sentence that begins with the node's name.</summary>
     public IReadOnlyList<string> HeldStops { get; init; } = [];
+
+    /// <summary>The disks that no move can relieve, and the space that they lack, in two sentences; otherwise null.</summary>
+    public string? MissingSpace { get; init; }
 }
 
 /// <summary>A change of the cluster. Each one is safe if it arrives late, twice or never.</summary>
@@ -45,6 +48,10 @@ internal sealed record MoveLeader(GroupView Group, string Node, string Reason)
 /// <summary>Creates groups. The shard controller then moves their share of the shards to them.</summary>
 internal sealed record CreateGroups(IReadOnlyList<(int Gid, IReadOnlyList<string> Nodes)> Groups, string Reason)
     : Step($"Create {string.Join("; ", Groups.Select(static one => $"g{one.Gid} on {string.Join(", ", one.Nodes)}"))}", Reason);
+
+/// <summary>Gives a shard to another group.</summary>
+internal sealed record MoveShard(ShardView Shard, GroupView From, GroupView To, string Reason)
+    : Step($"Move shard {Shard.Number} from {From.Name} to {To.Name}", Reason);
 
 /// <summary>Makes a damaged node, which is a member of no group, set its files aside and begin with an empty log.</summary>
 internal sealed record ClearNode(NodeView Node)

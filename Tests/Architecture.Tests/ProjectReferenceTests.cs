@@ -15,7 +15,7 @@ public sealed class ProjectReferenceTests
         ["Raft.Storage"] = ["Raft.Core"],
         ["Raft.Node"] = ["Raft.Core", "Raft.Storage"],
         ["KeyValue.Contracts"] = [],
-        ["KeyValue.Autopilot"] = [],
+        ["KeyValue.Autopilot"] = ["KeyValue.Controller"],
         ["KeyValue.Controller"] = ["KeyValue.Contracts", "Raft.Core"],
         ["KeyValue.Engine"] = ["KeyValue.Contracts", "KeyValue.Runs", "KeyValue.Store", "Raft.Core", "Raft.Storage"],
         ["KeyValue.Handoff"] = ["KeyValue.Contracts"],

@@ -137,7 +137,7 @@ internal sealed partial class AutopilotService(
         {
             Planner = Node.Node, Steps = [.. plan.Steps.Select(static step => step.Text)], Waits = [.. plan.Waits],
             Warnings = [.. plan.Warnings], Exposed = [.. plan.Exposed], Recent = _recent,
-            Manual = AutopilotTexts.ManualOf(record, _plannedView), HeldStops = [.. plan.HeldStops],
+            Manual = AutopilotTexts.ManualOf(record, _plannedView), HeldStops = [.. plan.HeldStops], MissingSpace = plan.MissingSpace,
         };
     }
 
@@ -204,7 +204,7 @@ internal sealed partial class AutopilotService(
         return AutopilotViews.Of(reports, cluster.Removed, founders) with
         {
             Record = record, FoundersBeforeRecord = IsOfNewCluster ? null : founders,
-            GrainsFollowLeaders = StateLeaderPlacement.IsUsed(silo),
+            GrainsFollowLeaders = StateLeaderPlacement.IsUsed(silo), GrainsFollowShards = DataPlacement.IsUsed(silo),
         };
     }
 

@@ -27,7 +27,7 @@ internal static class AutopilotViews
         {
             Nodes = [.. names.Select(name => Describe(reports, name, removed.Contains(name)) with { IsFounder = founders.Contains(name) })],
             Groups = groups,
-            Shards = reports.Controller.Answers && map is not null ? Describe(map) : null,
+            Shards = reports.Controller.Answers && map is not null ? Describe(map) with { All = Weigh(map, reports) } : null,
             HomeGroup = GroupNames.Members,
         };
     }
@@ -36,6 +36,16 @@ internal static class AutopilotViews
         map.Shards.Length,
         map.Shards.Any(static shard => shard.IsMoving) || map.Groups.Any(static group => group.Phase != GroupPhase.Active),
         [.. map.Nodes.Select(static node => (node.Name, node.NodeId))]);
+
+    // The replicas of a group differ by their dead data, so the largest counts.
+    private static ShardView[] Weigh(ShardMap map, ClusterReports reports)
+    {
+        ILookup<string, long[]> sizes = reports.Replicas.ToLookup(static one => one.Group, static one => one.ShardDiskBytes ?? []);
+        return [.. map.Shards.Select((shard, number) => new ShardView(number, shard.Owner, BytesOf(number, shard.Owner)))];
+
+        long BytesOf(int shard, int gid) =>
+            gid > 0 ? sizes[GroupNames.Of(gid)].Select(replica => replica.ElementAtOrDefault(shard)).DefaultIfEmpty().Max() : 0;
+    }
 
     private static NodeDetails? DetailsOf(ClusterReports reports, string node) =>
         reports.Nodes.FirstOrDefault(one => one.Name == node)?.Details;
@@ -53,6 +63,7 @@ internal static class AutopilotViews
         {
             Disk = node.DiskId, Zone = node.Zone ?? "", Machine = node.Machine ?? "", HasRoom = !isFull, Damage = node.Damage,
             StopRequest = node.Autopilot?.StopRequest, IsStarting = node.Autopilot?.IsStarting ?? true,
+            Space = node is { DiskFreeBytes: >= 0, DiskBytes: > 0 } ? new(node.DiskFreeBytes, ClusterAlarm.DiskReserveOf(node)) : null,
             HasSlowDisk = reports.Replicas.Any(replica => replica.Node == name && replica.DiskDelayMs > 0),
         };
     }

@@ -50,6 +50,8 @@ internal sealed class StepRunner(IServiceProvider silo, MembersClient members, R
             case CreateGroups create:
                 JoiningGroup[] groups = [.. create.Groups.Select(static group => new JoiningGroup(group.Gid, [.. group.Nodes]))];
                 return await CommandAsync(ControllerCommand.Join(groups), stopping).ConfigureAwait(false);
+            case MoveShard move:
+                return await CommandAsync(new MoveCommand(new ShardId(move.Shard.Number), move.To.Gid), stopping).ConfigureAwait(false);
             case UnregisterNode gone:
                 return await CommandAsync(new RemoveNodeCommand(gone.Node), stopping).ConfigureAwait(false);
             case RetireName old:

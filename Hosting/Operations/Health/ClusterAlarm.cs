@@ -58,6 +58,8 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
 
         alarms.AddRange(ClockAlarms.Find(overview));
         alarms.AddRange(GroupAlarms.Find(overview));
+        if (overview.Autopilot?.MissingSpace is { } missing)
+            alarms.Add(new ClusterAlarm("disks-filling", false, missing, "Enlarge these disks, add nodes, or delete keys."));
         if (BackupAlarms.Find(overview) is { } backup) alarms.Add(backup);
         if (ArchiveAlarms.Find(overview) is { } archive) alarms.Add(archive);
         if (overview.Groups.Count == 0 && overview.Nodes.All(static node => node.State != nameof(NodeState.Running)))
@@ -73,7 +75,9 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
 
     /// <summary>Whether a node has less than 1 GiB free, and less than a tenth of its disk.</summary>
     internal static bool LacksDiskSpace(NodeDetails node) =>
-        node is { DiskFreeBytes: >= 0 and var free, DiskBytes: > 0 and var size } && free < LeastFreeBytes && free < size * LeastFreeShare;
+        node is { DiskFreeBytes: >= 0 and var free, DiskBytes: > 0 } && free < DiskReserveOf(node);
+
+    internal static long DiskReserveOf(NodeDetails node) => Math.Min(LeastFreeBytes, (long)(node.DiskBytes * LeastFreeShare));
 
     private static void Look(NodeOverview node, ClusterOverview overview, List<ClusterAlarm> alarms)
     {

@@ -23,6 +23,11 @@ internal sealed class ModelCluster
         Create("g1", 1, first);
     }
 
+    /// <summary>The shards and disks; null if the planner shall know neither.</summary>
+    public ModelData? Data { get; set; }
+
+    public bool GrainsFollowShards { get; set; }
+
     public Planner Planner { get; private set; }
 
     public Dictionary<string, GroupView> Groups { get; } = [];
@@ -100,10 +105,10 @@ internal sealed class ModelCluster
     /// <summary>Lets time pass without a survey.</summary>
     public void Skip(long ms) => _now += ms;
 
-    /// <summary>Surveys once a second, and takes the steps.</summary>
-    public void Run(long ms)
+    /// <summary>Surveys at intervals, and takes the steps.</summary>
+    public void Run(long ms, long periodMs = Second)
     {
-        for (long end = _now + ms; _now < end; _now += Second)
+        for (long end = _now + ms; _now < end; _now += periodMs)
         {
             Last = Planner.Next(Look(), _now);
             foreach (Step step in Last.Steps) Take(step);
@@ -111,13 +116,14 @@ internal sealed class ModelCluster
     }
 
     /// <summary>Runs until nothing has happened for longer than any of the planner's times.</summary>
-    public void Settle()
+    public void Settle(long periodMs = Second)
     {
         for (int i = 0, before = -1; before != Taken.Count; i++)
         {
-            if (i == 10) throw new InvalidOperationException($"The planner does not rest: {string.Join("; ", Actions.TakeLast(10))}");
+            if (i == 10 * periodMs / Second)
+                throw new InvalidOperationException($"The planner does not rest: {string.Join("; ", Actions.TakeLast(10))}");
             before = Taken.Count;
-            Run(Dead + (10 * Second));
+            Run(Dead + (10 * periodMs), periodMs);
         }
     }
 
@@ -135,12 +141,21 @@ internal sealed class ModelCluster
         _unregistered.RemoveWhere(node => _nodes[node].Health == NodeHealth.Working);
         return new ClusterView
         {
-            Nodes = [.. _nodes.Values.Select(node => node.Health == NodeHealth.Silent || Slow.Contains(node.Name) ? Silent(node) : node)],
+            Nodes = [.. _nodes.Values.Select(Look)],
             Groups = [.. Groups.Values.ToArray().Select(Look)],
             Shards = new ShardsView(64, false,
-                [.. _nodes.Values.Where(node => !_unregistered.Contains(node.Name)).Select(static node => (node.Name, node.Disk))]),
-            Record = Record, HomeGroup = "ctl", FoundersBeforeRecord = FoundersBeforeRecord,
+                [.. _nodes.Values.Where(node => !_unregistered.Contains(node.Name)).Select(static node => (node.Name, node.Disk))])
+            {
+                All = [.. Data?.Shards ?? []],
+            },
+            Record = Record, HomeGroup = "ctl", FoundersBeforeRecord = FoundersBeforeRecord, GrainsFollowShards = GrainsFollowShards,
         };
+    }
+
+    private NodeView Look(NodeView node)
+    {
+        if (node.Health == NodeHealth.Silent || Slow.Contains(node.Name)) return Silent(node);
+        return Data?.SpaceOf(node.Name) is { } space ? node with { Space = space, HasRoom = space.FreeBytes >= space.ReserveBytes } : node;
     }
 
     // A leader stays until its election timeout ends, even without a majority.
@@ -193,6 +208,7 @@ internal sealed class ModelCluster
                 break;
         }
 
+        Data?.Take(step);
         Planner.OnEnded(step, isDone: true);
     }
 }

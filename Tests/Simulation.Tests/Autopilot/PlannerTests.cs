@@ -294,7 +294,7 @@ public sealed class PlannerTests
     [InlineData(9)]
     public void DataAndLeaders_AreSpreadOverAllNodes_AndThenNothingMoves(int nodes)
     {
-        ModelCluster cluster = new(nodes);
+        ModelCluster cluster = new(nodes) { GrainsFollowShards = true };
         cluster.Settle();
         GroupView[] data = [.. cluster.Groups.Values.Where(static group => group.HoldsData)];
         Assert.Equal(nodes == 3 ? 1 : nodes, data.Length);
