@@ -8,7 +8,7 @@ internal abstract class ClusterCommand(ClientContext context, string name, strin
     : ClientCommand(context, name, description, details, examples)
 {
     /// <inheritdoc/>
-    protected sealed override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
+    protected override async Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         await using ICluster cluster = await Context.Connector
             .ConnectAsync(Configure(Context.Options.ConnectOptions(parsed), parsed), cancellationToken);

@@ -24,19 +24,32 @@ internal sealed class RestoreCommand : ClusterCommand
     };
 
     private readonly RestoreGrainOptions _grain = new();
+    private readonly WholeRestore _whole;
 
     public RestoreCommand(ClientContext context)
         : base(context, "restore", "Write a backup into a new cluster, of any number of nodes, or bring one grain back.",
             "The command checks the whole file before it writes the first key; it cannot do that with standard input. After an interruption, repeat the command with --overwrite to continue. Keys get new versions. Expiring keys keep their remaining time.",
             "restore monday.qbackup", "restore monday.qbackup --add-prefix monday/", "restore - < monday.qbackup",
-            "restore monday.qbackup --grain cart/ann --overwrite")
+            "restore monday.qbackup --grain cart/ann --overwrite", "restore monday.qbackup --nodes n1,n2,n3,n4 --plan plan.json")
     {
         Add(_file);
         Add(_prefix);
         Add(_overwrite);
         OptionRules.RefuseEmpty(_prefix);
         _grain.AddTo(this, _prefix);
+        Option[] ofRunningCluster = [.. Options];
+        _whole = new WholeRestore(this, context);
+        Validators.Add(result =>
+        {
+            if (_whole.FindMistake(result, ofRunningCluster) is { } mistake) result.AddError(mistake);
+        });
     }
+
+    /// <inheritdoc/>
+    protected override Task<int> ExecuteAsync(ParseResult parsed, CancellationToken cancellationToken) =>
+        _whole.ChoiceIn(parsed.CommandResult) is null
+            ? base.ExecuteAsync(parsed, cancellationToken)
+            : _whole.RunAsync(parsed, plan => RestoreWithoutClusterAsync(parsed, plan, cancellationToken));
 
     /// <inheritdoc/>
     protected override async Task<int> ExecuteAsync(ParseResult parsed, ICluster cluster, CancellationToken cancellationToken)
@@ -98,6 +111,17 @@ internal sealed class RestoreCommand : ClusterCommand
             FindTooLarge(prefix.Length, key.Span, value.Length, cluster.MaxValueBytes) is { } problem ? new(problem)
             : prefix.Length == 0 ? RestoredQueues.FindConflictAsync(clerk, key, value, cancellationToken)
             : default;
+    }
+
+    private async Task RestoreWithoutClusterAsync(ParseResult parsed, RestorePlan? plan, CancellationToken cancellationToken)
+    {
+        string path = parsed.GetRequiredValue(_file);
+        await using Stream file = CommandFiles.OpenRead(Context, path);
+        if (path == "-" || !file.CanSeek) throw ClientException.Usage("without a cluster, the backup is read twice; name a file");
+        await using BackupShards backup = new(file, path, Context.Time);
+        using (ProgressLine progress = new(Output, Context.Time, "checked")) await backup.CheckAsync(progress, cancellationToken);
+        plan ??= await _whole.PlanAsync(parsed, backup, cancellationToken);
+        await _whole.CompleteAsync(parsed, plan, backup, Json(parsed), cancellationToken);
     }
 
     private static string? FindTooLarge(int prefixBytes, ReadOnlySpan<byte> key, int valueBytes, int maxValueBytes)

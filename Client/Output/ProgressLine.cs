@@ -26,7 +26,19 @@ internal sealed class ProgressLine(ClientOutput output, TimeProvider time, strin
         double seconds = Math.Max(0.001, time.GetElapsedTime(_start).TotalSeconds);
         string share = allBytes > 0 ? string.Create(CultureInfo.InvariantCulture, $"{Math.Min(100, 100 * bytes / allBytes)} %, ") : "";
         string size = bytes > 0 ? string.Create(CultureInfo.InvariantCulture, $", {bytes / Mebibyte} MiB, {bytes / seconds / Mebibyte:F1} MiB/s") : "";
-        string text = string.Create(CultureInfo.InvariantCulture, $"{share}{keys} {noun} {what}{size}");
+        Show(string.Create(CultureInfo.InvariantCulture, $"{share}{keys} {noun} {what}{size}"));
+    }
+
+    /// <summary>Reports a part of a known number. The first report and the last one always show.</summary>
+    public void ReportPart(int done, int all)
+    {
+        if (_width > 0 && done < all && time.GetElapsedTime(_saidAt) < _pause) return;
+        _saidAt = time.GetTimestamp();
+        Show(string.Create(CultureInfo.InvariantCulture, $"{done} of {all} {noun} {what}"));
+    }
+
+    private void Show(string text)
+    {
         if (output.IsErrorTerminal) output.Error.Write($"\r{text.PadRight(_width)}");
         else output.Error.WriteLine(text);
         _width = text.Length;

@@ -5,7 +5,7 @@ using Quorleans.Raft.Storage;
 namespace Quorleans.KeyValue.Engine;
 
 /// <summary>
-/// Writes the runs and the manifest of a new cluster's first group from sorted items, without a node. Only the keys that expire stay in
+/// Writes the runs and the manifest of a new cluster's group from sorted items, without a node. Only the keys that expire stay in
 /// memory.
 /// </summary>
 internal sealed class StoreImage : IDisposable
@@ -21,10 +21,10 @@ internal sealed class StoreImage : IDisposable
     private RunFileWriter? _writer;
     private Shard? _shard;
 
-    public StoreImage(IDisk disk, ShardFunction shards, KeyValueLimits limits, ulong seed)
+    public StoreImage(IDisk disk, int gid, ShardFunction shards, KeyValueLimits limits, ulong seed)
     {
         _engine = new StorageEngine(disk, new RunOptions(), seed);
-        _files = (StoreFiles)_engine.Attach(new KeyValueStateMachine(shards, limits)).Files!;
+        _files = (StoreFiles)_engine.Attach(new KeyValueStateMachine(shards, limits, new GroupRef(gid, 1), ownsAll: true)).Files!;
         (_output, _lastKeys) = (new RunOutput(_files, _engine.FileBytes, _files.Format), new byte[]?[shards.ShardCount]);
     }
 
@@ -35,6 +35,14 @@ internal sealed class StoreImage : IDisposable
     {
         EndShard();
         _shard = _files.Store.State.Shards[shard] = new ShardLoader(new ShardId(shard), revision).Build();
+    }
+
+    /// <summary>Records that another group has a shard.</summary>
+    public void LeaveTo(int shard, GroupRef owner)
+    {
+        StoreState state = _files.Store.State;
+        state.Phases[shard] = ShardPhase.Absent;
+        state.Slots[shard] = new ShardSlot { Owner = owner, OwnerEpoch = 1 };
     }
 
     /// <summary>Adds the shard's next item, in key order.</summary>

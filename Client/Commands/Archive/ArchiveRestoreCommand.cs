@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Quorleans.Archive;
-using Quorleans.Client.States;
 using Quorleans.Hosting;
 
 namespace Quorleans.Client.Commands;
@@ -11,42 +10,41 @@ internal sealed class ArchiveRestoreCommand : ClientCommand
     private const string Latest = "latest";
     private readonly ArchiveSource _source;
     private readonly PartialRestore _part;
+    private readonly WholeRestore _whole;
 
     private readonly Option<string?> _at = new("--at")
     {
         Description = $"The time: {TypedTime.Forms}; local if it has no zone. Default with --to: {Latest}.", HelpName = "TIME",
     };
 
-    private readonly Option<string?> _to = new("--to")
-    {
-        Description = "Restore the whole store into this new data directory, without a cluster.", HelpName = "DIR",
-    };
-
-    private readonly Option<string?> _node = new("--node") { Description = "With --to: the node's name. Default: n1.", HelpName = "NAME" };
-    private readonly Option<bool> _adopt = new("--adopt") { Description = "With --to: the restored store continues this archive." };
-    private readonly Option<bool> _embedded = new("--embedded") { Description = "With --to: for Quorleans.Silo without --config." };
+    private readonly Option<bool> _adopt = new("--adopt") { Description = "With --to or --nodes: the new store continues this archive." };
     private readonly Option<bool> _ignoreDigest = new("--ignore-digest")
         { Description = "With --to: only warn if the restored keys differ from the store's digest." };
 
     public ArchiveRestoreCommand(ClientContext context)
         : base(context, "restore", "Restore the store, a grain, a grain type or a prefix as it was at a time.",
-            "--to writes the data of one node; start the application on it, and let further nodes join. The other choices write into the "
+            "--to writes the data of one node; start the application on it, and let further nodes join. For a store that is larger "
+            + "than one disk, make a plan with --nodes, and restore each node with it. The other choices write into the "
             + "running cluster, and remove what did not exist at that time. Without --yes they only show the differences, and the exit "
             + "status is 1 if there are some. With it they print a command that undoes the restore.",
             "archive restore --at 14:05 --type cart", "archive restore --at \"10m ago\" --grain cart/ann --yes",
-            "archive restore --archive s3://shop-archive/production --to /data --adopt")
+            "archive restore --archive s3://shop-archive/production --to /data --adopt",
+            "archive restore --archive /mnt/archive --nodes n1,n2,n3,n4 --plan plan.json")
     {
-        foreach (Option option in (Option[])[_at, _to, _node, _adopt, _embedded, _ignoreDigest]) Add(option);
+        Add(_at);
+        _whole = new WholeRestore(this, context);
+        Add(_adopt);
+        Add(_ignoreDigest);
         (_part, _source) = (new PartialRestore(this, context), new ArchiveSource(this));
-        OptionRules.RefuseEmpty(_to);
         Validators.Add(result =>
         {
-            bool isWhole = result.GetResult(_to) is not null;
-            Option[] foreign = isWhole ? _part.Options : [_node, _adopt, _embedded, _ignoreDigest];
-            if (_part.Choices.Append(_to).Count(option => result.GetResult(option) is not null) != 1)
+            bool isWhole = _whole.ChoiceIn(result) is not null;
+            Option[] ofWhole = [_adopt, _ignoreDigest];
+            if (_part.Choices.Count(option => result.GetResult(option) is not null) != (isWhole ? 0 : 1))
                 result.AddError("restore takes one of --to, --grain, --type and --prefix.");
-            else if (Array.Find(foreign, option => result.GetResult(option) is { Implicit: false }) is { } wrong)
-                result.AddError(isWhole ? $"--to takes no {wrong.Name}." : $"{wrong.Name} needs --to.");
+            else if (_whole.FindMistake(result, _part.Options, _at, _adopt) is { } mistake) result.AddError(mistake);
+            else if (!isWhole && Array.Find(ofWhole, option => result.GetResult(option) is { Implicit: false }) is { } wrong)
+                result.AddError($"{wrong.Name} needs --to.");
             else if (!isWhole && result.GetResult(_at) is null) result.AddError("restore needs --at, the time to go back to.");
         });
     }
@@ -73,66 +71,28 @@ internal sealed class ArchiveRestoreCommand : ClientCommand
         long? timeMs = parsed.GetValue(_at) is { } text and not (Latest or "now")
             ? TypedTime.Parse(text, Context.Time).ToUnixTimeMilliseconds()
             : null;
-        if (parsed.GetValue(_to) is not { } folder)
+        if (_whole.ChoiceIn(parsed.CommandResult) is null)
             return await GrainStoreCommand.ExplainAsync(() => _part.RunAsync(parsed, _source, timeMs, cancellationToken));
-        try
-        {
-            return await RestoreAllAsync(parsed, HomeFolder.Expand(folder, Environment.CurrentDirectory), timeMs, cancellationToken);
-        }
-        catch (ClusterException e)
-        {
-            throw new ClientException(e.Message, e);
-        }
-        catch (OperationCanceledException e)
-        {
-            throw new ClientException("cancelled; nothing was restored", e);
-        }
+        return await _whole.RunAsync(parsed, plan => RestoreAllAsync(parsed, plan, plan?.TimeMs ?? timeMs, cancellationToken));
     }
 
-    private async Task<int> RestoreAllAsync(ParseResult parsed, string folder, long? timeMs, CancellationToken cancellationToken)
+    private async Task RestoreAllAsync(ParseResult parsed, RestorePlan? plan, long? timeMs, CancellationToken cancellationToken)
     {
-        string name = parsed.GetValue(_node) ?? NodeFolders.FirstName;
-        if (name.Length is 0 or > 63 || !name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_'))
-            throw ClientException.Usage($"--node is {GrainText.Quote(name)}; write the name of a node, such as n1");
-        (long keys, long bytes, RestorePoint point) = (0, 0, null!);
-        using (ProgressLine progress = new(Output, Context.Time, "restored"))
+        using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
+        ArchiveReader reader = await archive.ReadAsync(cancellationToken);
+        try
         {
-            RestoredNode node = new(folder, name)
-            {
-                Adopts = parsed.GetValue(_adopt), IsEmbedded = parsed.GetValue(_embedded),
-                Progress = (count, size) => progress.Report(count, size, point.Base.Bytes),
-            };
-            node.RequireEmpty();
-            using OpenArchive archive = await _source.OpenAsync(Context, parsed, null, cancellationToken);
-            ArchiveReader reader = await archive.ReadAsync(cancellationToken);
-            try
-            {
-                point = await FindAsync(Output, reader, timeMs, cancellationToken);
-                point.IgnoresDigests = parsed.GetValue(_ignoreDigest);
-                (keys, bytes) = await node.WriteAsync(reader, point, cancellationToken);
-            }
-            catch (ArchiveException e) when (timeMs is null)
-            {
-                if (await archive.AdviseAsync(e, cancellationToken) is { } advised) throw advised;
-                throw;
-            }
+            RestorePoint point = await FindAsync(Output, reader, timeMs, cancellationToken);
+            point.IgnoresDigests = parsed.GetValue(_ignoreDigest);
+            bool adopts = plan?.Adopts ?? parsed.GetValue(_adopt);
+            ArchivedPoint source = new(reader, point, adopts);
+            plan ??= await _whole.PlanAsync(parsed, source, cancellationToken) with { TimeMs = point.Cut.TimeMs, Adopts = adopts };
+            await _whole.CompleteAsync(parsed, plan, source, Json(parsed), cancellationToken);
         }
-
-        if (Json(parsed))
+        catch (ArchiveException e) when (timeMs is null)
         {
-            Output.WriteJson(line =>
-            {
-                line.WriteString("time", TimeRange.FormatExactly(point.Cut.TimeMs));
-                line.WriteNumber("keys", keys);
-                line.WriteNumber("bytes", bytes);
-            });
-            return ExitCode.Ok;
+            if (await archive.AdviseAsync(e, cancellationToken) is { } advised) throw advised;
+            throw;
         }
-
-        Output.Out.WriteLine($"ok, {GrainText.Count(keys, "key")} ({JobReports.Size(bytes)}) restored as node {name} in {folder}");
-        Output.Out.WriteLine(parsed.GetValue(_adopt)
-            ? "Start this node first. It takes the archive over; then let the others join."
-            : "It is a copy, and does not write to this archive until: archive adopt");
-        return ExitCode.Ok;
     }
 }
