@@ -100,7 +100,7 @@ internal sealed record ServerOptions
         if (Config is not null) return string.IsNullOrWhiteSpace(Node) ? "--config needs --node, the name of this process's node" : null;
         if (Node is not null) return "--node needs --config, the cluster's configuration file";
         int nodes = Nodes ?? 3;
-        if (nodes is < 1 or > 9) return Say($"--nodes is {Nodes}; it must be 1 to 9");
+        if (nodes is < 1 or > 12) return Say($"--nodes is {Nodes}; it must be 1 to 12");
         if (Replicas is { } replicas && (replicas < 1 || replicas > (Nodes ?? 9))) return Say($"--replicas is {Replicas}; it must be 1 to the number of nodes, {Nodes ?? 9}");
         if (string.IsNullOrWhiteSpace(Data)) return "--data is empty; it must name a directory";
         if (Http is < 1 or > 65535) return Say($"--http is {Http}; it must be a port, 1 to 65535");

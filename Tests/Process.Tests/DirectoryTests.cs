@@ -40,7 +40,7 @@ public sealed class DirectoryTests : IDisposable
         await RefusedWithAsync(setup, "n2/node.json", static _ => "{ torn", "node.json", "cannot be understood");
         await RefusedWithAsync(setup, "cluster.json", static text => text.Replace("\"formatVersion\": ", "\"formatVersion\": 7", StringComparison.Ordinal), "cluster.json", "has format 7");
         await RefusedAsync(setup with { Nodes = 2 }, _data.Path, "3 nodes, not 2");
-        Assert.Equal(2, (await HostedSilo.RunRefusedAsync((setup with { Nodes = 10 }).Arguments)).Status);
+        Assert.Equal(2, (await HostedSilo.RunRefusedAsync((setup with { Nodes = 13 }).Arguments)).Status);
         await using HostedSilo again = await HostedSilo.StartAsync(setup);
         await HoldsTheWriteAsync(setup);
     }

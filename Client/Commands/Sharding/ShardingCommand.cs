@@ -55,14 +55,14 @@ internal abstract class ShardingCommand : ClusterCommand
 
     private async Task WaitAsync(IShardController controller, bool json, CancellationToken cancellationToken)
     {
-        int first = -1, said = -1;
+        int first = -1;
+        using ProgressLine progress = new(Output, Context.Time, "have moved", "shards");
         while (true)
         {
             ShardMap map = await controller.GetMapAsync(cancellationToken);
             int left = map.Shards.Count(static shard => shard.IsMoving || (shard.Target != 0 && shard.Target != shard.Owner));
             if (first < 0) first = left;
-            if (left != said && first > 0 && !json) Output.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{first - left} of {first} shards have moved"));
-            said = left;
+            if (first > 0 && !json) progress.ReportPart(first - left, first);
             if (left == 0) return;
             await Task.Delay(Look, Context.Time, cancellationToken);
         }

@@ -14,7 +14,7 @@ namespace Quorleans.Hosting;
 public sealed class EmbeddedCluster : IAsyncDisposable, INodeControl
 {
     private const int DefaultReplicas = 3;
-    private const int MaximumNodes = 9;
+    private const int MaximumNodes = 12;
     private readonly Lock _describing = new();
     private readonly SemaphoreSlim _starting = new(1, 1);
     private readonly PortClaims _ports = new();

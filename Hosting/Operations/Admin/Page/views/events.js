@@ -23,8 +23,28 @@ function missingEvents() {
   return missing.length > 0 && note(`Without the events that only ${sentenceList(missing)} recorded.`);
 }
 
+// One join moves dozens of shards, which would push all other events off the card. So moves without a long pause become one entry.
+function foldMoves(events, waiting) {
+  const longestPauseMs = 10 * 60 * 1000;
+  const runs = [];
+  for (const move of events.filter(eventFilters.Shards)) {
+    if (runs.length === 0 || move.timeMs - runs.at(-1).at(-1).timeMs > longestPauseMs) runs.push([]);
+    runs.at(-1).push(move);
+  }
+
+  const entries = runs.map(run => {
+    const total = run.length + (run === runs.at(-1) ? waiting : 0);
+    const groups = [...new Set(run.map(move => move.group))];
+    const target = groups.length > 3 ? plural(groups.length, 'group') : sentenceList(groups);
+    const moved = total > run.length ? `${run.length} of ${total}` : total;
+    return total === 1 ? run[0] : { ...run.at(-1), id: run[0].id, text: `${moved} shards have moved to ${target}.` };
+  });
+  return [...events.filter(event => !eventFilters.Shards(event)), ...entries].sort((one, other) => one.timeMs - other.timeMs);
+}
+
 function recentEventsCard(isRelevant, most = 7) {
-  const events = allEvents().filter(isRelevant).slice(-most).reverse();
+  const waiting = feeds.status.data.moves.filter(move => isRelevant({ group: move.to })).length;
+  const events = foldMoves(allEvents().filter(isRelevant), waiting).slice(-most).reverse();
   const items = events.map(event =>
     h('li', { 'data-key': event.id }, h('time', state(toneOfEvent(event), clock(event.timeMs))), h('span', eventText(event))));
   return card({ title: 'Latest events', source: feeds.events, aside: h('a', { href: urlOf('events') }, 'All events') },
