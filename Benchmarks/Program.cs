@@ -8,6 +8,7 @@ using Quorleans.Benchmarks.Overload;
 using Quorleans.Benchmarks.Peers;
 using Quorleans.Benchmarks.Processes;
 using Quorleans.Benchmarks.Providers;
+using Quorleans.Benchmarks.Scale;
 using Quorleans.Benchmarks.Sql;
 using Quorleans.Benchmarks.Storage;
 using Quorleans.Benchmarks.Waterfall;
@@ -24,6 +25,7 @@ return await new RootCommand("Quorleans' measurements: each prints its figures b
     new ProvidersCommand(),
     new PeersCommand(),
     new CapacityCommand(),
+    new ScaleCommand(),
     new SqlCommand(),
     new StorageCommand(),
     new WaterfallCommand(),

@@ -62,7 +62,7 @@ internal sealed class ApplicationCommand : Command
     private static Option<string[]> Names(string name, string description, params string[] standard) =>
         new(name) { Description = description, DefaultValueFactory = _ => standard, AllowMultipleArgumentsPerToken = true };
 
-    private static Option<FileInfo> ExistingFile(string name, string description) =>
+    public static Option<FileInfo> ExistingFile(string name, string description) =>
         new Option<FileInfo>(name) { Description = description, HelpName = "FILE" }.AcceptExistingOnly();
 
     private static Option<DirectoryInfo> ExistingFolder(string name, string description) =>

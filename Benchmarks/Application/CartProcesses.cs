@@ -13,7 +13,7 @@ namespace Quorleans.Benchmarks.Application;
 internal sealed class CartProcesses(int count = 3) : IPeerServers
 {
     private const int Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4, ShownCharacters = 4000;
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20), Timeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20), Timeout = TimeSpan.FromMinutes(4);
     private readonly int _firstPort = Ports.FindRun(count * PortsOfOne);
     private readonly List<ChildProcess> _processes = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
@@ -98,9 +98,15 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
             i, load with { Callers = (load.Callers + i) / count, ColdCarts = (load.ColdCarts + i) / count }, cancellationToken))));
 
     /// <summary>Runs a load in one process.</summary>
-    public async Task<Latencies> RunAsync(int process, Load load, CancellationToken cancellationToken)
+    public Task<Latencies> RunAsync(int process, Load load, CancellationToken cancellationToken) =>
+        PostAsync(process, "load", load, cancellationToken);
+
+    public async Task<T> GetAsync<T>(int process, string path, CancellationToken cancellationToken) =>
+        (await _http.GetFromJsonAsync<T>(Url(process, path), cancellationToken))!;
+
+    public async Task<Latencies> PostAsync<T>(int process, string path, T load, CancellationToken cancellationToken)
     {
-        using HttpResponseMessage response = await _http.PostAsJsonAsync(Url(process, "load"), load, cancellationToken);
+        using HttpResponseMessage response = await _http.PostAsJsonAsync(Url(process, path), load, cancellationToken);
         return response.IsSuccessStatusCode
             ? (await response.Content.ReadFromJsonAsync<Latencies>(cancellationToken))!
             : throw Failure($"A call failed in {load}.");
@@ -126,15 +132,19 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
     /// <summary>Runs a load that sends an event with each call. Its time lasts until the last one is delivered.</summary>
     public async Task<Latencies> RunUntilDeliveredAsync(Load load, CancellationToken cancellationToken)
     {
-        long before = await DeliveredAsync(), start = Stopwatch.GetTimestamp();
+        long before = await DeliveredAsync(cancellationToken), start = Stopwatch.GetTimestamp();
         Latencies calls = await RunAsync(load, cancellationToken);
-        int sent = calls.Calls();
-        return await Poll.UntilAsync(async () => await DeliveredAsync() >= before + sent, Look, Timeout, cancellationToken)
-            ? calls with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds }
-            : throw Failure($"Only {await DeliveredAsync() - before} of {sent} events were delivered.");
+        await AwaitEventsAsync(before, calls.Calls(), Look, cancellationToken);
+        return calls with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds };
+    }
 
-        async Task<long> DeliveredAsync() =>
-            (await Task.WhenAll(All.Select(i => _http.GetFromJsonAsync<long>(Url(i, "delivered"), cancellationToken)))).Sum();
+    public async Task<long> DeliveredAsync(CancellationToken cancellationToken) =>
+        (await Task.WhenAll(All.Select(i => GetAsync<long>(i, "delivered", cancellationToken)))).Sum();
+
+    public async Task AwaitEventsAsync(long before, int sent, TimeSpan look, CancellationToken cancellationToken)
+    {
+        if (!await Poll.UntilAsync(async () => await DeliveredAsync(cancellationToken) >= before + sent, look, Timeout, cancellationToken))
+            throw Failure($"Only {await DeliveredAsync(cancellationToken) - before} of {sent} events were delivered.");
     }
 
     /// <inheritdoc/>

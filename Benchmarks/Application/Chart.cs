@@ -32,6 +32,6 @@ internal static class Chart
         return Element("svg", shapes, ("width", Width), ("height", y), ("font-family", "sans-serif"), ("font-size", 13));
     }
 
-    private static XElement Element(string name, object? content, params (string Name, object Value)[] attributes) =>
+    public static XElement Element(string name, object? content, params (string Name, object Value)[] attributes) =>
         new(Svg + name, attributes.Select(static one => new XAttribute(one.Name, one.Value)), content);
 }

@@ -25,6 +25,9 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
     /// <summary>Gives each process of the application the template's heap in such a container. A database has no limit.</summary>
     public int? ContainerMebibytes { get; init; }
 
+    /// <summary>Further variables of the processes, if there are no <see cref="Conditions"/>.</summary>
+    public Dictionary<string, string> Variables { get; init; } = [];
+
     /// <summary>Can slow the stores; null leaves them as they are.</summary>
     public Conditions? Conditions { get; init; }
 
@@ -56,7 +59,7 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
     {
         if (Missing(store, setup.Redis) is { } missing) throw new InvalidOperationException(missing);
         program ??= await setup.GetProgramAsync();
-        Dictionary<string, string> variables = Conditions?.VariablesFor(_relay) ?? [];
+        Dictionary<string, string> variables = Conditions?.VariablesFor(_relay) ?? Variables;
         IPeerServers? database = store switch
         {
             Store.Redis => Keep(

@@ -17,6 +17,11 @@ internal static class Usage
             ? status.Skip(FirstTime).Take(Times).Sum(Number) / TicksPerSecond
             : 0);
 
+    /// <summary>How often the present threads of processes have gone to sleep.</summary>
+    public static double WakeUps(IEnumerable<int> ids) => ids.SelectMany(static id => Folders($"/proc/{id}/task"))
+        .SelectMany(static thread => Read($"{thread}/status").Split('\n'))
+        .Sum(static line => line.Split(':') is ["voluntary_ctxt_switches", var count] ? Number(count) : 0);
+
     /// <summary>Flushes the page cache, and returns the bytes that all disks have written.</summary>
     /// <remarks>The counter of a process is too high: for each small write it counts a whole folio of the cache.</remarks>
     public static async Task<double> DiskBytesAsync()
@@ -37,16 +42,19 @@ internal static class Usage
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
-    private static string[] StatusIn(string folder)
+    private static string[] StatusIn(string folder) =>
+        Read($"{folder}/stat").Split(") ")[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
+    private static string Read(string file)
     {
         try
         {
-            return File.ReadAllText($"{folder}/stat").Split(") ")[^1].Split(' ');
+            return File.ReadAllText(file);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // The process has ended, or is another user's.
-            return [];
+            return "";
         }
     }
 }

@@ -29,7 +29,9 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
     // A cart that grows or shrinks stays this near to its number of lines. So one write in twenty undoes the others.
     private const int Slack = 10;
     private const int EventCharacters = 1000;
-    private long _sent;
+
+    // The numbers of its events keep rising after the cart has moved.
+    private long _sent = DateTime.UtcNow.Ticks;
     private bool _isUsed;
 
     private IAsyncStream<CartEvent> Stream => field ??= StreamOf(Events.Durable);

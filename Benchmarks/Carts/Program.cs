@@ -2,6 +2,7 @@ using System.Net;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using Orleans.Configuration;
+using Orleans.Streams;
 using Quorleans.Benchmarks.Carts;
 using StackExchange.Redis;
 
@@ -9,6 +10,7 @@ using StackExchange.Redis;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 ConfigurationManager settings = builder.Configuration;
+bool isScale = settings.GetValue<bool>("Scale");
 // .NET looks for an imported function in the named library itself, so the log's syncs would miss a preloaded one.
 if (settings["LD_PRELOAD"] is not null)
 {
@@ -32,11 +34,16 @@ builder.UseOrleans(silo =>
     {
         if (settings.GetValue<int?>("HighestVersion") is not { } highest) silo.UseQuorleans();
         else silo.UseQuorleans(options => options.ConfigureNode = node => node with { HighestVersion = highest });
-        if (hasStreams) silo.AddQuorleansStreams(Events.Durable).AddMemoryStreams(Events.Memory);
-        silo.UseQuorleansFailureDetection();
+        if (hasStreams) silo.AddQuorleansStreams(Events.Durable);
+        if (isScale) silo.Services.Configure<StreamPubSubOptions>(Events.Durable, all => all.PubSubType = StreamPubSubType.ImplicitOnly);
+        if (hasStreams && !isScale) silo.AddMemoryStreams(Events.Memory);
+        if (settings.GetValue("FailureDetection", defaultValue: true)) silo.UseQuorleansFailureDetection();
 #if !BEFORE_0_9
         silo.UseQuorleansStrictClasses();
         silo.UseQuorleansHeapLimit();
+#endif
+#if !BEFORE_0_10
+        if (settings.GetValue("BesideData", defaultValue: true)) silo.UseQuorleansPlacement();
 #endif
     }
 
@@ -50,10 +57,12 @@ builder.UseOrleans(silo =>
         silo.Services.PostConfigure<GrainTypeOptions>(static options => options.Classes.Remove(typeof(LeaderCartGrain)));
 });
 builder.Services.AddSingleton<Events>().AddSingleton<Callers>();
+if (isScale) builder.Services.AddAuthorization();
 
 WebApplication app = builder.Build();
 #if !BEFORE_0_9
 app.MapDeadlines();
+if (isScale) app.MapScale();
 #endif
 app.MapGet("/silos", static async (IGrainFactory grains) => (await grains.GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count);
 app.MapPost("/load", static (Load load, Callers callers) => callers.RunAsync(load));

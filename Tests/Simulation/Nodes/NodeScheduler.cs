@@ -18,6 +18,7 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
     /// <inheritdoc/>
     public void Schedule(IThreadPoolWorkItem loop)
     {
+        node.Turns++;
         if (_loop != loop) (_loop, _turn) = (loop, Turn);
         node.After(World.StepUs, _turn!);
     }

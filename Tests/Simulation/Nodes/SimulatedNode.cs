@@ -50,6 +50,9 @@ public sealed class SimulatedNode : SimulatedProcess
     /// <summary>How long its disk takes.</summary>
     public DiskTimes DiskTimes { get; } = new();
 
+    /// <summary>How often its loop was woken.</summary>
+    internal long Turns { get; set; }
+
     /// <summary>How fast its clock runs, in parts of a million; 1,000,000 is right.</summary>
     public long ClockRate
     {
