@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.Operations;
 
 namespace Quorleans.Analyzers;
 
-/// <summary>Reports code that certainly misuses <c>IAtomicState</c>. In doubt each rule is silent. See <c>docs/analyzer.md</c>.</summary>
+/// <summary>Reports code that misuses <c>IAtomicState</c> or an outbox. See <c>docs/analyzer.md</c>.</summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 public sealed class AtomicStateAnalyzer : DiagnosticAnalyzer
 {
@@ -13,7 +13,7 @@ public sealed class AtomicStateAnalyzer : DiagnosticAnalyzer
     public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics { get; } =
     [
         Rules.ChangeOfState, Rules.ItemOfState, Rules.ChangedCapture, Rules.DiscardedResult, Rules.RepeatedInboxUpdate,
-        Rules.PersistentInbox,
+        Rules.PersistentInbox, Rules.LocalDeadline,
     ];
 
     /// <inheritdoc/>
@@ -35,6 +35,7 @@ public sealed class AtomicStateAnalyzer : DiagnosticAnalyzer
             context.ReportDiagnostic(Rules.PersistentInbox.At(call, call.TargetMethod.Name));
         }
 
+        LocalDeadlineRule.Analyze(context, call);
         if (!call.IsUpdate() || call.Callback() is not IAnonymousFunctionOperation function) return;
         ChangedCaptureRule.Analyze(context, call, function);
         DiscardedResultRule.Analyze(context, call, function);

@@ -50,6 +50,13 @@ internal static class Rules
         Category, DiagnosticSeverity.Info, isEnabledByDefault: true,
         "All calls of a grain share the object of an IPersistentState. IAtomicState stores the same record, so it needs no migration.");
 
+    public static readonly DiagnosticDescriptor LocalDeadline = new(
+        "QRL006", "A DateTime as the time of an event may count as local",
+        "If the kind of '{0}' is unspecified, it counts as the silo's local time, and the event can come hours early. Pass a "
+        + "DateTimeOffset, or 'DateTime.SpecifyKind({0}, DateTimeKind.Utc)'.",
+        Category, DiagnosticSeverity.Warning, isEnabledByDefault: true,
+        "A DateTime from a parser or a database often has no kind. An index takes it for UTC, but the conversion for at: does not.");
+
     public static Diagnostic At(this DiagnosticDescriptor rule, IOperation place, object name) =>
         Diagnostic.Create(rule, place.Syntax.GetLocation(), name.ToString());
 }
