@@ -1,3 +1,4 @@
+using System.Reflection;
 using Orleans.Storage;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Storage.Json;
@@ -44,6 +45,9 @@ public abstract class GrainIndex
     public int Version { get; init; } = 1;
 
     internal abstract Type StateType { get; }
+
+    /// <summary>The module with the code of its function.</summary>
+    internal virtual Module Module => StateType.Module;
 
     /// <summary>The names of the types of a tuple's parts, or of the single type.</summary>
     internal string[] PartTypes { get; }
@@ -98,6 +102,8 @@ public sealed class GrainIndex<TState, TValue> : GrainIndex
     }
 
     internal override Type StateType => typeof(TState);
+
+    internal override Module Module => _values.Method.Module;
 
     internal override IEnumerable<string> ValuesOf(object state) =>
         (_values((TState)state) ?? []).Where(static value => value is not null).Select(value => Layout.Encode(value!));

@@ -15,7 +15,7 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
     /// <summary>An index is removed after this time without a silo that declares it. Downtime of the store does not count.</summary>
     public static readonly TimeSpan DeclaredFor = TimeSpan.FromHours(1);
 
-    private const int BatchStates = StateRewriter.BatchStates, SampleStates = 50;
+    private const int BatchStates = StateRewriter.BatchStates;
 
     private static readonly TimeSpan DeclareEvery = TimeSpan.FromMinutes(5), ReportEvery = TimeSpan.FromSeconds(10);
 
@@ -23,7 +23,8 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
     private static readonly TimeSpan QuietFor = TimeSpan.FromSeconds(30);
 
     private readonly ExpirySweep? _sweep = definition.IsExpiry ? new(indexes) : null;
-    private string? _declared, _sampled, _obstacle;
+    private string? _declared, _obstacle;
+    private IndexAudit? _audit;
     private long _declaredAt, _pendingAt, _stuckAt;
 
     public IndexDefinition Definition => definition;
@@ -47,8 +48,9 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
             return;
         }
 
-        if (_sampled != index.Id) await SampleAsync(index.Id, cancellationToken).ConfigureAwait(false);
         if (index.Pending != PendingStates.None) await SettlePendingAsync(index, cancellationToken).ConfigureAwait(false);
+        if (_audit?.Id != index.Id) _audit = new IndexAudit(indexes, definition, index.Id, ListAsync);
+        await _audit.StepAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private bool IsOver(long since, TimeSpan time) => since == 0 || Time.GetElapsedTime(since) >= time;
@@ -141,22 +143,6 @@ internal sealed class IndexKeeper(StateIndexes indexes, IndexDefinition definiti
         return (type is { } one
             ? states.ListAsync(indexes.Scope, one, from, expected, cancellationToken)
             : states.ListAsync(indexes.Scope, from, cancellationToken)).Where(state => definition.Covers(state.Key));
-    }
-
-    /// <summary>Compares the function with the entries of some states, to find one that was changed without a new version.</summary>
-    private async Task SampleAsync(string id, CancellationToken cancellationToken)
-    {
-        GrainIndex function = indexes.Functions.Declared[definition];
-        IAsyncEnumerable<StateEntry> sample = ListAsync("", SampleStates, cancellationToken).Take(SampleStates);
-        await foreach (StateEntry state in sample.Where(static state => !state.Record.IsInParts).ConfigureAwait(false))
-        {
-            if (!await indexes.HasOtherEntriesAsync(function, id, state.Key, cancellationToken).ConfigureAwait(false)) continue;
-            indexes.Mismatches[id] = state.Key;
-            indexes.Logger.LogMismatch(definition, state.Key);
-            break;
-        }
-
-        _sampled = id;
     }
 
     private async Task SettlePendingAsync(CatalogIndex index, CancellationToken cancellationToken)

@@ -50,6 +50,8 @@ internal static class IndexKeys
 
     public static string Progress(string id) => $"{Indexes}{id}/progress";
 
+    public static string Checked(string id, string build) => $"{Indexes}{id}/checked/{build}";
+
     public static string Declared(string id) => $"{Indexes}{id}/declared";
 
     public static string Lock(string id) => $"$index/lock/{{{id}}}";

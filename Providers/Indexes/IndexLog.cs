@@ -43,4 +43,7 @@ internal static partial class IndexLog
     [LoggerMessage(319, LogLevel.Warning, "{Subject} names the grain type '{Type}', which this silo does not have. "
         + "The type of the class CartGrain is 'cart', unless it has a [GrainType] attribute.")]
     public static partial void LogUnknownType(this ILogger logger, string subject, string type);
+
+    [LoggerMessage(320, LogLevel.Warning, "{Subject} covers no state. {Reason}")]
+    public static partial void LogStaysEmpty(this ILogger logger, string subject, string reason);
 }

@@ -26,7 +26,9 @@ internal sealed class IndexValidator(IServiceProvider services, ILogger<IndexVal
                 throw Wrong(index, "is declared twice. Give one of them another name.");
             if (ofState.Length > IndexFunctions.MaxIndexes)
                 throw Wrong(index, $"is one of {ofState.Length} indexes of this state. A state has at most {IndexFunctions.MaxIndexes}.");
-            if (FindClass($"The {index}", index.GrainType) is { } grain) CheckState(one, grain);
+            if (FindClass($"The {index}", index.GrainType) is not { } grain) continue;
+            CheckState(one, grain);
+            CheckWrappedState(one, grain);
         }
 
         IOptionsMonitor<QuorleansGrainStorageOptions> options =
@@ -56,10 +58,31 @@ internal sealed class IndexValidator(IServiceProvider services, ILogger<IndexVal
         }
     }
 
+    // Orleans stores a journal or a transactional state inside a record of its own class.
+    private void CheckWrappedState(IndexRegistration registration, Type grain)
+    {
+        GrainIndex index = registration.Index;
+        if (GrainClasses.StatesOf(grain).Any(state => state.Name == index.StateName && state.Provider == registration.Provider)) return;
+        (string Name, string Provider, Type? Class)[] wrapped = [.. GrainClasses.WrappedOf(grain)];
+        if (wrapped.Length == 0) return;
+
+        string reason = $"{grain.Name} keeps its data in a journal or a transactional state, which Orleans stores inside its own record "
+            + $"'{string.Join("', '", wrapped.Select(static state => state.Name))}'. Index a copy in an ordinary state instead.";
+        bool namesRecord = wrapped.Any(state => state.Name == index.StateName && state.Provider == registration.Provider);
+        if (!namesRecord) logger.LogStaysEmpty($"The {index}", reason);
+        else if (!GrainClasses.IsOfOrleans(index.StateType)) throw Wrong(index, $"would make each write fail. {reason}");
+    }
+
     // Another silo may host the type, so an unknown one is no error.
     private Type? FindClass(string subject, GrainType type)
     {
-        if (GenericGrainType.TryParse(type, out _)) return null;
+        if (GenericGrainType.TryParse(type, out GenericGrainType generic))
+        {
+            const string advice = "Each set of type arguments makes a grain type of its own. Name one as GetGrainId().Type shows it.";
+            if (!generic.IsConstructed) logger.LogStaysEmpty(subject, $"'{type}' is a generic class. {advice}");
+            return null;
+        }
+
         GrainTypeResolver resolver = services.GetRequiredService<GrainTypeResolver>();
         Type? found = services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
             .FirstOrDefault(grain => resolver.GetGrainType(grain) == type);

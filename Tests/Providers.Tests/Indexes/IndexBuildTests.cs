@@ -181,6 +181,20 @@ public sealed class IndexBuildTests(OneNode node)
     }
 
     [Fact]
+    public async Task FunctionThatDiffersOnlyForALateState_IsFoundByEachSilo()
+    {
+        GrainIndex<User, int> capped = new("age", "user", State, static user => [Math.Min(user.Age, 168)]);
+        Silo before = await _application.ReadyAsync(ByAge);
+        await Task.WhenAll(Enumerable.Range(100, 70).Select(age => before.PutAsync($"u{age}", new() { Age = age })));
+        for (int i = 0; i < 2; i++)
+        {
+            Silo silo = await _application.ReadyAsync(capped);
+            await silo.WorkAsync();
+            Assert.Contains("u169", (await Assert.ThrowsAsync<IndexNotReadyException>(() => silo.FindAsync(capped, 168))).Message);
+        }
+    }
+
+    [Fact]
     public async Task Entry_OfTheLastTime_ThatAnEarlierVersionShiftedByItsZone_IsNoChangedFunction()
     {
         GrainIndex<User, DateTime> earlier = new("end", "user", State, static _ => [DateTime.MaxValue.AddHours(-9)]);
