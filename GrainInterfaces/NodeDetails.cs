@@ -67,6 +67,9 @@ public sealed record NodeDetails
     /// <summary>A sentence for each background loop that has not succeeded for too long; null from earlier programs.</summary>
     [Id(60)] internal string[]? StalledLoops { get; init; }
 
+    /// <summary>The stream providers whose events wait, and which no running silo has; null from earlier programs.</summary>
+    [Id(61), JsonInclude] internal string[]? StrandedProviders { get; init; }
+
     /// <summary>The reason why the node does not serve; null if it does.</summary>
     [Id(14)] public string? Problem { get; init; }
 

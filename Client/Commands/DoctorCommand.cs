@@ -132,7 +132,9 @@ internal sealed class DoctorCommand : ClientCommand
             good.Add($"the last backup is {BackupAlarms.Format(backup.AgeMs)} old: {backup.File} on node {backup.Node}");
         if (ArchiveAlarms.StatusOf(overview.Nodes) is { HasBase: true, Problem: null, AgeMs: <= ArchiveAlarms.MostAgeMs } archive)
             good.Add($"the newest restore point is {BackupAlarms.Format(archive.AgeMs)} old: {archive.Location}");
-        return (good, isProduction ? [.. overview.Alarms, .. ProductionChecklist.Find(overview)] : overview.Alarms);
+        List<ClusterAlarm> bad = [.. overview.Alarms, .. ProductionChecklist.FindStrandedEvents(overview)];
+        if (isProduction) bad.AddRange(ProductionChecklist.Find(overview));
+        return (good, bad);
     }
 
     private static IEnumerable<string> DescribeHealthyDisks(ClusterOverview overview)

@@ -84,7 +84,7 @@ internal sealed class ArchiveRewind(GrainStore store, RestorePoint point, GrainS
     // An event may have created a state that was deleted again. Neither the point nor the store lists it, but its inbox names it.
     private IEnumerable<StateItem> FindDeletedHandlers()
     {
-        foreach (byte[] key in (Events?.States ?? []).Select(IndexKeys.Bytes))
+        foreach (byte[] key in (Events?.UnderWay.HandledLater.States ?? []).Select(IndexKeys.Bytes))
         {
             if (Has(key) || StateScope.Parse(key, out int scopeBytes) is not { } scope) continue;
             StateEntry state = StateEntry.ReadAny(scope, scopeBytes, new ScanItem(key, default, 0));

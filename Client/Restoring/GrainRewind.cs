@@ -35,7 +35,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     /// <summary>Reports the events, after all states were compared.</summary>
     public void WarnOfEvents(TextWriter error)
     {
-        if (Events is not { } events) return;
+        if (Events?.Conclude() is not { } events) return;
         if (events.Count > 0)
         {
             error.WriteLine($"warning: the restored states lack {GrainText.Count(events.Count, "event")} under way at that time."
@@ -60,7 +60,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     public async Task FinishAsync(ICluster cluster, ClientOutput output)
     {
         const string stale = "An active grain keeps its old state until its next write fails";
-        if (!_stale.IsEmpty && Events?.NextDueMs <= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+        if (!_stale.IsEmpty && Events?.UnderWay.Backlog.NextDueMs <= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
         {
             output.Error.WriteLine("warning: timed events were due during the restore. It has undone those that these grains"
                 + "\n  handled meanwhile. Repeat the command to keep them as dead letters.");
@@ -112,7 +112,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
 
     /// <summary>Deletes the dead letters of earlier restores whose events the states have again, as after an undo.</summary>
     protected override IEnumerable<Step> ReadLast(CancellationToken cancellationToken) =>
-        from one in Events?.Outdated ?? []
+        from one in Events?.Conclude().Outdated ?? []
         let removal = new Difference(
             $"dead letter {one.Queue.IdOf(one.Letter)}", Remove, () => one.Queue.DiscardAsync(one.Letter, cancellationToken))
         select new Step(() => Task.FromResult<Difference?>(removal));
@@ -124,8 +124,7 @@ internal abstract class GrainRewind(GrainStore store) : Rewind
     {
         StateKey key = item.Scope.StateOf(item.Grain, item.Name);
         (StateETag etag, byte[]? content, bool lacksParts) = await store.ReadToReplaceAsync(key, cancellationToken);
-        bool isUnwritten = savedETag is not null && etag.Text == savedETag;
-        List<OwedEvents> owed = isUnwritten || Events is null ? [] : await Events.FindAsync(item.Grain, key, cancellationToken);
+        List<OwedEvents> owed = Events is null ? [] : await Events.FindAsync(new(item.Grain, key, etag, savedETag), cancellationToken);
 
         // An equal state that is owed events is written, too. Only the write shows that it has handled no further event meanwhile.
         if (!lacksParts && owed.Count == 0 && GrainStore.AreEqual(content, item.Content))

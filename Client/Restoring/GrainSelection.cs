@@ -28,11 +28,10 @@ internal sealed record GrainSelection(StateScope[] Scopes, GrainType Type, Grain
     /// <summary>Reads the events that were under way to them in the source of the restore.</summary>
     public async Task<RewoundEvents> LoadEventsAsync(GrainStore store, SavedStore saved, CancellationToken cancellationToken)
     {
-        RewoundEvents events = new(store.Clerk, saved, Includes);
         IEnumerable<ReadOnlyMemory<byte>> states = Scopes.SelectMany(RangesOf).Select(static range => range.From)
             .Where(static prefix => prefix.Span.StartsWith(StateScope.StatesRoot));
-        await events.LoadAsync(Scopes.FirstOrDefault().ServiceId ?? "", states, cancellationToken);
-        return events;
+        RestoredGrains grains = new(Scopes.FirstOrDefault().ServiceId ?? "", states, Includes);
+        return new RewoundEvents(store.Clerk, await EventsUnderWay.ReadAsync(store.Clerk, saved, grains, cancellationToken));
     }
 
     private KeyRange[] RangesOf(StateScope scope) => Grain is { } one

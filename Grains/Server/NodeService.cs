@@ -196,6 +196,9 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the value for <see cref="NodeDetails.StalledLoops"/>.</summary>
     internal Func<string[]> DescribeLoops { get; set; } = static () => [];
 
+    /// <summary>Returns the value for <see cref="NodeDetails.StrandedProviders"/>.</summary>
+    internal Func<string[]> FindStrandedProviders { get; set; } = static () => [];
+
     /// <summary>Returns the value for <see cref="NodeDetails.Recent"/>.</summary>
     internal Func<RecentRecords?> DescribeRecent { get; set; } = static () => null;
 
@@ -322,6 +325,7 @@ public sealed class NodeService : IAsyncDisposable
             Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker,
             SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(), Recent = DescribeRecent(),
             UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings, Archive = DescribeArchive(), ServesArchive = true,
+            StrandedProviders = FindStrandedProviders(),
         };
 
     /// <summary>Stops the node like a crash. It no longer writes, sends or answers anything.</summary>

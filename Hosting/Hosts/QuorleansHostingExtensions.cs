@@ -16,6 +16,7 @@ using Quorleans.Hosting;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Storage;
+using Quorleans.Providers.Streams;
 
 namespace Orleans.Hosting;
 
@@ -86,6 +87,8 @@ public static class QuorleansHostingExtensions
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static provider => provider.GetRequiredService<StopGate>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OutageSweep>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, MessageLimitWarning>();
+        services.AddSingleton<StrandedProviders>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<StrandedProviders>());
         return silo;
     }
 

@@ -74,6 +74,7 @@ internal sealed class Mailbox(IGrainContext grain, QuorleansGrainStorage storage
         {
             RequireTimedEvents();
             dueMs = TimedOutbox.ToDueMs(time);
+            record = record.AsTimed();
             record.Postpone(dueMs.Value);
         }
 

@@ -1,6 +1,9 @@
+using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Providers;
 using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Outbox.Persistent;
+using Quorleans.Providers.Streams;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Orleans.Streams;
 
@@ -34,6 +37,20 @@ public static class QuorleansOutboxExtensions
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(stream);
         OutboxStateFactory.Require(state).Add(stream, item, at);
+    }
+
+    /// <summary>Returns the stream whose events come back to this grain, for any kind of key. Deadlines use it with an outbox.</summary>
+    /// <param name="provider">The name of a provider from <c>AddQuorleansStreams</c>.</param>
+    /// <param name="streamNamespace">A namespace of the class's <c>[ImplicitStreamSubscription]</c>.</param>
+    /// <exception cref="InvalidOperationException">The class does not subscribe to the namespace.</exception>
+    public static IAsyncStream<T> GetOwnStream<T>(this IGrainBase grain, string provider, string streamNamespace)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        ArgumentException.ThrowIfNullOrWhiteSpace(streamNamespace);
+        IStreamProvider streams = grain.GetStreamProvider(provider);
+        if (grain.GrainContext.ActivationServices.GetKeyedService<IQueueAdapterFactory>(provider) is not StreamAdapter)
+            throw new NotSupportedException($"GetOwnStream needs a provider from AddQuorleansStreams, and '{provider}' is another one.");
+        return streams.GetStream<T>(OwnStreams.Of(grain.GrainContext.GrainId, grain.GetType(), streamNamespace));
     }
 
     /// <summary>Resumes a subscription with a handler that takes effect once for each event.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Quorleans.Clerk;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Indexes;
@@ -149,7 +150,7 @@ internal sealed class SavedBacklog(IClerk clerk, SavedStore saved)
     {
         Dictionary<ReadOnlyMemory<byte>, int> wanted = new(KeyComparer.Instance);
         foreach (StreamRecord record in entries.SelectMany(static entry => entry.Records!))
-            wanted[record.Value] = wanted.GetValueOrDefault(record.Value) + 1;
+            CollectionsMarshal.GetValueRefOrAddDefault(wanted, StreamRecord.Unmarked(record.Value), out _)++;
 
         long last = Tails[queue];
         foreach (RangeReader read in (RangeReader[])[saved.ReadLater, RangeReaders.Of(clerk)])
@@ -158,10 +159,10 @@ internal sealed class SavedBacklog(IClerk clerk, SavedStore saved)
             await foreach (ScanItem item in read(RecordsAfter(queue.Keys, last), RangeReaders.All, cancellationToken))
             {
                 last = QueueKeys.SequenceOf(item.Key.Span);
-                if (!wanted.Remove(item.Value, out int count)) continue;
+                if (!wanted.Remove(StreamRecord.Unmarked(item.Value), out int count)) continue;
                 StreamRecord record = Decode(item);
                 Records.Add(new QueuedRecord(queue, record));
-                if (count > 1) wanted[record.Value] = count - 1;
+                if (count > 1) wanted[StreamRecord.Unmarked(record.Value)] = count - 1;
                 if (wanted.Count == 0) return;
             }
         }

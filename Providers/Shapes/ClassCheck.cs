@@ -101,7 +101,7 @@ internal sealed partial class ClassCheck(IServiceProvider services, Func<KeyRang
         IAsyncEnumerable<ScanItem> entries =
             Below(KeyFamilies.Outboxes.Name + service).Concat(Below(KeyFamilies.TimedEvents.Name + service));
         await foreach (ScanItem item in entries.ConfigureAwait(false))
-            foreach (StreamRecord record in QueueOutbox.Decode(item).Records ?? []) Check(record, reader);
+            foreach (StreamRecord record in QueueOutbox.Decode(item).Records ?? []) Check(item.Key.Span, record, reader);
 
         // A queue's position comes before its records.
         (string? queue, long delivered) = (null, 0);
@@ -112,16 +112,23 @@ internal sealed partial class ClassCheck(IServiceProvider services, Func<KeyRang
             ReadOnlySpan<byte> name = item.Key.Span[beginning.Length..];
             if (name.SequenceEqual("delivered"u8)) delivered = QueuePosition.Decode(item.Value.Span).Sequence;
             else if (name.StartsWith("aside/"u8) || (name.StartsWith("r/"u8) && QueueKeys.SequenceOf(name) > delivered))
-                Check(StreamRecord.Decode(0, item.Value.Span), reader);
+                Check(item.Key.Span, StreamRecord.Decode(0, item.Value.Span), reader);
         }
 
         IAsyncEnumerable<ScanItem> Below(string prefix) =>
             ReadAsync(KeyRange.OfPrefix(Encoding.ASCII.GetBytes(prefix)), RangeReaders.All, cancellationToken);
     }
 
-    private void Check(StreamRecord record, EventReader reader)
+    private void Check(ReadOnlySpan<byte> key, StreamRecord record, EventReader reader)
     {
         _report.Events += record.Count;
+        string provider = StreamStore.ProviderIn(Encoding.ASCII.GetString(key[(key.IndexOf((byte)'/') + 1)..]));
+        if (record.Count > 0 && services.GetKeyedService<StreamValidator>(provider) is null)
+        {
+            string text = $"Events wait for the stream provider '{provider}', which this build lacks. Keep it until they are delivered.";
+            Add(new ClassChange(ClassProblemKind.NoStreamProvider, text), () => $"stream {record.Stream}");
+        }
+
         if (record.Count == 0 || TryRead(0, record.Count - 1) is null) return;
         for (int i = 0; i < record.Count; i++)
             if (TryRead(i, i) is { } change) Add(change, () => $"stream {record.Stream}");

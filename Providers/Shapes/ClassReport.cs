@@ -22,6 +22,9 @@ public enum ClassProblemKind
 
     /// <summary>In <see cref="ClassReport.Notes"/>: the build does not know a stored member, and its writes keep it.</summary>
     Carried,
+
+    /// <summary>No silo would deliver a waiting event, because the build lacks its stream provider.</summary>
+    NoStreamProvider,
 }
 
 /// <summary>One finding of a <see cref="ClassReport"/>.</summary>

@@ -115,6 +115,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         TimedRelay NewTimedRelay(RelayShards shards) => new(outbox, limits, store.Time)
         {
             Shards = shards, Calendar = calendar, Progress = () => (cache.Read, cache.Progress.Delivered.Sequence),
+            IsReaderFull = () => cache.HasTooManyUntaken,
         };
     }
 

@@ -49,7 +49,7 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         string provider = ((QualifiedStreamId)context.Request.GetArgument(1)!).ProviderName;
         if (deliveries[0].Queues > 0 && services.GetKeyedService<IQueueAdapterFactory>(provider) is StreamAdapter adapter)
             adapter.Queues.Adopt(deliveries[0].Queues);
-        return context.TargetContext?.GetComponent<DeadLetters>() is { } letters
+        return DeadLetters.For(context.TargetContext, deliveries) is { } letters
             ? letters.DeliverAsync(context, deliveries, OutboxStateFactory.InvokeAsync)
             : OutboxStateFactory.InvokeAsync(context);
     }
@@ -89,7 +89,7 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
             ClassState state = receiver.Registrar.Check(type);
             if (state == ClassState.Down) throw new SiloUnavailableException($"No running silo has the grain class '{type}'.");
             if (state == ClassState.Removed) await Skip(context);
-            else if (!SubscriberClasses.HasNoKey(context.TargetId)) await context.Invoke();
+            else if (!SubscriberClasses.HasNoKey(context.TargetId)) await CallSubscriberAsync(context, deliveries, receiver.Cache);
             else if (await receiver.SetAsideAsync(cursor, subscription, receiver.Registrar.ExplainKey(type, cursor.Stream)))
                 await Skip(context);
             else throw new SiloUnavailableException("The events cannot be set aside yet.");
@@ -117,6 +117,14 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
 
         // A result is the subscriber's own position. It has not taken the events, and the agent replaces the cursor.
         if (context.Result is null) cursor.Confirm();
+    }
+
+    private static async Task CallSubscriberAsync(IOutgoingGrainCallContext context, StreamDelivery[] deliveries, QueueCache cache)
+    {
+        await context.Invoke();
+        if (context.Result is not null) return;
+        foreach (StreamDelivery delivery in deliveries)
+            if (delivery.IsTimed) cache.NoteTaken(delivery.First.Sequence);
     }
 
     private static async Task ShakeHandsAsync(IOutgoingGrainCallContext context, QueueReceiver receiver)

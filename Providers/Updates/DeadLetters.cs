@@ -8,6 +8,7 @@ using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Streams;
 using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Queues;
+using Quorleans.Providers.Streams.Subscribers;
 
 namespace Quorleans.Providers.Updates;
 
@@ -31,6 +32,14 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     {
         if (grain.GetComponent<DeadLetters>() is not { } letters) grain.SetComponent(letters = new(grain));
         return letters;
+    }
+
+    /// <summary>The instance that watches a delivery; null if none does. Timed events are watched in every grain.</summary>
+    public static DeadLetters? For(IGrainContext? subscriber, StreamDelivery[] deliveries)
+    {
+        if (subscriber is null || subscriber.GrainId.IsClient()) return null;
+        if (Array.Exists(deliveries, static one => one.IsTimed)) return Of(subscriber);
+        return subscriber.GetComponent<DeadLetters>() is { Inboxes.Count: > 0 } letters ? letters : null;
     }
 
     /// <summary>Records that a subscription gets a handler with an inbox.</summary>
@@ -120,10 +129,13 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     {
         StreamPubSubType type = Services.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>().Get(stream.ProviderName).PubSubType;
         IStreamPubSub registry = OrleansInternals.GetPubSub(Services, type);
-        Guid[] current = [.. (await registry.GetAllSubscriptions(stream, grain.GrainId)).Select(static one => one.SubscriptionId)];
+        Guid[] current = OwnStreams.AddresseeOf(stream.StreamId) is not null
+            ? [id]
+            : [.. (await registry.GetAllSubscriptions(stream, grain.GrainId)).Select(static one => one.SubscriptionId)];
 
-        // An event may be on its way while the grain unsubscribes.
-        if (!current.Contains(id)) return;
+        // An event may be on its way while the grain unsubscribes. A timed one may have met a build without the subscription.
+        if (!current.Contains(id) || Inboxes.Count == 0) deliveries = Array.FindAll(deliveries, static one => one.IsTimed);
+        if (deliveries.Length == 0) return;
         bool isReplaced = current.Contains(followed.Added.Id);
         Subscription subscription = Open(id, stream, isReplaced ? [] : current);
         if (isReplaced && !followed.HasWarned)

@@ -202,7 +202,7 @@ internal sealed class PartialRestore
         string Summary(string before, string after) => string.Join(
             ", ", effects.Select(effect => FormattableString.Invariant($"{counts.GetValueOrDefault(effect)} {before}{effect}{after}")));
         long kept = counts.GetValueOrDefault(Rewind.Keep);
-        long events = (rewind as GrainRewind)?.Events?.Count ?? 0;
+        long events = (rewind as GrainRewind)?.Events?.Conclude().Count ?? 0;
         string rest = kept == 0 ? "" : FormattableString.Invariant($", {kept} kept");
         if (events > 0) rest += $", {GrainText.Count(events, "event")} to resend";
         if (parsed.GetValue(_context.Options.Json))

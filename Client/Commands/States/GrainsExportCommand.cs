@@ -39,13 +39,14 @@ internal sealed class GrainsExportCommand : GrainStoreCommand
         ScopeFilter scopes = Grains.FilterOf(parsed);
         GrainLines lines = new(path == "-" && Output.IsTerminal);
         long states = 0, reminders = 0;
-        bool lacksEvents = false;
+        bool lacksEvents = false, lacksTimed = false;
         // The snapshot has every write up to this time.
         DateTimeOffset time = Context.Time.GetUtcNow();
         await CommandFiles.WriteAsync(
             Context, path, parsed.GetValue(_overwrite),
             file => GrainSnapshot.UseAsync(cluster, read => WriteAsync(read, file), cancellationToken));
         if (lacksEvents) Output.Error.WriteLine("warning: events wait in outboxes, and an export has none; see `streams`, or use `backup`");
+        if (lacksTimed) Output.Error.WriteLine("warning: timed events wait, and an export has none; schedule them again, or use `backup`");
         if (path == "-") return ExitCode.Ok;
         if (Json(parsed)) Output.WriteRaw(lines.End(states, reminders).Span);
         else Output.Out.WriteLine($"ok, {GrainText.Count(states, "state")} and {GrainText.Count(reminders, "reminder")} exported");
@@ -80,6 +81,7 @@ internal sealed class GrainsExportCommand : GrainStoreCommand
             buffer.Write(lines.End(states, reminders).Span);
             await file.WriteAsync(buffer.WrittenMemory, cancellationToken);
             lacksEvents = await read(KeyRange.OfPrefix("$outbox/"u8.ToArray()), 1, cancellationToken).AnyAsync(cancellationToken);
+            lacksTimed = await read(KeyFamilies.TimedEvents.Range, 1, cancellationToken).AnyAsync(cancellationToken);
         }
     }
 }

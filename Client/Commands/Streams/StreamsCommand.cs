@@ -24,6 +24,7 @@ internal sealed class StreamsCommand : ClusterCommand
         Add(new StreamsResendCommand(context));
         Add(new StreamsDiscardCommand(context));
         Add(new StreamsForgetCommand(context));
+        Add(new StreamsDropCommand(context));
     }
 
     /// <inheritdoc/>

@@ -16,7 +16,7 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal static class ProductionChecklist
 {
-    private const string InferredClasses = "inferred-classes";
+    private const string InferredClasses = "inferred-classes", StrandedEvents = "stranded-events";
     private static readonly TimeSpan SlowDetection = TimeSpan.FromSeconds(10);
 
     private static readonly (string Kind, Func<Setup, bool> IsUnmet, string Problem, string Action)[] Items =
@@ -45,7 +45,14 @@ internal static class ProductionChecklist
     ];
 
     /// <summary>Whether a finding is only a recommendation, and leaves the exit status alone.</summary>
-    public static bool IsAdvice(ClusterAlarm finding) => finding.Kind == InferredClasses;
+    public static bool IsAdvice(ClusterAlarm finding) => finding.Kind is InferredClasses or StrandedEvents;
+
+    /// <summary>Names the providers whose events wait in vain. That is advice, because a removed provider may be meant to return.</summary>
+    public static IEnumerable<ClusterAlarm> FindStrandedEvents(ClusterOverview overview) =>
+        from provider in overview.Nodes.SelectMany(static node => node.Details?.StrandedProviders ?? []).Distinct()
+        select new ClusterAlarm(
+            StrandedEvents, false, $"Events wait for the stream provider '{provider}', which no running silo has.",
+            "To deliver them, add the provider again. To delete them, use 'streams drop'.");
 
     /// <summary>Checks a node's own set-up, for its report.</summary>
     public static (string[] Unmet, string[] Settings) Inspect(NodeHost host, IServiceProvider silo)

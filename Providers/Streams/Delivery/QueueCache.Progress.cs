@@ -103,6 +103,7 @@ internal sealed partial class QueueCache
                 else needed = Math.Min(needed, first);
             }
 
+            needed = StopAtUntaken(needed);
             _marks.DeliverBefore(needed);
             return (_marks.Delivered, needed);
         }

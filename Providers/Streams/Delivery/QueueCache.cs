@@ -55,6 +55,8 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
         lock (Lock)
         {
             _recent.Clear();
+            _untaken.Clear();
+            _passed = 0;
             (_marks, _recentBytes, _recentAfter, _registered) = (new ReadMarks(delivered), 0, delivered.Sequence, delivered.Sequence);
             foreach (KeptPosition kept in _kept) kept.Sequence = Math.Min(kept.Sequence, delivered.Sequence + 1);
             foreach (StreamCursor cursor in _cursors.Values.SelectMany(static cursors => cursors))
@@ -77,6 +79,7 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
                 if (message is not Announcement { Record: { } record }) continue;
                 _marks.Add(record);
                 _recent.Add(record);
+                if (record.IsTimed) _untaken.Add(record.Sequence);
                 _recentBytes += SizeOf(record);
                 if (!_cursors.TryGetValue(record.Stream, out List<StreamCursor>? cursors)) continue;
                 foreach (StreamCursor cursor in cursors) cursor.Offer(record);
@@ -117,6 +120,7 @@ internal sealed partial class QueueCache(EventReader reader, TimeProvider time, 
             StreamCursor cursor = Add(streamId, isBetween ? token.SequenceNumber + 1 : token.SequenceNumber);
             if (isBetween) cursor.BeginsAtOldest = cursor.Next == Oldest;
             else cursor.BeginAt(token.SequenceNumber, Math.Max(0, token.EventIndex));
+            if (!isBetween) cursor.ResumedAt = token.SequenceNumber;
             return cursor;
         }
     }

@@ -32,6 +32,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private Task _background = Task.CompletedTask;
+    private AbandonedDeadlines? _abandoned;
     private QueueHead? _head;
     private TimeSpan _pause;
 
@@ -201,6 +202,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
                     record.Sequence, subscription, cursor.Stream.ToString(), subscriber, part.Count, record.SentAt,
                     _time.GetUtcNow(), error) { StackTrace = cause is null ? null : EventText.StackOf(cause) };
                 await _queue.SetAsideAsync(part, failure, Cache.Reader.Describe, _stop.Token);
+                Cache.NoteTaken(record.Sequence);
                 StreamMetrics.SetAside(Provider, Queue, part.Count);
                 LogSetAside(_logger, part.Count, cursor.Stream, Provider, subscriber, error);
             }
@@ -239,7 +241,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     {
         if (await LoadAsync(cancellationToken) is not { } end) return;
         if (Cache.Read == end.Sequence) Cache.Reach(end);
-        if (IsDue(ref _reportedAt, ProgressInterval)) _keeper.Report(Cache.Advance());
+        if (IsDue(ref _reportedAt, ProgressInterval)) await ReportProgressAsync(cancellationToken);
         if (!HasRoom()) return;
         if (Cache.PeekFetches(MostFetches) is [_, ..] fetches)
             await Task.WhenAll(fetches.Select(fetch => FetchAsync(fetch.Cursor, fetch.From, cancellationToken)));
@@ -253,6 +255,20 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
         // Reads are slow when the silos are saturated, and fewer, larger ones leave more CPU to producers. A backlog is read at once.
         if (records.Count >= BusyRecords && records[^1].Sequence == end.Sequence)
             _pause = TimeSpan.FromTicks(Math.Min(PausePerRead * _time.GetElapsedTime(start).Ticks, ProgressInterval.Ticks));
+    }
+
+    private async Task ReportProgressAsync(CancellationToken cancellationToken)
+    {
+        _keeper.Report(Cache.Advance());
+        try
+        {
+            await (_abandoned ??= new AbandonedDeadlines(Provider, _queue, Cache, _time, _logger)).KeepAsync(cancellationToken);
+        }
+        catch (ClerkException e) when (QueueLog.IsFull(e))
+        {
+            // They stay in the queue. Its other events must still be delivered.
+            Report(e);
+        }
     }
 
     private async Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken) =>

@@ -42,6 +42,9 @@ internal sealed class StreamCursor(QueueCache cache, StreamId stream, long next)
     /// <summary>Whether it begins with the oldest record that exists, so that deleted ones are no gap.</summary>
     public bool BeginsAtOldest { get; set; }
 
+    /// <summary>The record that its subscriber has named as its own position; 0 if it has named none.</summary>
+    public long ResumedAt { get; set; }
+
     /// <summary>Whether the agent has moved it. It also creates cursors only to keep a position.</summary>
     public bool HasMoved { get; private set; }
 

@@ -71,6 +71,9 @@ internal sealed class StreamDelivery : IBatchContainer
     /// <summary>The number of its events.</summary>
     public int Count => _events.IsEmpty ? 0 : _lastIndex - _firstIndex + 1;
 
+    /// <inheritdoc cref="StreamRecord.IsTimed"/>
+    public bool IsTimed => StreamRecord.AreTimed(_events.Span);
+
     /// <summary>The position of its first event.</summary>
     public EventPosition First => new(_sequence, _firstIndex);
 

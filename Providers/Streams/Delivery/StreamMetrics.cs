@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Quorleans.Clerk;
 
@@ -17,6 +18,7 @@ internal static class StreamMetrics
         Gauge("quorleans.streams.outbox", "{event}", "Committed events that wait for their queue.",
             static queue => queue.Relays.All.Sum(static relay => relay.Waiting)),
         Gauge("quorleans.streams.lag", "s", "The age of the oldest undelivered event.", static queue => queue.Backlog.Lag.TotalSeconds),
+        s_meter.CreateObservableGauge("quorleans.streams.lateness", MeasureLateness, "s", "How long a due event has waited for its queue."),
     ];
 
     /// <summary>Creates the instruments. A process without streams has none.</summary>
@@ -25,6 +27,14 @@ internal static class StreamMetrics
     /// <summary>Counts events that were set aside.</summary>
     public static void SetAside(string provider, int queue, int events) =>
         s_setAside.Add(events, new("provider", provider), new("queue", queue));
+
+    private static IEnumerable<Measurement<double>> MeasureLateness()
+    {
+        foreach (QueueReceiver queue in QueueReceiver.All)
+            yield return new(queue.TimedRelays.All.Select(static relay => relay.LateSeconds).DefaultIfEmpty().Max(), TagsOf(queue));
+        foreach ((string provider, DateTimeOffset due) in StrandedProviders.OfProcess)
+            yield return new(Math.Max(0, (DateTimeOffset.UtcNow - due).TotalSeconds), new TagList { { "provider", provider } });
+    }
 
     private static ObservableGauge<double> Gauge(string name, string unit, string description, Func<QueueReceiver, double> read) =>
         s_meter.CreateObservableGauge(

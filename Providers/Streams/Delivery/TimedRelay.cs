@@ -31,6 +31,7 @@ internal sealed class TimedRelay : IRelay
     private long _addedMs = Never;
 
     private Cursor _cursor;
+    private long _overdueMs = Never;
 
     // The time of the first entry that this pass could not move.
     private long _skippedMs = Never;
@@ -51,6 +52,12 @@ internal sealed class TimedRelay : IRelay
 
     /// <summary>Returns the sequence numbers up to which the queue's reader has read, and delivered.</summary>
     public required Func<(long Read, long Delivered)> Progress { get; init; }
+
+    /// <summary>Returns whether the queue's reader can keep track of no further events.</summary>
+    public Func<bool> IsReaderFull { get; init; } = static () => false;
+
+    /// <summary>The time for which the oldest entry of the unfinished pass has been due.</summary>
+    public double LateSeconds => Math.Max(0, Calendar.GetUtcNow().ToUnixTimeMilliseconds() - Volatile.Read(ref _overdueMs)) / 1000.0;
 
     /// <summary>Null for all shards.</summary>
     public RelayShards? Shards { get; init; }
@@ -85,10 +92,16 @@ internal sealed class TimedRelay : IRelay
         if (_cursor.DueMs == Never) return Timeout.InfiniteTimeSpan;
         if (Calendar.GetAgreedNow()?.ToUnixTimeMilliseconds() is not { } nowMs) return ClockPause;
         if (_cursor.DueMs > nowMs) return PauseUntil(_cursor.DueMs);
-        if (IsReaderBehind(head)) return OutboxRelay.LockedPause;
-
         IReadOnlyList<ShardId>? shards = Shards?.Invoke();
-        if (shards is []) return Timeout.InfiniteTimeSpan;
+        if (shards is [])
+        {
+            Volatile.Write(ref _overdueMs, Never);
+            return Timeout.InfiniteTimeSpan;
+        }
+
+        NoteOverdue(nowMs);
+        if (IsReaderBehind(head) || IsReaderFull()) return OutboxRelay.LockedPause;
+
         byte[] firstLater = Entries.PrefixAt(nowMs + 1);
         KeyRange due = new(_cursor.Key ?? Entries.PrefixAt(_cursor.DueMs), firstLater);
         ScanPage page = await Entries.ReadAsync(due, shards, PageEntries, cancellationToken).ConfigureAwait(false);
@@ -100,6 +113,14 @@ internal sealed class TimedRelay : IRelay
         _lastPage = (Head.End.Sequence, _time.GetTimestamp());
         return TimeSpan.Zero;
     }
+
+    private static OutboxEntry Decode(ScanItem item)
+    {
+        OutboxEntry entry = QueueOutbox.Decode(item);
+        return entry with { Records = entry.Records?.Select(static record => record.AsTimed()).ToArray() };
+    }
+
+    private void NoteOverdue(long sinceMs) => Volatile.Write(ref _overdueMs, Math.Min(_overdueMs, sinceMs));
 
     private void TakeAdded()
     {
@@ -126,8 +147,9 @@ internal sealed class TimedRelay : IRelay
     {
         List<OutboxEntry> ready = new(page.Items.Count);
         _planner.BeginPage();
-        foreach (OutboxEntry entry in page.Items.Select(QueueOutbox.Decode))
+        foreach (OutboxEntry entry in page.Items.Select(Decode))
         {
+            if (entry.Records is [var first, ..]) NoteOverdue(first.SentAt.ToUnixTimeMilliseconds());
             if (await _planner.IsReadyAsync(entry, cancellationToken).ConfigureAwait(false)) ready.Add(entry);
             else _skippedMs = Math.Min(_skippedMs, TimedOutbox.DueMsOf(entry.Key.Span));
         }
@@ -147,6 +169,7 @@ internal sealed class TimedRelay : IRelay
         _cursor = new Cursor(Math.Min(nextMs, _skippedMs));
         _skippedMs = Never;
         _lastPage = null;
+        Volatile.Write(ref _overdueMs, Never);
 
         // The least pause lets deadlines that follow each other closely share a transaction.
         TimeSpan longest = _planner.EndPass() ?? LongestSleep;

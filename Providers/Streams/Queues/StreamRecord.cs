@@ -8,6 +8,9 @@ namespace Quorleans.Providers.Streams.Queues;
 internal sealed class StreamRecord
 {
     private const byte Format = 1;
+
+    // It follows the list of events, which ends with another byte. Earlier versions ignore it.
+    private const byte TimedMarker = (byte)'T';
     private const int TimeAt = 1, CountAt = 9, TargetAt = 13, NamespaceAt = 29, KeyAt = 33, ContextAt = 37, HeaderBytes = 41;
 
     private StreamRecord(long sequence, byte[] value, StreamId stream) => (Sequence, Value, Stream) = (sequence, value, stream);
@@ -35,6 +38,9 @@ internal sealed class StreamRecord
 
     /// <summary>The serialized list of events, which an <see cref="EventSelection"/> may follow.</summary>
     public ReadOnlyMemory<byte> Events => Value.AsMemory(ContextStart + Read(Value, ContextAt));
+
+    /// <summary>Whether it was sent for a set time. It then becomes a dead letter if no subscriber takes it.</summary>
+    public bool IsTimed => AreTimed(Events.Span);
 
     /// <summary>The number of cursors in whose queues it waits. A cache counts its memory once.</summary>
     public int Readers { get; set; }
@@ -84,6 +90,15 @@ internal sealed class StreamRecord
     /// <summary>Sets <see cref="SentAt"/> of a new record to a later time, from which its age and its retention count.</summary>
     public void Postpone(long dueMs) =>
         BinaryPrimitives.WriteInt64LittleEndian(Value.AsSpan(TimeAt), Math.Max(dueMs, SentAt.ToUnixTimeMilliseconds()));
+
+    /// <summary>Whether the <see cref="Events"/> of a record are timed.</summary>
+    public static bool AreTimed(ReadOnlySpan<byte> events) => events is [.., TimedMarker];
+
+    /// <summary>The bytes of a record without its mark as timed, which one of version 0.9 gets only when it enters its queue.</summary>
+    public static ReadOnlyMemory<byte> Unmarked(ReadOnlyMemory<byte> value) => AreTimed(value.Span) ? value[..^1] : value;
+
+    /// <summary>The same record of a single event, marked as timed.</summary>
+    public StreamRecord AsTimed() => IsTimed || Events.IsEmpty ? this : new StreamRecord(Sequence, [.. Value, TimedMarker], Stream);
 
     /// <summary>A copy that is sent again.</summary>
     /// <param name="target">The only subscription that gets it; empty for all.</param>

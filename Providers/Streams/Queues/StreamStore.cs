@@ -55,6 +55,9 @@ internal sealed class StreamStore
     public static string NameOf(string serviceId, string provider) =>
         $"{Encoding.ASCII.GetString(KeyText.Escape(serviceId))}/{Encoding.ASCII.GetString(KeyText.Escape(provider))}";
 
+    /// <summary>The application's name of the provider in a text that begins with a result of <see cref="NameOf"/>.</summary>
+    public static string ProviderIn(string name) => Uri.UnescapeDataString(name.Split('/')[1]);
+
     /// <summary>The provider whose number of queues a key holds; null for any other key.</summary>
     public static string? NameIn(ReadOnlySpan<byte> key) =>
         key.StartsWith(ProvidersPrefix) ? Encoding.ASCII.GetString(key[ProvidersPrefix.Length..]) : null;

@@ -53,6 +53,11 @@ internal sealed class SiloRecords(IClerk clerk, string provider)
         }
     }
 
+    /// <summary>Lists the silos that have had the provider last, also ended ones.</summary>
+    public IAsyncEnumerable<SiloAddress> ListSilosAsync(CancellationToken cancellationToken) => clerk
+        .ScanAllAsync(new ScanRequest { Prefix = _prefix }, cancellationToken)
+        .Select(static item => SiloAddress.FromParsableString(SiloRecord.Decode(item.Value.Span).Silo));
+
     /// <summary>Replaces the record of a host.</summary>
     /// <returns>Its version.</returns>
     public Task<long> PutAsync(string host, SiloRecord record, CancellationToken cancellationToken) =>

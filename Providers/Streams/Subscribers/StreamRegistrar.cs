@@ -220,9 +220,10 @@ internal sealed partial class StreamRegistrar
         (QualifiedStreamId stream, GrainType type, Guid id) = step.Id;
         if (step.Explicit is not { } known)
         {
-            return _directory.Current!.GrainOf(type, stream, out _) is { } grain
-                ? new PubSubSubscriptionState(_implicit!.CreateSubscriptionId(stream, grain), stream, grain)
-                : null;
+            if (_directory.Current!.GrainOf(type, stream, out _) is not { } grain) return null;
+            bool isNamed = OwnStreams.AddresseeOf(stream) is not null;
+            GuidId subscription = isNamed ? OwnStreams.SubscriptionOf(stream) : _implicit!.CreateSubscriptionId(stream, grain);
+            return new PubSubSubscriptionState(subscription, stream, grain);
         }
 
         bool hasWaited = step.Pause > TimeSpan.Zero;

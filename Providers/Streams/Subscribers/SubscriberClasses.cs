@@ -86,6 +86,7 @@ internal sealed class SubscriberClasses
         error = null;
         if (!_running.TryGetValue(type, out GrainBindings? bindings)) return null;
         if (RulesOf(stream).Where(rule => rule.Class == type).Take(1).ToList() is not [var (_, _, mapper)]) return null;
+        if (OwnStreams.AddresseeOf(stream) is { } addressee) return ClassOf(addressee.Type) == type ? addressee : null;
         try
         {
             IdSpan key = _services

@@ -38,8 +38,7 @@ public sealed class ReservationsGrain(
 {
     private const string Lapses = "lapses";
 
-    private IAsyncStream<Reservation> ToSelf =>
-        this.GetStreamProvider(Orders.Provider).GetStream<Reservation>(Lapses, this.GetPrimaryKeyString());
+    private IAsyncStream<Reservation> ToSelf => this.GetOwnStream<Reservation>(Orders.Provider, Lapses);
 
     /// <inheritdoc/>
     public Task<Reservation[]> Get() => Task.FromResult(state.State.ToArray());
@@ -58,5 +57,9 @@ public sealed class ReservationsGrain(
 
     /// <summary>Ends the reservations. The event of one that was released or extended still arrives, but equals none in the list.</summary>
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
-        state.ResumeAsync(handleFactory.Create<Reservation>(), (lapsed, inbox) => inbox.UpdateAsync((all, _) => all.Remove(lapsed)));
+        state.ResumeAsync(handleFactory.Create<Reservation>(), async (lapsed, inbox) =>
+        {
+            // An update would create the state of a deleted customer again.
+            if (state.State.Contains(lapsed)) await inbox.UpdateAsync((all, _) => all.Remove(lapsed));
+        });
 }

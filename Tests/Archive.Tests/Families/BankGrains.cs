@@ -41,7 +41,8 @@ public abstract class MoneyGrain(IAtomicState<Money> money) : Grain, IMoneyGrain
     public Task ClearAsync() => money.ClearAsync();
 
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
-        money.ResumeAsync(handleFactory.Create<int>(), static (amount, inbox) => inbox.UpdateAsync((state, _) => state.Total += amount));
+        money.ResumeAsync(handleFactory.Create<int>(), static (amount, inbox) =>
+            amount == 0 ? Task.CompletedTask : inbox.UpdateAsync((state, _) => state.Total += amount));
 }
 
 public sealed class PayerGrain([AtomicState("money")] IAtomicState<Money> money) : MoneyGrain(money);

@@ -116,6 +116,28 @@ public sealed class EventsUnderWayTests(RunningBank running) : IClassFixture<Run
         Assert.Equal(111, await Till.ReadAsync());
     }
 
+    [Fact]
+    public async Task TimedEvent_WhoseHandlerMadeNoUpdate_IsKeptToo()
+    {
+        await Till.PromiseAsync(_key, 0, DateTimeOffset.UtcNow.AddHours(1));
+        await _bank.RunAsync($"grains export {_bank.App.Data}.{_key}.jsonl", 0, "timed event");
+        string point = await _bank.App.AwaitPointAsync();
+        await PayAsync(1);
+        await _bank.AwaitPromiseAsync(_key, TimeSpan.FromHours(1));
+
+        await _bank.RunAsync($"archive restore --at {point} --yes --grain till/{_key}", 0, "lack 1 event");
+        await ResendAsync(events: 1, total: 0);
+    }
+
+    [Fact]
+    public async Task Drop_CountsTheWaitingEvents_AndDeletesThemOnlyIfAsked()
+    {
+        await Till.PromiseAsync(_key, 5, DateTimeOffset.UtcNow.AddYears(1));
+        await _bank.RunAsync($"streams drop {_provider}", 3, "would delete 1 event");
+        await _bank.RunAsync($"streams drop {_provider} --yes", 0, "1 event deleted");
+        await _bank.RunAsync($"streams drop {_provider}", 0, "0 events");
+    }
+
     private Task PayAsync(int amount) => _bank.Money($"payer/{_key}").PayAsync(_provider, _key, amount);
 
     // One payment is handled, but the queue's position lags behind it. A batch waits in the queue, and two equal payments in an outbox.
