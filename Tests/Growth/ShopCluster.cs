@@ -1,10 +1,11 @@
+using System.Text.Json.Nodes;
 using Quorleans.Tests.Shared;
 using Quorleans.Tests.Shared.Capacity;
 using Quorleans.Tests.Shared.Processes;
 
 namespace Quorleans.Growth;
 
-/// <summary>Three processes of the application, with a secret and an archive.</summary>
+/// <summary>Processes of the application, with a secret and an archive.</summary>
 internal sealed class ShopCluster : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
@@ -14,10 +15,10 @@ internal sealed class ShopCluster : IAsyncDisposable
     private readonly NodePlace[] _places;
     private readonly ClusterProcesses _processes;
 
-    public ShopCluster(string folder, Container container)
+    public ShopCluster(string folder, Container container, int nodes = 3)
     {
         _folder = folder;
-        _places = [.. NodePlace.OnLoopback(3).Select(place => place with { Wrapper = container.Wrapper, Log = LogOf(place.Name) })];
+        _places = [.. NodePlace.OnLoopback(nodes).Select(place => place with { Wrapper = container.Wrapper, Log = LogOf(place.Name) })];
         // The template has profile-guided optimization, whose further code takes memory. Other tests' processes start without it.
         Dictionary<string, string> variables = new(container.Variables) { ["DOTNET_TieredPGO"] = "1" };
         _processes = new ClusterProcesses(folder, _places) { Timeout = Timeout, Command = CommandOf, Environment = _ => variables };
@@ -27,9 +28,23 @@ internal sealed class ShopCluster : IAsyncDisposable
         _processes.HasTls = false;
     }
 
-    public IReadOnlyList<string> Nodes => _processes.Nodes;
+    /// <summary>The nodes that run.</summary>
+    public IReadOnlyList<string> Nodes => [.. _processes.Nodes.Where(_processes.Has)];
 
-    public Task StartAsync() => _processes.StartAsync([.. Nodes]);
+    /// <summary>Further settings of a node's process.</summary>
+    public Func<string, string[]> Settings { get; init; } = static _ => [];
+
+    public string Archive => Path.Combine(_folder, "archive");
+
+    public Task StartAsync(params string[] nodes) => _processes.StartAsync(nodes);
+
+    public Task KillAsync(params string[] nodes) => _processes.KillAsync(nodes);
+
+    public string DataOf(string node) => Path.Combine(_folder, node);
+
+    /// <summary>The overview of the status page.</summary>
+    public async Task<JsonNode> ReadStatusAsync() =>
+        JsonNode.Parse(await _http.GetStringAsync(new Uri(_processes.Http(Nodes[0]), "/quorleans/status.json?wait=5")))!;
 
     /// <summary>Kills a process and starts it again. Before and after that, every group has three current replicas.</summary>
     public async Task RestartAsync(string node, bool losesDisk)
@@ -37,7 +52,7 @@ internal sealed class ShopCluster : IAsyncDisposable
         await AwaitReplicasAsync();
         RequireEnoughMemory();
         await _processes.KillAsync(node);
-        if (losesDisk) Directory.Delete(Path.Combine(_folder, node), recursive: true);
+        if (losesDisk) Directory.Delete(DataOf(node), recursive: true);
         await _processes.StartAsync(node);
         await AwaitReplicasAsync();
     }
@@ -118,12 +133,13 @@ internal sealed class ShopCluster : IAsyncDisposable
         "--Orleans:ServiceId=test",
         .. _places.Select(static (place, i) => $"--Orleans:Quorleans:Nodes:{i}={place.Address}:{place.FirstPort + 3}"),
         $"--Orleans:Quorleans:Node={own.Name}",
-        $"--Orleans:Quorleans:DataDirectory={Path.Combine(_folder, own.Name)}",
-        $"--Orleans:Quorleans:Archive={Path.Combine(_folder, "archive")}",
+        $"--Orleans:Quorleans:DataDirectory={DataOf(own.Name)}",
+        $"--Orleans:Quorleans:Archive={Archive}",
         $"--Orleans:Endpoints:AdvertisedIPAddress={own.Address}",
         $"--Orleans:Endpoints:SiloPort={own.FirstPort}",
         $"--Orleans:Endpoints:GatewayPort={own.FirstPort + 1}",
         $"--urls=http://{own.Address}:{own.FirstPort + 2}",
+        .. Settings(own.Name),
     ];
 
     private readonly record struct Attempt(bool Succeeded, string Text);

@@ -13,6 +13,11 @@ public sealed record Order
     private const int LongLength = 13_000;
     private const int LongEvery = 20;
 
+    /// <summary>The variable that makes all orders long, so that disks fill sooner.</summary>
+    public const string AllLong = "QUORLEANS_GROWTH_LONG";
+
+    private static readonly bool AreAllLong = Environment.GetEnvironmentVariable(AllLong) is not null;
+
     [Id(0)]
     public string Customer { get; set; } = "";
 
@@ -23,7 +28,7 @@ public sealed record Order
 
     public static Order Of(int number)
     {
-        int length = number % LongEvery == 0 ? LongLength : ShortLength;
+        int length = AreAllLong || number % LongEvery == 0 ? LongLength : ShortLength;
         return new Order { Customer = CustomerOf(number), Text = new Random(number).GetHexString(length) };
     }
 }

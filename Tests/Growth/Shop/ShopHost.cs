@@ -21,9 +21,12 @@ internal static class ShopHost
     {
         // Orleans and the store survive some of these exceptions without a line in the log.
         TextWriter errors = Console.Error;
+        int failures = 0;
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
-            if (thrown.Exception is OutOfMemoryException) errors.WriteLine(OutOfMemory);
+            if (thrown.Exception is not OutOfMemoryException) return;
+            errors.WriteLine(OutOfMemory);
+            if (Interlocked.Increment(ref failures) == 1) errors.WriteLine(Environment.StackTrace);
         };
 
         WebApplicationBuilder builder = WebApplication.CreateBuilder(settings);
@@ -35,11 +38,12 @@ internal static class ShopHost
             long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
             silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
         });
-        builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
+        builder.Services.AddAuthorization().AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
 
         WebApplication app = builder.Build();
         app.MapHealthChecks("/readyz", new() { Predicate = static check => check.Tags.Contains("ready") });
         app.MapHealthChecks("/may-stop", new() { Predicate = static check => check.Tags.Contains("may-stop") });
+        app.MapQuorleans().RequireAuthorization(static policy => policy.RequireAssertion(static _ => true));
         app.MapPost("/keep/{mebibytes}", KeepAsync);
         app.MapPost("/place/{first}/{end}", PlaceAsync);
         app.MapPost("/lost-orders/{first}/{end}", FindLostOrdersAsync);
