@@ -9,7 +9,7 @@ jobs:
       fail-fast: false
       matrix:
         part: [seeds, guides, programs, histories, weeks, queries, chaos, upgrades, releases, crashes, mutants, recovery, platforms,
-          orleans, site, analyzers, kubernetes, mapreduce, growth, lists, deadlines]
+          orleans, site, analyzers, kubernetes, mapreduce, growth, disks, lists, deadlines, deployments]
     runs-on: ubuntu-latest
     timeout-minutes: 300
     # Network namespaces and mounts need root, and Debian has the libraries for arm64 in its ordinary sources.

@@ -18,9 +18,12 @@ internal static class Usage
             : 0);
 
     /// <summary>How often the present threads of processes have gone to sleep.</summary>
-    public static double WakeUps(IEnumerable<int> ids) => ids.SelectMany(static id => Folders($"/proc/{id}/task"))
-        .SelectMany(static thread => Read($"{thread}/status").Split('\n'))
-        .Sum(static line => line.Split(':') is ["voluntary_ctxt_switches", var count] ? Number(count) : 0);
+    public static IEnumerable<(string Thread, double Count)> WakeUps(IEnumerable<int> ids) =>
+        from id in ids
+        from thread in Folders($"/proc/{id}/task")
+        from line in Read($"{thread}/status").Split('\n')
+        where line.StartsWith("voluntary_ctxt_switches:", StringComparison.Ordinal)
+        select (thread, (double)Number(line.Split(':')[1]));
 
     /// <summary>Flushes the page cache, and returns the bytes that all disks have written.</summary>
     /// <remarks>The counter of a process is too high: for each small write it counts a whole folio of the cache.</remarks>

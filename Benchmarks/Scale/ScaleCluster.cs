@@ -19,6 +19,9 @@ internal sealed class ScaleCluster(CartProcesses carts, int callers, Cancellatio
         ("Clerk calls", "quorleans.clerk.calls"), ("Raft messages", "quorleans.raft.messages"), ("syncs", "quorleans.wal.syncs"),
     ];
 
+    // A thread that ends must not take its count out of the sum.
+    private readonly Dictionary<string, double> _wakeUps = [];
+
     /// <summary>Waits until the autopilot has spread the data and the leaders.</summary>
     public async Task SettleAsync()
     {
@@ -77,7 +80,8 @@ internal sealed class ScaleCluster(CartProcesses carts, int callers, Cancellatio
             await Task.WhenAll(carts.All.Select(i => carts.GetAsync<Dictionary<string, long>>(i, "counts", cancellationToken)));
         Dictionary<string, double> sums =
             Counted.ToDictionary(static one => one.Name, one => processes.Sum(counts => (double)counts.GetValueOrDefault(one.Metric)));
-        sums["wake-ups"] = Usage.WakeUps(carts.ProcessIds);
+        foreach ((string thread, double count) in Usage.WakeUps(carts.ProcessIds)) _wakeUps[thread] = count;
+        sums["wake-ups"] = _wakeUps.Values.Sum();
         sums["µs of CPU time"] = 1e6 * Usage.CpuSeconds(carts.ProcessIds);
         return sums;
     }

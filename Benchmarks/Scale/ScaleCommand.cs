@@ -38,7 +38,7 @@ internal sealed class ScaleCommand : Command
     };
 
     public ScaleCommand()
-        : base("scale", "Measure 3, 6 and 12 nodes with equal quotas, beside Redis: about 15 minutes. It needs root on Linux.")
+        : base("scale", "Measure 3, 6 and 12 nodes with equal quotas, beside Redis: about 20 minutes. It needs root on Linux.")
     {
         foreach (Option option in (Option[])[_nodes, _quota, _callers, _rounds, _seconds, _chart, _program, _baseline, _alone, _folder])
             Add(option);

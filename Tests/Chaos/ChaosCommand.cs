@@ -40,6 +40,11 @@ internal sealed class ChaosCommand : RootCommand
         Description = "With --application: archive to MinIO, disturb that too, and check 20 restored moments at the end.",
     };
 
+    private readonly Option<bool> _grow = new("--grow")
+    {
+        Description = "With --application: add three processes after a quarter of the time, and let the autopilot spread the data.",
+    };
+
     private readonly Option<int> _data = new("--data")
     {
         Description = "Load this much cold data first, use it during the faults, and verify all of it at the end.", HelpName = "MB",
@@ -54,11 +59,11 @@ internal sealed class ChaosCommand : RootCommand
         : base("Lets silo processes of a real cluster die, hang, lose their network and their disk space under a workload, and checks what clients saw. Exit status 1: a violation; its history and logs are kept.")
     {
         foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls, _data, _heap]) Add(option);
-        foreach (Option option in (Option[])[_application, _rate, _plant, _fastDetection, _archive]) Add(option);
+        foreach (Option option in (Option[])[_application, _rate, _plant, _fastDetection, _archive, _grow]) Add(option);
         Validators.Add(result =>
         {
             bool isApplication = result.GetResult(_application) is { Implicit: false };
-            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : [_rate, _plant, _fastDetection, _archive])
+            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : [_rate, _plant, _fastDetection, _archive, _grow])
             {
                 if (result.GetResult(option) is { Implicit: false })
                     result.AddError($"{option.Name} {(isApplication ? "cannot be used with" : "needs")} {_application.Name}.");
@@ -86,7 +91,8 @@ internal sealed class ChaosCommand : RootCommand
         {
             Duration = TimeSpan.FromMinutes(parsed.GetRequiredValue(_minutes)),
             Seed = parsed.GetRequiredValue(_seed),
-            Nodes = parsed.GetValue(_application) ? 3 : parsed.GetRequiredValue(_nodes),
+            Grows = parsed.GetValue(_grow),
+            Nodes = parsed.GetValue(_grow) ? 6 : parsed.GetValue(_application) ? 3 : parsed.GetRequiredValue(_nodes),
             IsApplication = parsed.GetValue(_application),
             Rate = parsed.GetRequiredValue(_rate),
             Plants = parsed.GetValue(_plant),

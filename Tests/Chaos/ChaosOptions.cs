@@ -32,6 +32,9 @@ internal sealed record ChaosOptions
     /// <summary>Whether the application writes an archive to MinIO.</summary>
     public bool HasArchive { get; init; }
 
+    /// <summary>Whether the application begins with three of its nodes, and places its grains beside their data.</summary>
+    public bool Grows { get; init; }
+
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
@@ -61,6 +64,7 @@ internal sealed record ChaosOptions
                 + (HeapMebibytes is { } heap ? FormattableString.Invariant($" --heap {heap}") : "")
                 + (DetectsFast ? " --fast-detection" : "")
                 + (HasArchive ? " --archive" : "")
+                + (Grows ? " --grow" : "")
                 + (HasTls ? " --tls" : "");
         }
     }

@@ -47,7 +47,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
                 throw new InvalidOperationException("--archive needs minio on the PATH; see .ci/cloud-servers.");
             await using ArchiveServer? archive = _archive = options.HasArchive ? new(world, log) : null;
             if (archive is not null) await archive.StartAsync();
-            await world.StartAsync(interruption.Token);
+            await world.GrowAsync(options.Grows ? 3 : options.Nodes, interruption.Token);
             log.Say($"{world.Nodes.Count} nodes are up, at {TimeProvider.System.GetLocalNow():HH:mm:ss.f}");
             await (options.IsApplication ? RunApplicationAsync(world, interruption.Token) : RunServerAsync(world, interruption.Token));
             isDone = !interruption.IsRequested;
@@ -80,14 +80,22 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
 
     private async Task RunApplicationAsync(ChaosWorld world, CancellationToken interrupted)
     {
-        using Api api = new([.. world.Cluster.Nodes.Select(world.Cluster.Http)], HealTimeout, log);
+        using Api api = new([.. world.Nodes.Select(node => world.Cluster.Http(node.Name))], HealTimeout, log);
         await using (ICluster operators = await world.ConnectAsync(interrupted))
         {
             // Three nodes have one group by default. With more, the transactions of indexes span groups.
             Administration admin = new(operators, world.Cluster.Nodes, log) { KeepsGroups = true };
-            if (!options.Without.Contains(FaultKind.Shards)) await admin.JoinAllAsync(interrupted);
+            if (!options.Grows && !options.Without.Contains(FaultKind.Shards)) await admin.JoinAllAsync(interrupted);
             await using ApplicationLoad load = new(api, options, log);
-            await InjectAsync(world, new Nemesis(world, admin, log, load), admin, null, () => load.Progress, interrupted);
+            Nemesis nemesis = new(world, admin, log, load);
+            TimeSpan beforeGrowth = options.Grows ? options.Duration / 4 : TimeSpan.Zero;
+            if (options.Grows)
+            {
+                await InjectAsync(world, nemesis, admin, null, beforeGrowth, () => load.Progress, interrupted);
+                await GrowAsync(world, api, interrupted);
+            }
+
+            await InjectAsync(world, nemesis, admin, null, options.Duration - beforeGrowth, () => load.Progress, interrupted);
             await load.CheckAsync();
         }
 
@@ -100,6 +108,18 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         if (_archive is not null) await _archive.CheckAsync(api, client, options.Seed);
         SayCounts();
         log.Say($"{api.Partitions.Summary}");
+    }
+
+    // The autopilot creates groups only in a calm cluster. The faults resume as soon as it has, and so they meet the moving shards.
+    private async Task GrowAsync(ChaosWorld world, Api api, CancellationToken interrupted)
+    {
+        await world.GrowAsync(options.Nodes, interrupted);
+        api.Hosts = [.. world.Cluster.Nodes.Select(world.Cluster.Http)];
+        await using ICluster client = await world.ConnectAsync(interrupted);
+        if (await Poll.UntilAsync(HasGroupsAsync, Look, HealTimeout, interrupted)) log.Say($"shards move to {options.Nodes} groups");
+        else log.Violate("the autopilot has made no groups for the new nodes");
+
+        async Task<bool> HasGroupsAsync() => (await client.Shards.GetMapAsync(interrupted)).Groups.Length == options.Nodes;
     }
 
     private async Task RunServerAsync(ChaosWorld world, CancellationToken interrupted)
@@ -143,7 +163,8 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
         Task book = Task.Run(() => ledger.RunAsync(endWork.Token), CancellationToken.None);
         Task coldWork = cold?.RunAsync(client.Clerk, endWork.Token) ?? Task.CompletedTask;
 
-        await InjectAsync(world, nemesis, admin, jobs, () => $"{history.Recorded} operations, {ledger.Acknowledged} new keys", interrupted);
+        string Describe() => $"{history.Recorded} operations, {ledger.Acknowledged} new keys";
+        await InjectAsync(world, nemesis, admin, jobs, options.Duration, Describe, interrupted);
         await SettleAsync(operators, CancellationToken.None);
         log.Say($"all shards are where they belong");
 
@@ -169,10 +190,11 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
 
     // Returns when the faults are over and all nodes are ready.
     private async Task InjectAsync(
-        ChaosWorld world, Nemesis nemesis, Administration admin, Jobs? jobs, Func<string> progress, CancellationToken interrupted)
+        ChaosWorld world, Nemesis nemesis, Administration admin, Jobs? jobs, TimeSpan duration, Func<string> progress,
+        CancellationToken interrupted)
     {
         using CancellationTokenSource endFaults = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
-        endFaults.CancelAfter(options.Duration);
+        endFaults.CancelAfter(duration);
         long begun = Stopwatch.GetTimestamp();
         Task faults = Task.WhenAll((options.IsApplication ? ApplicationLanes() : ServerLanes()).Where(static lane => !lane.IsEmpty)
             .Select(lane => Task.Run(() => RunAsync(lane, nemesis, admin, jobs, endFaults.Token), CancellationToken.None)));
@@ -181,7 +203,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             await Pause.ForAsync(Progress, endFaults.Token);
             double minutes = Stopwatch.GetElapsedTime(begun).TotalMinutes;
             if (!endFaults.IsCancellationRequested)
-                log.Say($"{minutes:F1} of {options.Duration.TotalMinutes:0.##} minutes: {progress()}; {Faults()}");
+                log.Say($"{minutes:F1} of {duration.TotalMinutes:0.##} minutes: {progress()}; {Faults()}");
         }
 
         await faults;
@@ -211,12 +233,12 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             (FaultKind.Kill, 4), (FaultKind.Pause, 3), (FaultKind.Restart, 3), (FaultKind.DiskFull, 1), (FaultKind.KillAll, 1),
             (FaultKind.StopAll, 2), (FaultKind.LostDisk, 2)))
         {
-            Opening = [FaultKind.StopAll, FaultKind.LostDisk],
+            Opening = options.Grows ? [FaultKind.Kill, FaultKind.LostDisk] : [FaultKind.StopAll, FaultKind.LostDisk],
         },
         new("network", options.Seed, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(90),
             Without((FaultKind.Cut, 1), (FaultKind.CutOneWay, 1))),
         new("operator", options.Seed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(20),
-            Without((FaultKind.Transfer, 1), (FaultKind.Shards, 1))),
+            options.Grows ? Without((FaultKind.Transfer, 1)) : Without((FaultKind.Transfer, 1), (FaultKind.Shards, 1))),
         new("machines", options.Seed, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(90),
             Without((FaultKind.ClockJump, 1), (FaultKind.DiskHang, 1))),
         new("archive", options.Seed, TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60),

@@ -61,6 +61,34 @@ public sealed class GateTests
     }
 
     [Fact]
+    public void BusyNode_GetsOneCallAtATime_ButALoneWriteAtOnce()
+    {
+        CoreDriver driver = TwoGroupsLedBy("n1", "n1");
+        foreach (int roundTripMs in Enumerable.Repeat(40, 30).Prepend(1))
+        {
+            driver.Put("a");
+            driver.Step();
+            ClerkAttempt lone = driver.TakeSent(AttemptKind.Write);
+            driver.Pass(roundTripMs);
+            driver.Ok(lone);
+        }
+
+        driver.Put("a");
+        driver.Step();
+        ClerkAttempt first = driver.TakeSent(AttemptKind.Write);
+        foreach (string key in (string[])["b", "d"])
+        {
+            driver.Put(key);
+            driver.Step();
+            driver.Pass(20);
+            Assert.Empty(driver.Sent);
+        }
+
+        driver.Ok(first);
+        Assert.Equal(["g2/n1 with b d"], Take(driver));
+    }
+
+    [Fact]
     public void WritesOfGroupsThatOneNodeLeads_ShareACall()
     {
         CoreDriver driver = TwoGroupsLedBy("n1", "n1");

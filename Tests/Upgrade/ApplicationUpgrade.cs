@@ -20,7 +20,7 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
     /// <summary>Prepares the processes.</summary>
     /// <param name="earlier">The application with the earlier version of Quorleans.</param>
     /// <param name="folder">Holds the nodes' data.</param>
-    /// <param name="places">The three nodes.</param>
+    /// <param name="places">Three nodes, or six.</param>
     public ApplicationUpgrade(string earlier, string folder, NodePlace[] places)
     {
         string secret = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
@@ -36,6 +36,9 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         (_all, _first) = (new([.. _cluster.Nodes.Select(_cluster.Http)], Recovery, _log), new([_cluster.Http("n1")], Recovery, _log));
     }
 
+    // Six processes with the load of three leave a starting one no CPU time.
+    private int Slowness => _cluster.Nodes.Count > 3 ? 5 : 1;
+
     /// <summary>Runs all steps.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
@@ -43,18 +46,7 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         Start(new States(_all, _log));
         Start(new Events(_all, Clients, _log));
         await WorkAsync("all silos run the earlier version", stop);
-        await ReplaceAsync("+n1", kills: false, stop);
-        Start(new Transfers(_first, Clients, _log));
-        await ReplaceAsync("+n2", kills: false, stop);
-
-        // An upgraded silo leads after this step. The other one forwards to it, and n3 appends by itself.
-        await ReplaceAsync("-n3", kills: true, stop);
-        await RequireAsync("a silo appends for another", async () => await _first.AskAsync<long>("/receipts") > 0, stop);
-        await ReplaceAsync("-n2", kills: true, stop);
-        await ReplaceAsync("+n3", kills: false, stop);
-        await ReplaceAsync("+n2", kills: false, stop);
-        Start(new Deadlines(_all, _log));
-        await WorkAsync("all silos can deliver timed events", stop);
+        await (_cluster.Nodes.Count > 3 ? UpgradeGroupsAsync(stop) : UpgradeThreeAsync(stop));
 
         await _end.CancelAsync();
         await Task.WhenAll(_clients);
@@ -75,12 +67,41 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         _log.Dispose();
     }
 
+    private async Task UpgradeThreeAsync(CancellationToken stop)
+    {
+        await ReplaceAsync("+n1", kills: false, stop);
+        Start(new Transfers(_first, Clients, _log));
+        await ReplaceAsync("+n2", kills: false, stop);
+
+        // An upgraded silo leads after this step. The other one forwards to it, and n3 appends by itself.
+        await ReplaceAsync("-n3", kills: true, stop);
+        await RequireAsync("a silo appends for another", async () => await _first.AskAsync<long>("/receipts") > 0, stop);
+        await ReplaceAsync("-n2", kills: true, stop);
+        await ReplaceAsync("+n3", kills: false, stop);
+        await ReplaceAsync("+n2", kills: false, stop);
+        Start(new Deadlines(_all, _log));
+        await WorkAsync("all silos can deliver timed events", stop);
+    }
+
+    // At each step, deadlines of the last half minute wait, and both versions relay events between groups.
+    private async Task UpgradeGroupsAsync(CancellationToken stop)
+    {
+        Start(new Transfers(_all, Clients, _log));
+        Start(new Deadlines(_all, _log));
+        string lastGroup = $"leads g{99 + _cluster.Nodes.Count} ";
+        await RequireAsync("each node has a group", () =>
+            Task.FromResult(_cluster.Nodes.Any(node => _cluster[node].Output.Contains(lastGroup, StringComparison.Ordinal))), stop);
+        await WorkAsync("the earlier version has made a group for each node", stop);
+        foreach (string step in (string[])["+n6", "+n5", "-n6", "+n1", "+n2", "+n3", "+n4", "+n6"])
+            await ReplaceAsync(step, kills: step is "-n6" or "+n2", stop);
+    }
+
     private void Start(Workload workload)
     {
         _workloads.Add(workload);
         _clients.AddRange(Enumerable.Range(0, Clients).Select(async client =>
         {
-            using PeriodicTimer pace = new(Period);
+            using PeriodicTimer pace = new(Period * Slowness);
             while (!_end.IsCancellationRequested && await pace.WaitForNextTickAsync()) await workload.StepAsync(client);
         }));
     }
@@ -97,9 +118,10 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
 
     private async Task WorkAsync(string situation, CancellationToken stop)
     {
+        int writes = WritesOfAStep / Slowness;
         int[] before = [.. _workloads.Select(static workload => workload.Acknowledged)];
         await RequireAsync($"writes go on after {situation}", () =>
-            Task.FromResult(_workloads.Zip(before).All(static pair => pair.First.Acknowledged >= pair.Second + WritesOfAStep)), stop);
+            Task.FromResult(_workloads.Zip(before).All(pair => pair.First.Acknowledged >= pair.Second + writes)), stop);
         _log.Say($"{situation}; acknowledged: {string.Join(", ", _workloads.Select(static one => $"{one.Name} {one.Acknowledged}"))}");
     }
 

@@ -43,6 +43,7 @@ internal sealed record EarlierProgram(string Silo, string Client)
             if (!hasTimedEvents && file.Name == "Deadlines.cs") continue;
             IEnumerable<string> lines = File.ReadLines(file.FullName).Where(line => hasOutbox || !Array.Exists(SinceOutbox, line.Contains));
             if (!hasTimedEvents) lines = lines.Where(static line => !line.Contains("MapDeadlines()", StringComparison.Ordinal));
+            lines = lines.Where(static line => !line.Contains("UseQuorleansPlacement()", StringComparison.Ordinal));
             await File.WriteAllLinesAsync(Path.Combine(project, file.Name), lines);
         }
 

@@ -8,6 +8,7 @@ internal static class UpgradeCommand
     public static RootCommand Create()
     {
         Option<bool> application = new("--application") { Description = "Upgrade an application with states and streams, not the server" };
+        Option<bool> six = new("--six") { Description = "Upgrade six processes of the application, from 0.9 or later, while events wait" };
         Option<string?> from = new("--from")
         {
             Description = "The commit of the earlier program [default: ee343fb; 3f8c6d94 for an application]", HelpName = "COMMIT",
@@ -16,14 +17,16 @@ internal static class UpgradeCommand
         RootCommand root = new(
             "Upgrades a cluster of three processes from an earlier commit to this program and back, one node at a time, under load.")
         {
-            from, programs, application,
+            from, programs, application, six,
         };
         root.SetAction(async (parsed, stop) =>
         {
             try
             {
-                string commit = parsed.GetValue(from) ?? (parsed.GetValue(application) ? "3f8c6d94" : "ee343fb");
-                await UpgradeRun.RunAsync(commit, parsed.GetValue(programs), parsed.GetValue(application), stop);
+                bool isLarge = parsed.GetValue(six);
+                bool isApplication = isLarge || parsed.GetValue(application);
+                string commit = parsed.GetValue(from) ?? (isLarge ? "72fc5c52" : isApplication ? "3f8c6d94" : "ee343fb");
+                await UpgradeRun.RunAsync(commit, parsed.GetValue(programs), isApplication, isLarge ? 6 : 3, stop);
                 return 0;
             }
             catch (Exception e) when (e is not OutOfMemoryException)

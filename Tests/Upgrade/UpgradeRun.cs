@@ -25,11 +25,13 @@ internal sealed class UpgradeRun
     /// <param name="commit">The commit of the earlier program.</param>
     /// <param name="programs">A folder for it, or null.</param>
     /// <param name="isApplication">Whether the nodes are an application's silos, and not servers.</param>
+    /// <param name="nodes">The number of processes.</param>
     /// <param name="stop">Ends the run.</param>
-    public static async Task RunAsync(string commit, string? programs, bool isApplication, CancellationToken stop)
+    public static async Task RunAsync(string commit, string? programs, bool isApplication, int nodes, CancellationToken stop)
     {
         string folder = Directory.CreateTempSubdirectory("quorleans-upgrade-").FullName;
-        NodePlace[] places = [.. NodePlace.OnLoopback(3).Select(place => place with { Log = Path.Combine(folder, $"{place.Name}.log") })];
+        NodePlace[] places =
+            [.. NodePlace.OnLoopback(nodes).Select(place => place with { Log = Path.Combine(folder, $"{place.Name}.log") })];
         bool isDone = false;
         try
         {

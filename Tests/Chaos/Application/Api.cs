@@ -18,6 +18,9 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private string _lastFailure = "none";
 
+    /// <summary>The processes that get requests. More may be added at the end.</summary>
+    public IReadOnlyList<Uri> Hosts { get; set; } = hosts;
+
     /// <summary>Receives the failed requests.</summary>
     public Partitions Partitions { get; } = new();
 
@@ -52,7 +55,7 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
     {
         foreach (string path in (string[])["/readyz", "/may-stop"])
         {
-            foreach (Uri host in hosts)
+            foreach (Uri host in Hosts)
                 if ((await ExchangeAsync(new Uri(host, path), null, Timeout)).Status != HttpStatusCode.OK) return false;
         }
 
@@ -66,9 +69,9 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
 
     private async Task<string?> SendAsync(string path, object? body, TimeSpan timeout)
     {
-        int host = Random.Shared.Next(hosts.Count);
+        int host = Random.Shared.Next(Hosts.Count);
         Request sent = Requests.GetOrAdd(path, new Request(NowMs, null));
-        (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(hosts[host], path), body, timeout);
+        (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(Hosts[host], path), body, timeout);
         if (status == HttpStatusCode.OK) Requests[path] = sent with { AcknowledgedMs = NowMs };
         if (status == HttpStatusCode.OK) return text;
         if (status is not (null or HttpStatusCode.ServiceUnavailable)) throw new InvalidOperationException($"{path}: {status} {text}");

@@ -25,6 +25,8 @@ internal static class ApplicationCommand
         $"--Orleans:Endpoints:SiloPort={own.FirstPort}",
         $"--Orleans:Endpoints:GatewayPort={own.FirstPort + 1}",
         $"--urls=http://{own.Address}:{own.FirstPort + 2}",
+        // The autopilot spreads the data sooner, and also replaces nodes during the longer outages.
+        .. all.Length > 3 ? (string[])["--Orleans:Quorleans:Autopilot:TimeUntilDead=00:00:30"] : [],
         // On the loopback all nodes have one address, so a process cannot find its own.
         .. IPAddress.IsLoopback(own.Address) ? (string[])[$"--Orleans:Quorleans:Node={own.Name}"] : [],
     ];

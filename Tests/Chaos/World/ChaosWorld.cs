@@ -45,8 +45,8 @@ internal sealed class ChaosWorld : IAsyncDisposable
     /// <summary>The clocks and disks of an application; null for the server.</summary>
     public Machines? Machines { get; private init; }
 
-    /// <summary>The nodes.</summary>
-    public IReadOnlyList<ChaosNode> Nodes => _nodes;
+    /// <summary>The nodes that have joined.</summary>
+    public IReadOnlyList<ChaosNode> Nodes { get; private set; } = [];
 
     private bool IsApplication => Cluster.Command is not null;
 
@@ -100,13 +100,15 @@ internal sealed class ChaosWorld : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts all nodes and waits until they serve.</summary>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    /// <summary>Starts nodes up to a number, and waits until they serve.</summary>
+    public async Task GrowAsync(int count, CancellationToken cancellationToken)
     {
-        foreach (ChaosNode node in _nodes) await BeginAsync(node);
-        foreach (string node in Cluster.Nodes) await Cluster.WaitReadyAsync(node, cancellationToken);
-        foreach (ChaosNode node in _nodes) node.ShallRun = true;
-        _supervision = Task.Run(SuperviseAsync, CancellationToken.None);
+        ChaosNode[] added = _nodes[Nodes.Count..count];
+        foreach (ChaosNode node in added) await BeginAsync(node);
+        foreach (ChaosNode node in added) await Cluster.WaitReadyAsync(node.Name, cancellationToken);
+        foreach (ChaosNode node in added) node.ShallRun = true;
+        if (Nodes.Count == 0) _supervision = Task.Run(SuperviseAsync, CancellationToken.None);
+        Nodes = _nodes[..count];
     }
 
     /// <summary>A client of its own.</summary>
@@ -161,7 +163,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
     /// <returns>Whether they are.</returns>
     public async Task<bool> WaitReadyAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        foreach (ChaosNode node in _nodes)
+        foreach (ChaosNode node in Nodes)
         {
             string said = "";
             bool isReady = await Poll.UntilAsync(async () =>
@@ -211,6 +213,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
         };
         cluster.UseSecret();
         environment["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));
+        if (options.Grows) environment["BesideData"] = "true";
         // The secret does not cover the application's own pages.
         cluster.HasTls = false;
         return cluster;
