@@ -8,7 +8,8 @@ internal static class ServerCommand
 {
     private static readonly Option<string?> Config = new("--config") { Description = "Run one node of the cluster that this file describes, instead of an embedded cluster", HelpName = "FILE" };
     private static readonly Option<string?> Node = new("--node") { Description = "The name of that node", HelpName = "NAME" };
-    private static readonly Option<int?> Nodes = Number("--nodes", "The number of nodes of the embedded cluster, 1 to 12; it can be raised later [default: that of the data directory, or 3]", "N");
+    private static readonly Option<int?> Nodes = Number("--nodes",
+        "The number of nodes of the embedded cluster, 1 to 12; it can be raised later [default: that of the data directory, or 3]", "N");
     private static readonly Option<int?> Replicas = Number("--replicas", "The number of replicas of a new cluster's groups [default: 3]", "N");
     private static readonly Option<string?> Data = new("--data") { Description = "Data directory [default: ./data]", HelpName = "DIR" };
     private static readonly Option<int?> Http = Number("--http", "HTTP port on loopback: dashboard, health, metrics, administration [default: 8080]", "PORT");

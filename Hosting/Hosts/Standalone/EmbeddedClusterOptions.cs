@@ -10,7 +10,8 @@ public sealed record EmbeddedClusterOptions
     public string DataDirectory { get; init; } = "data";
 
     /// <summary>
-    /// The number of nodes, 1 to 12, named n1, n2, … It may grow from one start to the next: a new node has no replica until one is added. Default: as many as the data
+    /// The number of nodes, 1 to 12, named n1, n2, … It may grow from one start to the next: a new node has no replica until one is
+    /// added. Default: as many as the data
     /// directory has, or 3 for a new one.
     /// </summary>
     public int? Nodes { get; init; }
