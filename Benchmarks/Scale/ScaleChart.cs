@@ -8,7 +8,7 @@ namespace Quorleans.Benchmarks.Scale;
 /// <summary>Draws the writes of grain states against the number of nodes.</summary>
 internal static class ScaleChart
 {
-    private const int Width = 640, Height = 300, Left = 20, Right = 400, Top = 56, Bottom = 260;
+    private const int Width = 640, Height = 300, Left = 20, Right = 400, Top = 56, Bottom = 260, LineHeight = 16;
 
     private static readonly (string Store, Subject Subject, string Label, string Colour)[] Lines =
     [
@@ -30,6 +30,7 @@ internal static class ScaleChart
         ];
         foreach (ScalePoint size in points.DistinctBy(static point => point.Nodes))
             shapes.Add(Element("text", $"{size.Nodes} nodes", ("x", X(size)), ("y", Bottom + 20), ("text-anchor", "middle")));
+        int labelY = 0;
         foreach ((string store, Subject subject, string label, string colour) in Lines)
         {
             if (points.FindAll(point => point.Store == store && point.Row.Subject == subject) is not [.., var last] line) continue;
@@ -37,7 +38,8 @@ internal static class ScaleChart
             shapes.Add(Element("polyline", null, ("points", path), ("fill", "none"), ("stroke", colour), ("stroke-width", 2)));
             shapes.AddRange(line.Select(point => Element("circle", null, ("cx", X(point)), ("cy", Y(point)), ("r", 3), ("fill", colour))));
             string text = FormattableString.Invariant($"{last.Rate:N0}: {label}");
-            shapes.Add(Element("text", text, ("x", Right + 8), ("y", Y(last) + 4), ("fill", colour)));
+            labelY = Math.Max(Y(last) + 4, labelY + LineHeight);
+            shapes.Add(Element("text", text, ("x", Right + 8), ("y", labelY), ("fill", colour)));
         }
 
         return Element("svg", shapes, ("width", Width), ("height", Height), ("font-family", "sans-serif"), ("font-size", 13));

@@ -29,7 +29,10 @@ internal sealed partial class Round
             unled.RemoveAll(nodes => nodes.Contains(next));
         }
 
-        return chosen;
+        // A zone with a single node puts that node into every group. It must not lead them all.
+        int least = (_loads.Count + _settings.Voters - 1) / _settings.Voters;
+        IEnumerable<string> further = _loads.Keys.Except(chosen).Where(CanLead).OrderByDescending(LoadOf).ThenBy(_placement.RankOf);
+        return [.. chosen, .. further.Take(least - chosen.Count)];
     }
 
     private MoveLeader? GatherDataLeaders() =>

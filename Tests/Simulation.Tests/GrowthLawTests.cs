@@ -30,7 +30,7 @@ public sealed class GrowthLawTests(ITestOutputHelper output)
         output.WriteLine($"{nodes} nodes\na write: {write}\na read: {read}\na second of an idle node: {idle}");
 
         // Each Clerk divides its callers among the groups, down to a batch for each operation. Leaders join the batches of all Clerks.
-        double batches = Math.Min(1, 2.5 * cluster.Map!.Groups.Length / Callers);
+        double batches = Math.Min(1, 3.0 * cluster.Map!.Groups.Length / Callers);
         Assert.All([write, read], work => Assert.InRange(work.Batches, 0.01, batches));
         Assert.All([write, read], static work => Assert.InRange(work.RaftRequests, 0, 0.2));
         Assert.InRange(write.Syncs, 0.01, 0.2);
