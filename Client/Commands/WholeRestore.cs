@@ -122,7 +122,7 @@ internal sealed class WholeRestore
         }
 
         Output.Out.WriteLine($"ok, {GrainText.Count(keys, "key")} ({JobReports.Size(bytes)}) restored as node {name} in {folder}");
-        if (plan.Nodes.Length > 1) Output.Out.WriteLine("Start the nodes when all are restored. Their settings must list them all.");
+        if (plan.Names.Length > 1) Output.Out.WriteLine("Start the nodes when all are restored. Their settings must list them all.");
         else if (plan.Adopts) Output.Out.WriteLine("Start this node first. It takes the archive over; then let the others join.");
         if (plan is { Adopts: false, TimeMs: not null })
             Output.Out.WriteLine("It is a copy, and does not write to this archive until: archive adopt");
@@ -164,7 +164,7 @@ internal sealed class WholeRestore
         try
         {
             RestorePlan plan = RestorePlan.Decode(new string(text, 0, await file.ReadBlockAsync(text)));
-            string[] names = Array.ConvertAll(plan.Nodes, static one => one.Name);
+            string[] names = plan.Names;
             return names.Contains(node) ? plan : throw ClientException.Usage($"the plan has no {node}, only {string.Join(", ", names)}");
         }
         catch (JsonException e)
@@ -184,14 +184,20 @@ internal sealed class WholeRestore
             throw new ClientException($"{path} cannot be written: {e.Message}", e);
         }
 
-        double largest = plan.Nodes.Max(node => plan.ShareOf(node.Name));
+        if (Enumerable.Range(1, plan.Names.Length).Any(number => !plan.Names.Contains($"n{number}")))
+        {
+            Output.Error.WriteLine($"warning: the nodes of an application are n1 to n{plan.Names.Length}, whatever their hosts are called."
+                + "\n  Only a standalone server can start with the names of this plan.");
+        }
+
+        double largest = plan.Names.Max(plan.ShareOf);
         if (json)
         {
-            WriteJson(plan, ("nodes", plan.Nodes.Length), ("groups", plan.Groups.Length));
+            WriteJson(plan, ("nodes", plan.Names.Length), ("groups", plan.Groups.Length));
             return;
         }
 
-        Output.Out.WriteLine($"ok, planned {plan.Nodes.Length} nodes; each gets at most {Math.Ceiling(100 * largest)} % of the shards");
+        Output.Out.WriteLine($"ok, planned {plan.Names.Length} nodes; each gets at most {Math.Ceiling(100 * largest)} % of the shards");
         Output.Out.WriteLine("Copy the plan to each machine, and restore there with:");
         Output.Out.WriteLine($"  --plan {Path.GetFileName(path)} --node NAME --to DIR");
     }

@@ -36,7 +36,7 @@ public sealed class ProjectReferenceTests
         ["Hosting"] =
         [
             "Providers", "Grains", "GrainInterfaces", "Clerk", "Clerk.Core", "KeyValue.Contracts", "KeyValue.Store", "KeyValue.Members", "Raft.Core", "Raft.Storage", "Raft.Node", "MapReduce.Engine", "MapReduce.Jobs", "MapReduce.Tasks",
-            "KeyValue.Autopilot", "KeyValue.Engine", "KeyValue.Runs", "Archive",
+            "KeyValue.Autopilot", "KeyValue.Controller", "KeyValue.Engine", "KeyValue.Runs", "Archive",
         ],
         ["Archive.Azure"] = ["Archive"],
         ["Archive.S3"] = ["Archive"],

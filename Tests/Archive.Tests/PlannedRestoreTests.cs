@@ -34,6 +34,7 @@ public sealed class PlannedRestoreTests : IDisposable
         (await copy.RunAsync($"{restore} --plan {plan} --nodes n1,n2,n3,n4")).Expect(0, "at most 75 %");
         (await copy.RunAsync($"{restore} --plan {plan} --nodes n1,n2,n3")).Expect(2, "never replaced");
         (await copy.RunAsync($"{restore} --plan {plan} --node n5 --to {copy.Data}")).Expect(2, "has no n5");
+        (await copy.RunAsync($"{restore} --plan {plan}.hosts --nodes shop-1,shop-2,shop-3")).Expect(0, "are n1 to n3");
         string text = await File.ReadAllTextAsync(plan, Cancel);
         await File.WriteAllTextAsync($"{plan}.edited", text.Replace("n4", "n5", StringComparison.Ordinal), Cancel);
         (await copy.RunAsync($"{restore} --plan {plan}.edited --node n1 --to {copy.Data}")).Expect(2, "checksum");

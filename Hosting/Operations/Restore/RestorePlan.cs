@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Quorleans.Grains.Raft;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Autopilot;
@@ -26,6 +27,9 @@ internal sealed record RestorePlan
     public required ClusterDescription Cluster { get; init; }
 
     public required ClusterNode[] Nodes { get; init; }
+
+    [JsonIgnore]
+    public string[] Names => Array.ConvertAll(Nodes, static node => node.Name);
 
     public required RestoredGroup[] Groups { get; init; }
 
