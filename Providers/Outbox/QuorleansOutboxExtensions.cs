@@ -1,4 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Quorleans.Providers;
 using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Outbox.Persistent;
@@ -50,7 +52,8 @@ public static class QuorleansOutboxExtensions
         IStreamProvider streams = grain.GetStreamProvider(provider);
         if (grain.GrainContext.ActivationServices.GetKeyedService<IQueueAdapterFactory>(provider) is not StreamAdapter)
             throw new NotSupportedException($"GetOwnStream needs a provider from AddQuorleansStreams, and '{provider}' is another one.");
-        return streams.GetStream<T>(OwnStreams.Of(grain.GrainContext.GrainId, grain.GetType(), streamNamespace));
+        GrainTypeOptions types = grain.GrainContext.ActivationServices.GetRequiredService<IOptions<GrainTypeOptions>>().Value;
+        return streams.GetStream<T>(OwnStreams.Of(grain.GrainContext.GrainId, grain.GetType(), streamNamespace, types.Classes));
     }
 
     /// <summary>Resumes a subscription with a handler that takes effect once for each event.</summary>

@@ -60,7 +60,9 @@ internal sealed class ProviderQueues : IConsistentRingStreamQueueMapper
         if (stored == Store.Queues.Count || _isListed) return;
         lock (_lock)
         {
-            if (stored != Store.Queues.Count) _layout = Create(stored);
+            if (stored == Store.Queues.Count) return;
+            Store.IsReplaced = true;
+            _layout = Create(stored);
         }
     }
 

@@ -102,6 +102,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
             Provider = Name, Agent = agent, Cache = cache, InactivityPeriod = _agent.StreamInactivityPeriod,
             Registrar = new StreamRegistrar(_services, Name, agent, cache, Store.Time, _logger),
             Loops = _services.GetService<BackgroundLoops>(), Producers = number == 0 ? new ProducerSweeper(_services, Name) : null,
+            Abandoned = new AbandonedDeadlines(Name, clerk, outbox, cache, store.Time, _logger),
             Relays = new($"the outbox of {outbox}", outbox.Prefix, clerk, NewRelay, store.Time, _logger),
             TimedRelays = new($"the timed events of {outbox}", outbox.Timed.Prefix, clerk, NewTimedRelay, store.Time, _logger)
             {

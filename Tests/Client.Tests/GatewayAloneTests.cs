@@ -70,6 +70,7 @@ public sealed class GatewayAloneTests
         new("streams failed", "no events are set aside"),
         new("streams resend --all", "0 events sent again"),
         new("streams discard --all", "0 events discarded"),
+        new("streams drop shop", "no stream provider 'shop'", Status: ExitCode.Usage),
         new("streams forget warehouse", "no silo has recorded the grain class", Status: ExitCode.NotMet),
         new("bench --op put --clients 1 --seconds 2", "\"errors\":0"),
         new("workload --clients 1 --seconds 0.1 --history DIR/history.jsonl"),

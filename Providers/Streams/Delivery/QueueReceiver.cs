@@ -32,7 +32,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private Task _background = Task.CompletedTask;
-    private AbandonedDeadlines? _abandoned;
+    private Task _keeping = Task.CompletedTask;
     private QueueHead? _head;
     private TimeSpan _pause;
 
@@ -79,6 +79,9 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
 
     /// <summary>Moves the timed events into the queue.</summary>
     public required GroupRelays<TimedRelay> TimedRelays { get; init; }
+
+    /// <summary>Keeps the timed events without a subscriber.</summary>
+    public required AbandonedDeadlines Abandoned { get; init; }
 
     /// <summary>Cleans <c>PubSubStore</c>; null for all queues but one.</summary>
     public ProducerSweeper? Producers { get; init; }
@@ -241,7 +244,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
     {
         if (await LoadAsync(cancellationToken) is not { } end) return;
         if (Cache.Read == end.Sequence) Cache.Reach(end);
-        if (IsDue(ref _reportedAt, ProgressInterval)) await ReportProgressAsync(cancellationToken);
+        if (IsDue(ref _reportedAt, ProgressInterval)) ReportProgress();
         if (!HasRoom()) return;
         if (Cache.PeekFetches(MostFetches) is [_, ..] fetches)
             await Task.WhenAll(fetches.Select(fetch => FetchAsync(fetch.Cursor, fetch.From, cancellationToken)));
@@ -257,17 +260,23 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
             _pause = TimeSpan.FromTicks(Math.Min(PausePerRead * _time.GetElapsedTime(start).Ticks, ProgressInterval.Ticks));
     }
 
-    private async Task ReportProgressAsync(CancellationToken cancellationToken)
+    private void ReportProgress()
     {
         _keeper.Report(Cache.Advance());
+        if (_keeping.IsCompleted) _keeping = KeepAbandonedAsync();
+    }
+
+    // This may wait for a full disk or another group. The queue's other events must still be delivered.
+    private async Task KeepAbandonedAsync()
+    {
         try
         {
-            await (_abandoned ??= new AbandonedDeadlines(Provider, _queue, Cache, _time, _logger)).KeepAsync(cancellationToken);
+            await Abandoned.KeepAsync(_stop.Token);
         }
-        catch (ClerkException e) when (QueueLog.IsFull(e))
+        catch (Exception e)
         {
-            // They stay in the queue. Its other events must still be delivered.
-            Report(e);
+            if (!_stop.IsCancellationRequested) Report(e);
+            await PauseAsync(RetryPause, _stop.Token);
         }
     }
 
@@ -297,6 +306,7 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
             await _store.CheckAsync(cancellationToken);
             await Registrar.CatchUpAsync(cancellationToken);
             QueuePosition delivered = (await _queue.ReadPositionsAsync(cancellationToken)).Delivered;
+            Abandoned.InheritedEnd = head.End.Sequence;
             Cache.Start(delivered);
             Registrar.Update();
             _keeper.Start(delivered, head.Epoch);
@@ -355,7 +365,8 @@ internal sealed partial class QueueReceiver : IQueueAdapterReceiver, IDisposable
 
     private void Report(Exception exception)
     {
-        if (!IsLogDue()) return;
+        // The silo is about to replace a receiver that has the wrong number of queues.
+        if (_store.IsReplaced || !IsLogDue()) return;
         if (exception is ClerkException) LogUnavailable(_logger, Queue, Provider, exception.Message);
         else LogStopped(_logger, exception, Queue, Provider, exception.Message);
     }

@@ -39,6 +39,9 @@ internal sealed class StreamStore
     /// <summary>Whether the store is known to have this number of queues.</summary>
     public bool IsCreated => _isCreated;
 
+    /// <summary>Whether its process has changed to the stored number of queues.</summary>
+    public bool IsReplaced { get; set; }
+
     /// <summary>Receives the stored number of queues before an operation fails because of it.</summary>
     public Action<int>? Differs { get; init; }
 

@@ -10,7 +10,8 @@ namespace Quorleans.Providers.Streams.Subscribers;
 /// <summary>Finds the stream whose implicit subscriber is a given grain.</summary>
 /// <remarks>
 /// Orleans derives a subscriber's key from its stream's. It cannot derive a compound key or the arguments of a generic class, and a mapper
-/// of the application cannot be reversed. The key of such a stream is therefore the whole id: <c>$grain/TYPE</c>, a line feed, the key.
+/// of the application cannot be reversed. A derived key would also reach the other classes of its namespace.
+/// The key of such a stream is therefore the whole id: <c>$grain/TYPE</c>, a line feed, the key.
 /// </remarks>
 internal static class OwnStreams
 {
@@ -20,15 +21,14 @@ internal static class OwnStreams
     private static ReadOnlySpan<byte> Prefix => "$grain/"u8;
 
     /// <exception cref="InvalidOperationException">The class does not subscribe to the namespace.</exception>
-    public static StreamId Of(GrainId grain, Type grainClass, string name)
+    public static StreamId Of(GrainId grain, Type grainClass, string name, IEnumerable<Type> classes)
     {
-        ImplicitStreamSubscriptionAttribute[] all =
-            Subscriptions.GetOrAdd(grainClass, static type => [.. type.GetCustomAttributes<ImplicitStreamSubscriptionAttribute>()]);
-        ImplicitStreamSubscriptionAttribute subscription = Array.Find(all, one => one.Predicate.IsMatch(name))
+        ImplicitStreamSubscriptionAttribute subscription = Find(grainClass, name)
             ?? throw new InvalidOperationException(
                 $"{grainClass.Name} would not get the events of its own stream. Add [ImplicitStreamSubscription(\"{name}\")] to it.");
         byte[] space = Encoding.UTF8.GetBytes(name);
-        bool isDerived = string.IsNullOrWhiteSpace(subscription.StreamIdMapper) && !grainClass.IsGenericType;
+        bool isShared = classes.Any(other => other != grainClass && Find(other, name) is not null);
+        bool isDerived = !isShared && string.IsNullOrWhiteSpace(subscription.StreamIdMapper) && !grainClass.IsGenericType;
         return GrainShape.KeysOf(grainClass) switch
         {
             KeyKinds.Text or KeyKinds.Guid when isDerived && !grain.Key.AsSpan().StartsWith(Prefix) =>
@@ -53,4 +53,8 @@ internal static class OwnStreams
         id[^1] |= ImplicitBit;
         return GuidId.GetGuidId(new Guid(id));
     }
+
+    private static ImplicitStreamSubscriptionAttribute? Find(Type grainClass, string name) => Array.Find(
+        Subscriptions.GetOrAdd(grainClass, static type => [.. type.GetCustomAttributes<ImplicitStreamSubscriptionAttribute>()]),
+        one => one.Predicate.IsMatch(name));
 }

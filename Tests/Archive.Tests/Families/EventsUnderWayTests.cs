@@ -134,7 +134,8 @@ public sealed class EventsUnderWayTests(RunningBank running) : IClassFixture<Run
     {
         await Till.PromiseAsync(_key, 5, DateTimeOffset.UtcNow.AddYears(1));
         await _bank.RunAsync($"streams drop {_provider}", 3, "would delete 1 event");
-        await _bank.RunAsync($"streams drop {_provider} --yes", 0, "1 event deleted");
+        await _bank.RunAsync($"streams drop {_provider} --yes", 1, "may be in use");
+        await _bank.RunAsync($"streams drop {_provider} --yes --force", 0, "1 event deleted");
         await _bank.RunAsync($"streams drop {_provider}", 0, "0 events");
     }
 

@@ -18,7 +18,7 @@ public sealed class OwnStreamTests(MailCluster cluster)
         [
             .. ((long[])[10, 16, -1, long.MinValue]).Select(key => Grains.GetGrain<IIntegerAlarm>(key)),
             .. ((string[])["16", "a+b/ä", "$grain/x\ny"]).Select(key => Grains.GetGrain<ITextAlarm>(key)),
-            Grains.GetGrain<IGuidAlarm>(Guid.NewGuid()),
+            Grains.GetGrain<IGuidAlarm>(Guid.NewGuid()), Grains.GetGrain<ILeftAlarm>(16), Grains.GetGrain<IRightAlarm>("16"),
             Grains.GetGrain<IGenericAlarm<int>>("a"), Grains.GetGrain<IGenericAlarm<bool>>("a"),
             Grains.GetGrain<ICompoundAlarm>(16, keyExtension: "a"), Grains.GetGrain<ICompoundAlarm>(16, keyExtension: "b"),
         ];
@@ -49,6 +49,10 @@ public interface IAlarm : IGrain
 public interface IIntegerAlarm : IAlarm, IGrainWithIntegerKey;
 
 public interface ITextAlarm : IAlarm, IGrainWithStringKey;
+
+public interface ILeftAlarm : IAlarm, IGrainWithIntegerKey;
+
+public interface IRightAlarm : IAlarm, IGrainWithStringKey;
 
 public interface IGuidAlarm : IAlarm, IGrainWithGuidKey;
 
@@ -81,3 +85,9 @@ public sealed class CompoundAlarm([AtomicState("rung")] IAtomicState<Purse> rung
 
 [ImplicitStreamSubscription("own-generic")]
 public sealed class GenericAlarm<T>([AtomicState("rung")] IAtomicState<Purse> rung) : Alarm(rung, "own-generic"), IGenericAlarm<T>;
+
+[ImplicitStreamSubscription("own-shared")]
+public sealed class LeftAlarm([AtomicState("rung")] IAtomicState<Purse> rung) : Alarm(rung, "own-shared"), ILeftAlarm;
+
+[ImplicitStreamSubscription("own-shared")]
+public sealed class RightAlarm([AtomicState("rung")] IAtomicState<Purse> rung) : Alarm(rung, "own-shared"), IRightAlarm;

@@ -5,6 +5,8 @@ using Orleans.Streams;
 using Quorleans.Clerk;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Outbox;
+using Quorleans.Providers.Streams.Queues;
+using Quorleans.Tests.Shared;
 
 namespace Quorleans.Providers.Tests.Outbox;
 
@@ -14,6 +16,40 @@ namespace Quorleans.Providers.Tests.Outbox;
 public sealed class TimedEventTests(MailCluster cluster)
 {
     private readonly string _name = Guid.NewGuid().ToString("N");
+
+    [Fact]
+    public async Task EventWithoutASubscriber_IsSetAside_UnlessOneHasHandledItBefore()
+    {
+        QueueLog queue = cluster.Outbox.Log;
+        await cluster.RunAsync(_name, async grain =>
+        {
+            await grain.Stream<int>(_name).SubscribeWithInboxAsync(grain.Purse, coin =>
+            {
+                grain.Purse.State.Coins.Add(coin);
+                return grain.Purse.WriteStateAsync();
+            });
+        });
+        QueuePosition before = (await queue.ReadPositionsAsync(default)).End;
+        await ScheduleAsync(1);
+        await Eventually.Holds("the first event is handled", async () => await cluster.StoredAsync(_name) is [1]);
+        await cluster.RunAsync(
+            _name, async grain => await (await grain.Stream<int>(_name).GetAllSubscriptionHandles())[0].UnsubscribeAsync());
+
+        // A failing neighbour would hold the position back like this.
+        await cluster.WithoutReaderAsync(() => cluster.Clerk.PutAsync(cluster.Outbox.Keys.Delivered, before.Encode()));
+        await ScheduleAsync(2);
+        IAsyncEnumerable<SetAsideRecord> letters =
+            queue.ListAsideAsync(long.MaxValue, default).Where(letter => letter.Stream.EndsWith(_name, StringComparison.Ordinal));
+        await Eventually.Holds("the queue has passed both", async () => await letters.AnyAsync()
+            && await queue.ReadPositionsAsync(default) is var (_, delivered, _) && delivered.Events >= before.Events + 2);
+        await queue.DiscardAsync(Assert.Single(await letters.ToListAsync()), default);
+
+        Task ScheduleAsync(int coin) => cluster.RunAsync(_name, grain =>
+        {
+            grain.Purse.AddToOutbox(grain.Stream<int>(_name), coin, at: DateTimeOffset.UtcNow);
+            return grain.Purse.WriteStateAsync();
+        });
+    }
 
     [Fact]
     public async Task WaitingEvent_HoldsBackNoOther_AndAClearCancelsNone()

@@ -146,7 +146,12 @@ public sealed class RolloutTests(ITestOutputHelper output)
 
         private string Logs() => string.Concat(_cluster.Nodes.Select(node => $"{node}: {_cluster[node]}\n"));
 
-        private Task<string> GetAsync(string node, string path) => _http.GetStringAsync(new Uri(_cluster.Http(node), path));
+        private async Task<string> GetAsync(string node, string path)
+        {
+            using HttpResponseMessage response = await _http.GetAsync(new Uri(_cluster.Http(node), path));
+            string text = await response.Content.ReadAsStringAsync();
+            return response.IsSuccessStatusCode ? text : throw Eventually.NotYet(text);
+        }
 
         private async Task<Tally[]> ReadAsync(string type) =>
             (await _http.GetFromJsonAsync<Tally[]>(new Uri(_cluster.Http("n1"), $"/stored/{type}")))!;

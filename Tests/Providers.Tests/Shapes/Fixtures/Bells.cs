@@ -19,13 +19,15 @@ builder.UseOrleans(silo =>
 });
 builder.Services.AddHealthChecks().AddQuorleans();
 WebApplication app = builder.Build();
+app.UseDeveloperExceptionPage();
 app.MapHealthChecks("/readyz");
 app.MapGet("/plan/{number}/{seconds}", async (long number, int seconds, IGrainFactory grains) =>
 {
-    await grains.GetGrain<IPlanner>(number, "x").Plan(DateTimeOffset.UtcNow.AddSeconds(seconds));
+    // While silos have a class in different namespaces, Orleans cannot find it by its interface.
+    await grains.GetGrain<IPlanner>(GrainId.Create("planner", $"{number:X}+x")).Plan(DateTimeOffset.UtcNow.AddSeconds(seconds));
     foreach (string type in (string[])["persistent", "classic"])
         await grains.GetGrain<IKeeper>(GrainId.Create(type, $"{number}")).Keep(number);
-    await grains.GetGrain<IGeneric<int>>(number).Keep(number);
+    await grains.GetGrain<IGeneric<int>>(GrainId.Create("generic`1[[int]]", $"{number:X}")).Keep(number);
 });
 app.MapGet("/stored/{type}", (string type, GrainStates states) =>
     states.ListAllAsync<Tally>(GrainType.Create(type), "state").Select(stored => stored.State));
