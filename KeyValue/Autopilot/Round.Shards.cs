@@ -62,7 +62,7 @@ internal sealed partial class Round
     }
 
     // A whole replica may be too large for every other node.
-    private IEnumerable<Step> PlanShardsForSpace()
+    private List<MoveShard> PlanShardsForSpace()
     {
         List<MoveShard> moves = [];
         foreach (string node in _nodes.Keys.OrderByDescending(node => _disks.FillOf(node)))

@@ -14,7 +14,7 @@ internal sealed class ShardLeaders(IServiceProvider services)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(4);
 
     // A Clerk learns of new leaders and moved shards from responses. This scan gets one from each group, and finds no key.
-    private static readonly ScanRequest Probe = new() { Prefix = "$leaders/"u8.ToArray(), Limit = 1 };
+    private static readonly ScanRequest Probe = new() { Prefix = "$index/none"u8.ToArray(), Limit = 1 };
     private readonly StateKeys _keys =
         new(services.GetProviderClusterOptions(ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME).Value.ServiceId, keyPrefix: "");
 
