@@ -11,14 +11,14 @@ namespace Quorleans.Providers.Streams.Subscribers;
 /// <remarks>
 /// Orleans derives a subscriber's key from its stream's. It cannot derive a compound key or the arguments of a generic class, and a mapper
 /// of the application cannot be reversed. A derived key would also reach the other classes of its namespace.
-/// The key of such a stream is therefore the whole id: <c>$grain/TYPE</c>, a line feed, the key.
+/// The key of such a stream is therefore the whole id: <c>@grain/TYPE</c>, a line feed, the key.
 /// </remarks>
 internal static class OwnStreams
 {
     private const byte Separator = (byte)'\n', ImplicitBit = 0x80;
     private static readonly ConcurrentDictionary<Type, ImplicitStreamSubscriptionAttribute[]> Subscriptions = [];
 
-    private static ReadOnlySpan<byte> Prefix => "$grain/"u8;
+    private static ReadOnlySpan<byte> Prefix => "@grain/"u8;
 
     /// <exception cref="InvalidOperationException">The class does not subscribe to the namespace.</exception>
     public static StreamId Of(GrainId grain, Type grainClass, string name, IEnumerable<Type> classes)

@@ -122,8 +122,10 @@ public sealed class EventsUnderWayTests(RunningBank running) : IClassFixture<Run
         await Till.PromiseAsync(_key, 0, DateTimeOffset.UtcNow.AddHours(1));
         await _bank.RunAsync($"grains export {_bank.App.Data}.{_key}.jsonl", 0, "timed event");
         string point = await _bank.App.AwaitPointAsync();
-        await PayAsync(1);
-        await _bank.AwaitPromiseAsync(_key, TimeSpan.FromHours(1));
+
+        // The first event changes nothing, so a later one shows that it has arrived.
+        await Till.PromiseAsync(_key, 1, DateTimeOffset.UtcNow.AddHours(2));
+        await _bank.AwaitPromiseAsync(_key, TimeSpan.FromHours(2));
 
         await _bank.RunAsync($"archive restore --at {point} --yes --grain till/{_key}", 0, "lack 1 event");
         await ResendAsync(events: 1, total: 0);

@@ -17,7 +17,7 @@ public sealed class OwnStreamTests(MailCluster cluster)
         IAlarm[] alarms =
         [
             .. ((long[])[10, 16, -1, long.MinValue]).Select(key => Grains.GetGrain<IIntegerAlarm>(key)),
-            .. ((string[])["16", "a+b/ä", "$grain/x\ny"]).Select(key => Grains.GetGrain<ITextAlarm>(key)),
+            .. ((string[])["16", "a+b/ä", "@grain/x\ny"]).Select(key => Grains.GetGrain<ITextAlarm>(key)),
             Grains.GetGrain<IGuidAlarm>(Guid.NewGuid()), Grains.GetGrain<ILeftAlarm>(16), Grains.GetGrain<IRightAlarm>("16"),
             Grains.GetGrain<IGenericAlarm<int>>("a"), Grains.GetGrain<IGenericAlarm<bool>>("a"),
             Grains.GetGrain<ICompoundAlarm>(16, keyExtension: "a"), Grains.GetGrain<ICompoundAlarm>(16, keyExtension: "b"),

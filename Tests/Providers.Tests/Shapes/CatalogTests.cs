@@ -155,7 +155,10 @@ public sealed class CatalogTests(OneNode node) : IDisposable
             new(Encoding.ASCII.GetBytes($"$outbox/{provider}/0/{{g}}/1"), QueueOutbox.Encode([record], KeyValueLimits.Default).Single(), 1),
         ];
         ClassReport report = await new ClassCheck(_builds.Compile(First).Services, _ => [RangeReaders.Of(items)]).RunAsync(default);
-        Assert.Equal((6, 3), (report.Events, Assert.Single(report.Problems).Count));
+        Assert.Equal(6, report.Events);
+        Assert.Equal(
+            [(ClassProblemKind.Unreadable, 3L), (ClassProblemKind.NoStreamProvider, 3L)],
+            report.Problems.Select(static problem => (problem.Kind, (long)problem.Count)).Order());
         Assert.Matches("stream a/b.*Unfindabl", report.ToString());
     }
 
