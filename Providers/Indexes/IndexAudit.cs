@@ -19,7 +19,7 @@ internal sealed class IndexAudit(
     private const int FirstStates = 50, StatesOfStep = 500, ChecksAtOnce = 4;
     private const string End = "end";
 
-    // The positions of builds that no longer run must not stay for ever.
+    // Each build has its own position, so old ones must expire.
     private static readonly TimeSpan KeptFor = TimeSpan.FromDays(90);
     private string? _afterFirst;
     private bool _isDone;

@@ -11,7 +11,7 @@ internal sealed partial class QueueCache
     private const int MostUntaken = 100_000;
     private readonly SortedSet<long> _untaken = [];
 
-    // No subscriber needs a record before this one, as of the last advance.
+    // The first record that a subscriber needs. Advance sets it.
     private long _passed;
 
     /// <summary>Whether further timed events should stay in their outbox, as while the class of their subscribers is down.</summary>

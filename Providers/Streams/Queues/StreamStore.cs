@@ -99,7 +99,7 @@ internal sealed class StreamStore
         if (stored.Found) Compare(Parse(stored.Value.Span));
     }
 
-    /// <summary>Waits until the number of queues is stored. If it is this one, the queues no longer depend on its group.</summary>
+    /// <summary>Waits until the number of queues is stored. If it matches, later checks need no read.</summary>
     public async Task<int> AwaitCountAsync(CancellationToken cancellationToken)
     {
         WatchRequest record = new() { Key = Encoding.ASCII.GetBytes(Providers + Name), Start = WatchStart.State };
