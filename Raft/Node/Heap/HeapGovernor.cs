@@ -14,6 +14,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
 
     private readonly Lock _lock = new();
     private readonly Dictionary<object, NodeUse> _nodes = [];
+    private readonly LargeObjectRoom _largeObjects = new(heap, time);
     private HeapReading _reading;
     private long _collectedAt = time.GetTimestamp();
     private long _usableBytes = heap.LimitBytes;
@@ -59,6 +60,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
             long bytes = Math.Max(Math.Min(StoreRoom, ComfortableStoreBytes), LeastStoreBytes) / _nodes.Count;
             Allowance = new HeapAllowance(bytes, _isTight ? new HeapShortage(_otherBytes, _usableBytes) : null);
             CollectIfOutdated();
+            _largeObjects.Keep(_reading, _otherBytes + _storeBytes);
             return Allowance;
         }
     }

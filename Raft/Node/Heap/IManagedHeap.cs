@@ -16,6 +16,9 @@ internal interface IManagedHeap
 
     /// <summary>Begins a full collection, if it can run in the background.</summary>
     void BeginFullCollection();
+
+    /// <summary>Stops all threads, compacts the heap, and returns its free regions to the system.</summary>
+    void ReleaseFreeMemory();
 }
 
 /// <summary>The state of the heap. Only a full collection tells old objects from old garbage.</summary>
@@ -25,4 +28,14 @@ internal interface IManagedHeap
 /// <param name="RetainedBytes">The objects and the old garbage after the last collection of any generation.</param>
 /// <param name="OccupiedBytes">All objects and all garbage at this moment.</param>
 internal readonly record struct HeapReading(
-    int FullCollectionsBegun, long LastFullCollection, long LiveBytes, long RetainedBytes, long OccupiedBytes);
+    int FullCollectionsBegun, long LastFullCollection, long LiveBytes, long RetainedBytes, long OccupiedBytes)
+{
+    /// <summary>The memory that counted against a hard limit after the last collection, with free regions; 0 without a limit.</summary>
+    public long CommittedBytes { get; init; }
+
+    /// <summary>The large objects after the last collection of any generation, with their garbage.</summary>
+    public long LargeBytes { get; init; }
+
+    /// <summary>The large objects after the last full collection.</summary>
+    public long LiveLargeBytes { get; init; }
+}

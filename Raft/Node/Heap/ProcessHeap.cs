@@ -6,6 +6,10 @@ namespace Quorleans.Raft.Node;
 /// <summary>The heap of this process.</summary>
 internal sealed class ProcessHeap : IManagedHeap
 {
+    private const int LargeGeneration = 3;
+
+    private readonly bool _hasHardLimit = GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0;
+
     /// <inheritdoc/>
     public long LimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
@@ -20,10 +24,17 @@ internal sealed class ProcessHeap : IManagedHeap
         GCMemoryInfo full = background.Index > blocking.Index ? background : blocking;
         GCMemoryInfo last = GC.GetGCMemoryInfo(GCKind.Any);
 
-        // The size after a background collection includes everything that was allocated while it ran.
-        long retained = last.Index == full.Index ? full.PromotedBytes : last.HeapSizeBytes - last.FragmentedBytes;
+        // Both figures of a background collection are upper bounds: its size includes everything that was allocated while it ran, and
+        // its promoted bytes can exceed the whole heap.
+        long live = Math.Min(full.PromotedBytes, full.HeapSizeBytes - full.FragmentedBytes);
+        long retained = last.Index == full.Index ? live : last.HeapSizeBytes - last.FragmentedBytes;
         long occupied = GC.GetTotalMemory(forceFullCollection: false);
-        return new HeapReading(GC.CollectionCount(GC.MaxGeneration), full.Index, full.PromotedBytes, retained, occupied);
+        return new HeapReading(GC.CollectionCount(GC.MaxGeneration), full.Index, live, retained, occupied)
+        {
+            CommittedBytes = _hasHardLimit ? last.TotalCommittedBytes : 0,
+            LargeBytes = LargeBytesAfter(last),
+            LiveLargeBytes = LargeBytesAfter(full),
+        };
     }
 
     /// <inheritdoc/>
@@ -48,6 +59,20 @@ internal sealed class ProcessHeap : IManagedHeap
     public void BeginFullCollection()
     {
         if (CollectsInBackground) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+    }
+
+    /// <inheritdoc/>
+    public void ReleaseFreeMemory()
+    {
+        // With the other modes, the application has asked for no such pause.
+        if (GCSettings.LatencyMode is GCLatencyMode.Interactive or GCLatencyMode.Batch)
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    }
+
+    private static long LargeBytesAfter(GCMemoryInfo collection)
+    {
+        GCGenerationInfo large = collection.GenerationInfo[LargeGeneration];
+        return large.SizeAfterBytes - large.FragmentationAfterBytes;
     }
 
     // The working set would also count mapped files, which the kernel can drop. The runtime keeps compiled code in shared memory.

@@ -20,6 +20,8 @@ internal sealed class FakeHeap(long limitBytes) : IManagedHeap
     /// <summary>Whether a full collection that has begun goes on.</summary>
     public bool IsSlow { get; set; }
 
+    public int Releases { get; private set; }
+
     public int FullCollections => _reading.FullCollectionsBegun;
 
     private long LiveBytes => ApplicationBytes + StoreBytes();
@@ -36,6 +38,8 @@ internal sealed class FakeHeap(long limitBytes) : IManagedHeap
 
         return _reading with { OccupiedBytes = Math.Max(_reading.RetainedBytes, LiveBytes) + YoungGarbageBytes };
     }
+
+    public void ReleaseFreeMemory() => Releases++;
 
     public long? MeasureRoom() => RoomBytes;
 
