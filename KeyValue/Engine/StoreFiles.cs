@@ -9,6 +9,7 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
 {
     private readonly List<ShardMerge> _merges = [];
     private readonly HashSet<Run> _pinned = [];
+    private readonly CacheTotals _totals = new(store.State.Shards.Length);
     private volatile IDiskHost? _host;
     private int _isDeleting;
 
@@ -68,27 +69,18 @@ internal sealed class StoreFiles(StorageEngine engine, KeyValueStateMachine stor
     {
         if (!IsActive) return default;
         StoreState state = store.State;
-        long cached = 0, unwritten = 0, changed = 0, keys = 0, live = 0, patched = 0;
-        bool isPartial = false;
-        for (int i = 0; i < state.Shards.Length; i++)
-        {
-            Shard shard = state.DataOf(i);
-            cached += shard.CacheBytes;
-            unwritten += Math.Min(shard.CacheBytes, shard.Cache.UnwrittenBytes);
-            (changed, keys, live) = (changed + shard.Cache.ChangedBytes, keys + shard.Items.ChangedKeys, live + shard.Bytes);
-            patched += shard.Cache.PatchedBytes;
-            isPartial |= shard.Cache.IsPartial;
-        }
-
+        CacheSizes sizes = _totals.Measure(state);
+        bool isPartial = sizes.PartialShards > 0;
         if (state.IsPartial && !isPartial) store.DropView();
         state.IsPartial = isPartial;
         Catalog? files = Current;
-        long obsolete = files is null ? 0 : files.MergedBytes + Math.Max(0, files.LiveBytes - live);
+        long obsolete = files is null ? 0 : files.MergedBytes + Math.Max(0, files.LiveBytes - sizes.LiveBytes);
         return new DiskUse(
-            cached, unwritten, changed, keys, IndexBytes, files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
+            sizes.CachedBytes, sizes.UnwrittenBytes, sizes.ChangedBytes, sizes.ChangedKeys, IndexBytes,
+            files?.Length ?? 0, obsolete, files?.MostRuns ?? 0, isPartial)
         {
             BufferFill = store.BacklogFill,
-            PatchedBytes = patched,
+            PatchedBytes = sizes.PatchedBytes,
             MergeReserve = files?.MergeReserve ?? 0,
         };
     }

@@ -53,6 +53,9 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>The revision of <see cref="Stored"/>.</summary>
     public long StoredRevision => _checkpoints?.StoredRevision ?? 0;
 
+    /// <summary>Is set at each change of a size, for <see cref="CacheTotals"/>. Empty in a clone.</summary>
+    public Memory<bool> ChangeFlag { get; set; }
+
     /// <summary>Whether some items may be only on disk.</summary>
     public bool IsPartial { get; private set; }
 
@@ -159,13 +162,25 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     }
 
     /// <summary>Finds a key's slot in the tree for a change; a null reference if it has none.</summary>
-    public ref Item FindForUpdate(ReadOnlySpan<byte> key) => ref _tree.FindForUpdate(key);
+    public ref Item FindForUpdate(ReadOnlySpan<byte> key)
+    {
+        NoteChange();
+        return ref _tree.FindForUpdate(key);
+    }
 
     /// <summary>Finds a key's slot in the tree for a change, or adds an empty one.</summary>
-    public ref Item GetOrAdd(ReadOnlySpan<byte> key, out bool exists) => ref _tree.GetOrAdd(key, out exists);
+    public ref Item GetOrAdd(ReadOnlySpan<byte> key, out bool exists)
+    {
+        NoteChange();
+        return ref _tree.GetOrAdd(key, out exists);
+    }
 
     /// <summary>Adds a slot after all others; a null reference if the key is not the highest.</summary>
-    public ref Item Append(Slice key) => ref _tree.Append(key);
+    public ref Item Append(Slice key)
+    {
+        NoteChange();
+        return ref _tree.Append(key);
+    }
 
     /// <summary>Begins the next revision, and returns it.</summary>
     public long NextRevision() => ++Revision;
@@ -176,6 +191,7 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <param name="bytes">The memory of the value.</param>
     public void OnWritten(ReadOnlySpan<byte> key, long version, int bytes)
     {
+        NoteChange();
         _checkpoints?.Add(key, version, ItemBytes + key.Length + bytes);
         _valueBytes += bytes;
     }
@@ -183,6 +199,7 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>Accounts for an item that is about to be overwritten or removed.</summary>
     public void OnSuperseded(ReadOnlySpan<byte> key, in Item item)
     {
+        NoteChange();
         _valueBytes -= item.MemoryBytes;
         CountPinned(key, item);
         _checkpoints?.Subtract(item.Version, ItemBytes + key.Length + item.MemoryBytes);
@@ -197,6 +214,7 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>Removes a key at the current revision. In a partial shard, a mark hides the item on disk.</summary>
     public void Remove(ReadOnlySpan<byte> key)
     {
+        NoteChange();
         if (IsPartial) _tree.FindForUpdate(key) = Item.Mark(Revision);
         else _tree.Remove(key);
         _checkpoints?.Add(key, 0, ItemBytes + key.Length);
@@ -205,6 +223,7 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>Forgets a key that is lost on disk.</summary>
     public void Drop(ReadOnlySpan<byte> key)
     {
+        NoteChange();
         ref readonly Item item = ref _tree.Find(key);
         if (Unsafe.IsNullRef(in item)) return;
         _valueBytes -= item.MemoryBytes;
@@ -217,6 +236,7 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>Caches an item, head or mark from the disk. Whatever the tree has is at least as new, so only a head is replaced.</summary>
     public void Accept(ReadOnlySpan<byte> key, in Item fetched)
     {
+        NoteChange();
         if (!IsPartial) return;
         ref Item item = ref _tree.GetOrAdd(key, out bool exists);
         if (exists && !(item.IsHead && fetched.HasValue && fetched.Version == item.Version)) return;
@@ -230,6 +250,7 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <returns>False if the key exists already, or if its version is invalid.</returns>
     public bool TryAddHead(ReadOnlySpan<byte> key, in Item head)
     {
+        NoteChange();
         ref Item item = ref _tree.GetOrAdd(key, out bool exists);
         if (exists || head.Version < 1 || head.Version > Revision) return false;
         item = head;
@@ -238,16 +259,24 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     }
 
     /// <summary>Records that all items are in the tree.</summary>
-    public void MarkComplete() => (IsPartial, LoadedTo, Completions) = (false, [], Completions + 1);
+    public void MarkComplete()
+    {
+        NoteChange();
+        (IsPartial, LoadedTo, Completions) = (false, [], Completions + 1);
+    }
 
     /// <summary>Connects a shard from a manifest to its items.</summary>
-    public void Open(StoredItems stored, bool hasKeys) =>
+    public void Open(StoredItems stored, bool hasKeys)
+    {
+        NoteChange();
         (Stored, IsPartial, _checkpoints) = (stored, hasKeys, new CheckpointProgress(Revision, 0));
+    }
 
     /// <summary>Begins a checkpoint of the current revision.</summary>
     /// <returns>The keys that the checkpoint must write, if the shard has stored items. Otherwise it must write all items.</returns>
     public ChangedKeys BeginCheckpoint()
     {
+        NoteChange();
         PatchedBytes = 0;
         return (_checkpoints ??= new CheckpointProgress(0, MemoryBytes)).Begin(Revision);
     }
@@ -255,12 +284,17 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
     /// <summary>Records that the checkpoint is durable. The items that have not changed again can be evicted.</summary>
     public void CompleteCheckpoint(StoredItems stored)
     {
+        NoteChange();
         Stored = stored;
         _checkpoints!.Complete();
     }
 
     /// <inheritdoc cref="CheckpointProgress.Abort"/>
-    public void AbortCheckpoint() => _checkpoints!.Abort();
+    public void AbortCheckpoint()
+    {
+        NoteChange();
+        _checkpoints!.Abort();
+    }
 
     /// <summary>Moves the hand of the clock, and drops the items that are on disk and were not used since it last passed them.</summary>
     /// <param name="held">The keys that must stay.</param>
@@ -300,11 +334,14 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
         _hand = cursor.IsEnd ? [] : cursor.Key.Span.ToArray();
         bool isEnd = cursor.IsEnd;
         if (victims is null) return isEnd;
+        NoteChange();
         if (!IsPartial) BecomePartial();
         (Evictions, LoadedTo) = (Evictions + 1, []);
         foreach (Slice key in victims) Evict(key.Span);
         return isEnd;
     }
+
+    private void NoteChange() => ChangeFlag.Span.Fill(true);
 
     private void Evict(ReadOnlySpan<byte> key)
     {

@@ -190,6 +190,18 @@ internal sealed class ColdStore : IDiskHost, IDisposable
 
     public void Dispose() => Engine.Dispose();
 
+    // The store measures only the shards that have reported a change.
+    private void CheckTotals()
+    {
+        if (!Files.IsActive) return;
+        CacheSizes all = default;
+        for (int i = 0; i < Machine.State.Shards.Length; i++) all = all.Plus(CacheSizes.Of(Machine.State.DataOf(i)));
+        DiskUse use = Files.Measure();
+        Assert.Equal(
+            (all.CachedBytes, all.UnwrittenBytes, all.ChangedBytes, all.ChangedKeys, all.PatchedBytes, all.PartialShards > 0),
+            (use.CacheBytes, use.UnwrittenBytes, use.ChangedBytes, use.ChangedKeys, use.PatchedBytes, use.IsPartial));
+    }
+
     private void Keep(byte[] snapshot, long index, ISnapshotFiles? files)
     {
         _snapshot.Files?.Dispose();
@@ -212,7 +224,9 @@ internal sealed class ColdStore : IDiskHost, IDisposable
                 OnLoop(fetch.Accept);
             }
 
-            return OnLoop(use);
+            byte[] result = OnLoop(use);
+            CheckTotals();
+            return result;
         }
         finally
         {
