@@ -56,6 +56,9 @@ internal sealed class RunSet(StoreFiles files, Run[] runs, long baseIndex, long 
     public override bool IsDamage(Exception failure) => files.Repairs.IsDamage(failure);
 
     /// <inheritdoc/>
+    public override bool SurelyLacks(ReadOnlySpan<byte> key) => Run.SurelyLack(runs, key);
+
+    /// <inheritdoc/>
     public override Item Find(ReadOnlySpan<byte> key, int mostValueBytes)
     {
         EventLoop.RequireOutside();

@@ -56,10 +56,23 @@ internal sealed class Run
         uint hash = KeyFilter.HashOf(key);
         foreach (Run run in runs)
         {
-            if (run.TryLocate(key, hash, out BlockPointer block) && run.FindIn(block, key, mostValueBytes) is { } item) return item;
+            if (!run.MayContain(key, hash, readsDisk: true, out BlockPointer block)) continue;
+            if (run.FindIn(block, key, mostValueBytes) is { } item) return item;
         }
 
         return null;
+    }
+
+    /// <summary>Whether the bounds and the cached filters prove that no run has a key. Reads no file, and trusts no damaged run.</summary>
+    public static bool SurelyLack(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> key)
+    {
+        uint hash = KeyFilter.HashOf(key);
+        foreach (Run run in runs)
+        {
+            if (run.Damage is not null || run.MayContain(key, hash, readsDisk: false, out _)) return false;
+        }
+
+        return true;
     }
 
     /// <summary>Adds to <see cref="SkippedMarks"/>.</summary>
@@ -130,14 +143,19 @@ internal sealed class Run
     internal RunDamagedException Damaged(long offset, string reason) =>
         new(Store.Disk.Path, Info.File, Info.Offset + offset, reason) { Run = this };
 
-    private bool TryLocate(ReadOnlySpan<byte> key, uint hash, out BlockPointer at)
+    /// <summary>Descends to the data block that may have a key. Without the disk, it stops at a page that is not cached.</summary>
+    private bool MayContain(ReadOnlySpan<byte> key, uint hash, bool readsDisk, out BlockPointer at)
     {
         ThrowIfReleased();
         at = Root;
         if (!Info.Bounds.MayContain(key)) return false;
         for (int level = Info.Height - 1; level >= 0; level--)
         {
-            Block page = ReadIndex(at, CacheUse.Fill);
+            Block page;
+            if (readsDisk) page = ReadIndex(at, CacheUse.Fill);
+            else if (Store.Cache.Find(this, at.Offset) is { } cached) page = new Block(cached, BlockKind.Index);
+            else return true;
+
             if (level == 0 && !KeyFilter.MayContain(page.Filter, hash)) return false;
             int child = page.Floor(key);
             if (child < 0) return false;

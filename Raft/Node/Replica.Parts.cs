@@ -44,7 +44,7 @@ internal sealed partial class Replica
         Scrubs = new(_disk, DiskMeter, clock, options);
         Prefetcher = new(core, Health, DiskMeter, memory, jobs, _io, clock);
         _writePrefetcher = new(_disk, Health, DiskMeter, memory, _io);
-        _coldReads = new(_disk, _io);
+        _coldReads = new(_disk, DiskMeter, _io);
 
         Catalog = new(node.Snapshots, node.Log, log, _io);
         Snapshots = new(Catalog, Health, DiskMeter, Compactor, space, jobs, clock, options);

@@ -43,6 +43,9 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
     /// <summary>Whether the cached keys of damaged shards count as missing.</summary>
     public bool DistrustsCache { get; set; }
 
+    /// <summary>Whether the last <see cref="IsMissing"/> has cached that a key has no value.</summary>
+    public bool HasAddedMarks { get; private set; }
+
     /// <summary>The number of a batch's operations that stay within <see cref="MostValueBytes"/>; at least 1.</summary>
     public int CountAdmitted(StoreState state, ReadOnlySpan<byte> payload, bool isQuery) => Walk(state, payload, isQuery, Mode.Count);
 
@@ -61,6 +64,7 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
     /// <summary>Whether something is not in memory. Also marks the keys that are there as recently used.</summary>
     public bool IsMissing(StoreState state, ReadOnlySpan<byte> payload, bool isQuery)
     {
+        HasAddedMarks = false;
         Walk(state, payload, isQuery, Mode.Check);
         return _isMissing;
     }
@@ -105,6 +109,14 @@ internal sealed class KeyNeeds(ShardFunction shards, KeyValueLimits limits)
         bool isKnown = !Unsafe.IsNullRef(in item);
         bool isTrusted = isKnown && !(DistrustsCache && shard.Cache.Stored?.Damage is not null);
         if (isTrusted ? !(needsValue && item.IsHead) : !shard.Cache.MayBeStored(key)) return;
+        if (!isKnown && _mode == Mode.Check && shard.Cache.Stored!.SurelyLacks(key))
+        {
+            // The filter may leave its cache before the operation runs, so the tree must keep the answer.
+            shard.Cache.Accept(key, Item.Mark(0));
+            HasAddedMarks = true;
+            return;
+        }
+
         _isMissing = true;
         _fetch?.Add(shard, key, needsValue, isKnown ? item.Length : -1, expected);
     }

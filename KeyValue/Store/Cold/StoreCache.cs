@@ -35,7 +35,9 @@ internal sealed class StoreCache(ShardFunction shards, KeyValueLimits limits)
         if (!state.IsPartial) return null;
         bool isQuery = purpose == FetchPurpose.Query;
         _needs.DistrustsCache = purpose == FetchPurpose.Verify;
-        if (!_needs.IsMissing(state, payload, isQuery))
+        bool isMissing = _needs.IsMissing(state, payload, isQuery);
+        if (_needs.HasAddedMarks) OnEvictable();
+        if (!isMissing)
         {
             if (purpose != FetchPurpose.Ahead) Hits++;
             return null;

@@ -17,6 +17,9 @@ internal abstract class StoredItems
     /// <summary>Whether a read has failed because of a damaged block.</summary>
     public abstract bool IsDamage(Exception failure);
 
+    /// <summary>Whether a key is known to have no value, without a read of the disk. The event loop may ask.</summary>
+    public abstract bool SurelyLacks(ReadOnlySpan<byte> key);
+
     /// <summary>Finds a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="mostValueBytes">A longer value may be left on disk; the item is then a head.</param>

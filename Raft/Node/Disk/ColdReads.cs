@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quorleans.Raft.Node;
 
 /// <summary>Holds the reads whose keys are only on disk, and limits the number of their fetches.</summary>
-internal sealed class ColdReads(IDiskState? disk, IFetchScheduler scheduler)
+internal sealed class ColdReads(IDiskState? disk, DiskMeter meter, IFetchScheduler scheduler)
 {
     internal const int MostFetching = 64;
 
@@ -14,6 +14,8 @@ internal sealed class ColdReads(IDiskState? disk, IFetchScheduler scheduler)
     /// <returns>False if the read can be answered now.</returns>
     internal bool TryFetch(Query query)
     {
+        // Even without a fetch, the cache may grow by the marks of absent keys.
+        if (meter.Use.IsPartial) meter.NoteChange();
         if (disk?.Prefetch(query.Payload, FetchPurpose.Query) is not { } fetch) return false;
         if (_fetching.Count >= MostFetching)
         {

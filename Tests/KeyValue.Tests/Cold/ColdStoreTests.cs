@@ -28,6 +28,29 @@ public sealed class ColdStoreTests : IDisposable
 
     public void Dispose() => _cold.Dispose();
 
+    [Theory]
+    [InlineData(false, 0, 10)]
+    [InlineData(true, 200, 200)]
+    public void AbsentKeys_NeedNoFetch_UnlessARunIsDamaged(bool isDamaged, int leastFetches, int mostFetches)
+    {
+        Fill(0, 1000);
+        _cold.Checkpoint();
+        _cold.Restart(UnsyncedFate.Lost);
+
+        // No filter is cached yet, which must not count as an answer.
+        for (int i = 0; i < 1000; i++) Assert.Equal(Kilobyte(i), Get($"key-{i}"));
+        _cold.EvictAll();
+        foreach (Run run in _cold.Files.Current!.Sets.SelectMany(static set => set.Runs))
+            run.Damage = isDamaged ? run.Damaged(0, "a test says so") : null;
+
+        long before = _cold.Files.Cache.Misses;
+        for (int i = 100; i < 300; i++) Assert.Null(Get($"key-{i}-absent"));
+        Assert.InRange(_cold.Files.Cache.Misses - before, leastFetches, mostFetches);
+
+        _cold.EvictAll();
+        Assert.Equal(0, _cold.Files.Measure().CacheBytes);
+    }
+
     [Fact]
     public void Checkpoint_WritesOnlyTheChanges()
     {
