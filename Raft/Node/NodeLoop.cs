@@ -196,6 +196,10 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
         }
     }
 
+    /// <remarks>
+    /// Finished syncs come first, because they commit entries. Events precede the timers' work, so that a waiting heartbeat prevents an
+    /// election. The log gets its batch before messages leave and entries are applied, so that the disk works meanwhile.
+    /// </remarks>
     private void Turn()
     {
         if (_inbox.StopReason is { } stopped)
@@ -286,7 +290,9 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
     internal bool TryClaimRoom(int bytes, bool isUrgent, bool isReplicated = false)
     {
         if (!isUrgent && AwaitsSmallerSnapshot) return false;
-        if (isReplicated && !isUrgent ? !Log.CanFollow(bytes, _claimedBytes) : !Log.CanAppend(bytes, isUrgent, _claimedBytes)) return false;
+        bool follows = isReplicated && !isUrgent;
+        bool hasRoom = follows ? Log.CanFollow(bytes, _claimedBytes) : Log.CanAppend(bytes, isUrgent, _claimedBytes);
+        if (!hasRoom) return false;
         _claimedBytes += bytes;
         return true;
     }
@@ -412,7 +418,8 @@ internal sealed partial class NodeLoop : IThreadPoolWorkItem, IPulseHost, IDispo
     /// </summary>
     private void StopIfDiskFailed(Exception reason)
     {
-        if (reason is not DiskException or DiskFullException or FileUnavailableException) return;
+        bool mayRetry = reason is DiskFullException or FileUnavailableException;
+        if (reason is not DiskException || mayRetry) return;
         LogNodeFailed(_logger, Options.Node, reason);
         FailNode($"The disk of node {Options.Node} failed: {reason.Message}");
         _inbox.Schedule();
