@@ -25,7 +25,7 @@ internal interface IGroupCuts
 /// <param name="groups">Calls the groups.</param>
 internal sealed class Cutter(IGroupCuts groups)
 {
-    private const int ShortestHoldMs = 50, LongestHoldMs = 400;
+    private const int ShortestHoldMs = 50, LongestHoldMs = 1_000;
     private int _holdMs = ShortestHoldMs;
 
     /// <summary>The reason why the last attempt gave no cut.</summary>

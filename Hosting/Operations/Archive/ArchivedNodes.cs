@@ -14,7 +14,7 @@ namespace Quorleans.Hosting;
 internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimeProvider time) : IGroupCuts
 {
     private static readonly TimeSpan CutTimeout = TimeSpan.FromSeconds(1), ChangesTimeout = TimeSpan.FromSeconds(5);
-    private readonly ConcurrentDictionary<int, string> _leaders = new();
+    private readonly CutLeaders _leaders = new(time);
     private readonly ConcurrentDictionary<string, bool> _serves = new();
 
     /// <summary>Whether the silo stops, and so can make no grain calls.</summary>
@@ -41,18 +41,10 @@ internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimePro
     public async Task<GroupCut?> ReadAsync(GroupPlace group, long hold)
     {
         string name = GroupNames.Of(group.Gid);
-        if (hold == 0 && Own.Raft is { } raft && await raft.GetStateAsync(name) is { IsMember: true, Leader: { } known })
-            _leaders[group.Gid] = IsLeaving ? Own.Node : known;
-        string node = _leaders.GetOrAdd(group.Gid, group.Nodes[0].Name);
-        GroupCut? cut = await CallAsync(
-            node, CutTimeout, () => Own.Captures.CutAsync(name, hold),
-            async grain => JsonSerializer.Deserialize<GroupCut>(await grain.Cut(name, hold), OwnJson.Web),
-            hold != 0 ? null : async peer => JsonSerializer.Deserialize<GroupCut>(
-                await PostAsync(peer, PeerProtocol.CutPath, JsonSerializer.SerializeToUtf8Bytes(name, OwnJson.Web)), PeerProtocol.Json));
-        if (cut is null && hold == 0)
-            _leaders[group.Gid] = group.Nodes.Concat(group.Nodes).SkipWhile(one => one.Name != node).Skip(1)
-                .Append(group.Nodes[0]).First().Name;
-        return cut;
+        if (hold != 0) return await ReadAtAsync(_leaders.Of(group), name, hold, _leaders.TimeoutOf(group));
+        if (Own.Raft is { } raft && await raft.GetStateAsync(name) is { IsMember: true, Leader: { } known })
+            _leaders.Set(group, IsLeaving ? Own.Node : known);
+        return await _leaders.AskAsync(group, (node, timeout) => ReadAtAsync(node, name, hold: 0, timeout));
     }
 
     /// <inheritdoc/>
@@ -60,11 +52,17 @@ internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimePro
     {
         string name = GroupNames.Of(group.Gid);
         HoldReply? reply = await CallAsync<HoldReply>(
-            _leaders[group.Gid], CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs),
+            _leaders.Of(group), CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs),
             async grain => await grain.Hold(name, holdMs));
-        if (reply?.Leader is { } leader) _leaders[group.Gid] = leader;
+        if (reply?.Leader is { } leader) _leaders.Set(group, leader);
         return reply?.Ticket ?? 0;
     }
+
+    private Task<GroupCut?> ReadAtAsync(string node, string group, long hold, TimeSpan timeout) => CallAsync(
+        node, timeout, () => Own.Captures.CutAsync(group, hold),
+        async grain => JsonSerializer.Deserialize<GroupCut>(await grain.Cut(group, hold), OwnJson.Web),
+        hold != 0 ? null : async peer => JsonSerializer.Deserialize<GroupCut>(
+            await PostAsync(peer, PeerProtocol.CutPath, JsonSerializer.SerializeToUtf8Bytes(group, OwnJson.Web)), PeerProtocol.Json));
 
     private async Task<byte[]> PostAsync(ConfiguredNode node, string path, byte[] body) =>
         (await host.Peers.SendAsync(node, HttpMethod.Post, path, body, CutTimeout, CancellationToken.None)).Bytes;
