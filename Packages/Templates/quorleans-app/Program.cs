@@ -4,7 +4,8 @@ using OpenTelemetry.Metrics;
 #endif
 using Orleans.Configuration;
 
-WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+// To reload appsettings.json, ASP.NET would watch all files below this folder, and wake up at each write of the store.
+WebApplicationBuilder builder = WebApplication.CreateBuilder(["--hostBuilder:reloadConfigOnChange=false", .. args]);
 builder.UseOrleans(silo =>
 {
     // The data is in ./quorleans. Properties/launchSettings.json sets the archive, so that tests do not write to it.
