@@ -84,7 +84,7 @@ internal sealed class ApplicationCommand : Command
         await RunAsync(carts.MeasureClusterAsync, Group.Cluster, Group.Cold);
         await RunAsync(carts.MeasureSingleAsync, Group.Single);
         await RunAsync(carts.MeasureLeasesAsync, Group.Leases);
-        await RunAsync(new GrowthRows(setup, turns, cancellationToken).MeasureAsync, Group.Growth, Group.Cache);
+        await RunAsync(new GrowthRows(setup, turns, cancellationToken).MeasureAsync, Group.Growth, Group.Cache, Group.Protected);
         await RunAsync(new SettingRows(setup, turns, cancellationToken).MeasureAsync, Group.Settings);
         await RunAsync(new ListRows(setup, turns, cancellationToken).MeasureAsync, Group.Lists);
 

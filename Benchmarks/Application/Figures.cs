@@ -6,6 +6,9 @@ namespace Quorleans.Benchmarks.Application;
 internal static class Store
 {
     public const string Quorleans = "Quorleans", Redis = "Redis", PostgreSQL = "PostgreSQL";
+
+    /// <summary>Redis with TLS on all connections, and two replicas of which one has synced each write.</summary>
+    public const string ProtectedRedis = "ProtectedRedis";
 }
 
 /// <summary>A row of the table.</summary>

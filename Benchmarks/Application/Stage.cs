@@ -34,7 +34,7 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
     /// <summary>Explains how to install a store if it is missing; null if it is installed.</summary>
     public static string? Missing(string store, string? redis) => store switch
     {
-        Store.Redis when redis is null => StoreKind.Of(StoreKind.Redis).Missing(),
+        Store.Redis or Store.ProtectedRedis when redis is null => StoreKind.Of(StoreKind.Redis).Missing(),
         Store.PostgreSQL when OrleansPostgres.Folder is null => "PostgreSQL is not installed: apt install postgresql",
         _ => null,
     };
@@ -60,10 +60,18 @@ internal sealed class Stage(Setup setup, CancellationToken cancellationToken) : 
         if (Missing(store, setup.Redis) is { } missing) throw new InvalidOperationException(missing);
         program ??= await setup.GetProgramAsync();
         Dictionary<string, string> variables = Conditions?.VariablesFor(_relay) ?? Variables;
+        string redis = setup.Redis ?? RedisServer.Program;
+        string certificates = Path.Combine(_folder.FullName, "certificates");
+        if (store == Store.ProtectedRedis)
+        {
+            await EtcdCertificates.MakeAsync(certificates, cancellationToken);
+            features = [.. features ?? [], $"--Certificates={certificates}"];
+        }
+
         IPeerServers? database = store switch
         {
-            Store.Redis => Keep(
-                await RedisServer.StartAsync(NewFolder().FullName, cancellationToken, setup.Redis ?? RedisServer.Program, variables)),
+            Store.Redis => Keep(await RedisServer.StartAsync(NewFolder().FullName, cancellationToken, redis, variables)),
+            Store.ProtectedRedis => Keep(await RedisServer.StartProtectedAsync(NewFolder(), certificates, redis, cancellationToken)),
             Store.PostgreSQL => Keep(
                 await PostgresServer.StartAsync(NewFolder().FullName, ["--max_connections=250"], cancellationToken, Standbys, variables)),
             _ => null,

@@ -7,7 +7,7 @@ using Quorleans.Benchmarks.Carts;
 using StackExchange.Redis;
 
 // The application of `Benchmarks -- application`. Its silo is set up as that of the template quorleans-app.
-WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+WebApplicationBuilder builder = WebApplication.CreateBuilder(["--hostBuilder:reloadConfigOnChange=false", .. args]);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 ConfigurationManager settings = builder.Configuration;
 bool isScale = settings.GetValue<bool>("Scale");
@@ -23,6 +23,7 @@ builder.UseOrleans(silo =>
     bool hasStreams = settings.GetValue<bool>("Streams");
     if (settings["Redis"] is { } redis)
         silo.AddRedisGrainStorageAsDefault(options => options.ConfigurationOptions = ConfigurationOptions.Parse(redis));
+    else if (settings["ProtectedRedis"] is { } primaryRedis) ProtectedRedisStorage.AddTo(silo, primaryRedis, settings["Certificates"]!);
     else if (settings["PostgreSQL"] is { } postgres)
     {
         foreach (string name in (string[])["Default", "PubSubStore"])

@@ -8,6 +8,7 @@ internal static class Group
     public const string Cluster = "cluster", Cold = "cold", Single = "single", Leases = "leases", Streams = "streams";
     public const string Start = "start", Reads = "reads", Idle = "idle", Ordinary = "ordinary", Defaults = "defaults";
     public const string Growth = "growth", Cache = "cache", Settings = "settings", Lists = "lists", Writes = "writes";
+    public const string Protected = "protected";
 
     /// <summary>Stands for the groups <see cref="OfTargets"/>.</summary>
     public const string Targets = "targets";
@@ -21,14 +22,14 @@ internal static class Group
 
     public static string[] All =>
     [
-        .. Standard, Cluster, Cold, Single, Leases, Streams, Lists, Deadlines, Growth, Cache, Settings, Targets, Writes, Readme,
+        .. Standard, Cluster, Cold, Single, Leases, Streams, Lists, Deadlines, Growth, Cache, Settings, Targets, Writes, Readme, Protected,
         .. OfTargets.Except(Standard),
     ];
 
     public static string[] Expand(string name) => name switch
     {
         Targets => OfTargets,
-        Readme => [Start, Writes, Reads, Idle, Ordinary, Cloud, Events, Puts, Growth],
+        Readme => [Start, Writes, Reads, Idle, Ordinary, Cloud, Events, Puts, Growth, Protected],
         _ => [name],
     };
 }

@@ -44,6 +44,7 @@ internal sealed class GrowthRows(Setup setup, Turns turns, CancellationToken can
     {
         List<Deployment> all = [];
         foreach (string store in (string[])[Store.Quorleans, Store.Redis, Store.PostgreSQL]) all.Add(await stage.StartAsync(store));
+        if (setup.Wants(Group.Protected)) all.Add(await stage.StartAsync(Store.ProtectedRedis));
         if (setup.Wants(Group.Cache))
             all.Add(await stage.StartAsync("a budget of 64 MiB", [$"--Orleans:Quorleans:MemoryBudgetBytes={64 << 20}"]));
         return all;
