@@ -91,6 +91,9 @@ public sealed record NodeDetails
     /// <summary>The reason why its heap is tight even with the smallest caches; otherwise null.</summary>
     [Id(140)] internal string? HeapShortage { get; init; }
 
+    /// <summary>The share of the last seconds that it has spent in long waits for a CPU; 0 from earlier programs.</summary>
+    [Id(141)] internal int CpuWaitPercent { get; init; }
+
     /// <summary>Its failure domain, such as a rack or an availability zone; null if it names none.</summary>
     [Id(40)] public string? Zone { get; init; }
 

@@ -147,7 +147,7 @@ internal sealed class DoctorCommand : ClientCommand
         bool lacksSpace = overview.Alarms.Any(static alarm => alarm.Kind is "disk-space" or "disk-full");
         if (leastFree is not null && !lacksSpace) yield return Say($"{nodes} has {leastFree >> 20} MiB or more left on its disk");
 
-        if (overview.Alarms.Any(static alarm => alarm.Kind == "slow-disk")) yield break;
+        if (overview.Alarms.Any(static alarm => alarm.Kind is "slow-disk" or "cpu-starved")) yield break;
         string syncs = Say($"a sync of the log takes {reports.Max(static node => node.SyncUs) / 1000:F1} ms or less");
         yield return allAnswer ? syncs : $"{syncs} on {nodes}";
     }

@@ -4,6 +4,7 @@ using System.Reflection;
 using Quorleans.GrainInterfaces;
 using Quorleans.Raft;
 using Quorleans.Raft.Node;
+using Quorleans.Raft.Storage;
 
 namespace Quorleans.Grains.Raft;
 
@@ -19,6 +20,7 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
 
     // A node of an embedded cluster starts again within its process.
     private readonly long _started = Stopwatch.GetTimestamp();
+    private volatile StarvedSyncs? _starved;
 
     /// <summary>Returns the node's status.</summary>
     /// <param name="security">See <see cref="NodeService.DescribeSecurity"/>.</param>
@@ -32,6 +34,7 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
         List<ReplicaStatus> states = [];
         foreach (GroupId group in raft?.Groups.Order() ?? Enumerable.Empty<GroupId>())
             states.Add(await reports.DescribeAsync(group.Name).ConfigureAwait(false));
+        int cpuWaitPercent = raft?.CpuWaits?.Percent ?? 0;
         return new NodeDetails
         {
             Node = replicas.Node,
@@ -41,7 +44,8 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             DataDirectory = replicas.Path,
             DiskFreeBytes = free,
             DiskBytes = size,
-            SyncP99Us = raft?.Statistics.SyncLatency.Quantile(0.99) ?? 0,
+            SyncP99Us = raft is null ? 0 : MeasureSyncs(raft.Statistics.SyncLatency, lacksCpu: cpuWaitPercent > 0),
+            CpuWaitPercent = cpuWaitPercent,
             SyncUs = raft is { Statistics.Syncs: > 0 } ? raft.Statistics.RecentSync.TotalMicroseconds : 0,
             Reads = activity.Reads,
             Writes = activity.Writes,
@@ -90,6 +94,14 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
         }
     }
 
+    // Syncs that waited for a CPU say nothing about the disk, so they stop counting when the shortage is over.
+    private double MeasureSyncs(LatencyHistogram syncs, bool lacksCpu)
+    {
+        if (lacksCpu) _starved = new StarvedSyncs(syncs, syncs.Since(null));
+        else if (_starved is { } starved && starved.Source == syncs) syncs = syncs.Since(starved.Copy);
+        return syncs.Quantile(0.99);
+    }
+
     // Only Linux has the limit in a file. Other systems have higher limits.
     private static long FileLimit()
     {
@@ -106,4 +118,6 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             return -1;
         }
     }
+
+    private sealed record StarvedSyncs(LatencyHistogram Source, LatencyHistogram Copy);
 }

@@ -9,6 +9,8 @@ internal sealed class LoopClock(TimeSpan tick, TimeProvider time)
     private long _last = time.GetTimestamp();
     private long _next = time.GetTimestamp();
 
+    internal CpuWaits CpuWaits { get; } = new();
+
     /// <summary>Whether <see cref="TakeTicks"/> would return any.</summary>
     internal bool HasTicks => time.GetTimestamp() - _last >= _tick;
 

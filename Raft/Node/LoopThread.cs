@@ -125,10 +125,19 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
                 if (Volatile.Read(ref _work) is null) left = BusyMs;
             }
 
-            if (left > 0) Monitor.Wait(_ready, left);
+            if (left > 0) Sleep(TimeSpan.FromMilliseconds(left));
             if (_disposed) return false;
         }
 
         return true;
+    }
+
+    private void Sleep(TimeSpan planned)
+    {
+        long began = TimeProvider.System.GetTimestamp();
+        TimeSpan pausesBefore = GC.GetTotalPauseDuration();
+        Monitor.Wait(_ready, planned);
+        TimeSpan paused = GC.GetTotalPauseDuration() - pausesBefore;
+        _clock?.CpuWaits.Add(planned, TimeProvider.System.GetElapsedTime(began) - paused);
     }
 }

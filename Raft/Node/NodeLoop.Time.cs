@@ -16,6 +16,9 @@ internal sealed partial class NodeLoop
 
     internal TurnClock Clock { get; }
 
+    /// <summary>Null if the caller provides the ticks.</summary>
+    internal CpuWaits? CpuWaits => _loopClock?.CpuWaits;
+
     internal long Ticks => Clock.Ticks;
 
     /// <inheritdoc/>
@@ -42,8 +45,10 @@ internal sealed partial class NodeLoop
             return;
         }
 
-        bool isBusy = Log.HasPending || Log.IsInFlight || IsShortOfSpace || Log.NeedsSeal || DiskHealth.IsInUse || Requests.AreWaiting;
-        int idle = isBusy || _open.Count + _unnoted.Count + _retired.Count > 0 ? 1 : MaximumIdleTicks;
+        bool logHasWork = Log.HasPending || Log.IsInFlight || Log.NeedsSeal;
+        bool watchesDisk = IsShortOfSpace || DiskHealth.IsInUse;
+        bool hasWaiters = Requests.AreWaiting || _open.Count + _unnoted.Count + _retired.Count > 0;
+        int idle = logHasWork || watchesDisk || hasWaiters ? 1 : MaximumIdleTicks;
         foreach (long due in _due) idle = (int)Math.Clamp(due - Ticks, 1, idle);
         if (Pulses.DueAt is { } nextPulse) idle = (int)Math.Clamp(nextPulse - Ticks, 1, idle);
         _plannedTicks = idle;

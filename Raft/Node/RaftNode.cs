@@ -65,6 +65,9 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// <summary>The memory budget and its use.</summary>
     public NodeMemory Memory { get; }
 
+    /// <inheritdoc cref="NodeLoop.CpuWaits"/>
+    internal CpuWaits? CpuWaits { get; private set; }
+
     /// <summary>Called on the node's loop when a replica's role, term or leader has changed. Must be quick.</summary>
     public Action<ReplicaState>? RoleChanged
     {
@@ -128,6 +131,7 @@ public sealed partial class RaftNode : IAsyncDisposable
             RaftNode node = new(options, loop, inbox, ports, admission, traffic, scheduler, logger, ledger);
             TimeSpan tick = TimeSpan.FromMilliseconds(options.Raft.TickMilliseconds);
             if (!loop.TryStartClock()) node._timer = options.Time.CreateTimer(_ => inbox.Tick(), null, tick, tick);
+            node.CpuWaits = loop.CpuWaits;
             return node;
         }
         catch (Exception e)

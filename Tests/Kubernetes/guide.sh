@@ -80,12 +80,12 @@ writing() {
     }' | tee -a "$folder/results" || fail "${*:2}"
 }
 ready() { kubectl get pods -l app=shop --no-headers | awk '$2 $3 == "1/1Running" { n++ } END { exit n != 3 || NR != 3 }'; }
-# A busy test machine may have the alarm slow-disk.
+# A busy test machine may have the alarm slow-disk or cpu-starved.
 is_healthy() {
   # A pod that was cut off still looks ready when it returns. It then learns of its eviction and restarts, which ends the forward.
   kill -0 "$pid" || forward
   local report; report=$(cli doctor --json || true)
-  grep 'all of its votes' <<< "$report" && ! grep '"kind"' <<< "$report" | grep -v slow-disk
+  grep 'all of its votes' <<< "$report" && ! grep '"kind"' <<< "$report" | grep -vE 'slow-disk|cpu-starved'
 }
 healthy() { within 600 ready; forward; within 600 is_healthy; }
 # Sets `machine` and `pod` to a storing pod that does not share the writer's machine.

@@ -46,7 +46,7 @@ machines() {
 }
 # The page cannot change the number of this test's machines, or their disk. No other finding of `doctor --production` may last.
 passes_checklist() {
-  local excused='few-machines|slow-disk|disk-space'
+  local excused='few-machines|slow-disk|cpu-starved|disk-space'
   case $(stat -f -c %T .) in overlayfs) excused+='|temporary-data' ;; tmpfs) excused+='|temporary-data|local-backups|local-archive' ;; esac
   $(line doctor) --json 2>&1 | tee findings
   grep -q 'n1, n2, n3 share the machine' findings && grep -q 'the last backup is' findings &&

@@ -15,7 +15,7 @@ namespace Quorleans.Hosting;
 public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, string Action)
 {
     private const long LeastFreeBytes = 1L << 30, LeastFiles = 4096;
-    private const double LeastFreeShare = 0.1, SlowSyncUs = 50_000;
+    private const double LeastFreeShare = 0.1;
 
     /// <summary>The node that has the problem; null if it is not about one node, and from earlier programs.</summary>
     [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -94,22 +94,10 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
             alarms.Add(new ClusterAlarm("replicas-differ", true, finding, "Keep the data directories for analysis. Then replace the replica that differs from the others: remove-replica GROUP NODE, then add-replica GROUP NODE"));
         foreach (string loop in details.StalledLoops ?? [])
             alarms.Add(new ClusterAlarm("loop-stalled", false, $"On node {node.Name}, {loop}.", "Read its log, then restart the process."));
-        if (SlowDiskAlarm(node.Name, overview) is { } slow) alarms.Add(slow);
-        else if (details.SyncP99Us > SlowSyncUs)
-            alarms.Add(new ClusterAlarm("slow-disk", false, Say($"One of 100 syncs of the log takes {details.SyncP99Us / 1000:F0} ms or more on node {node.Name}; every write waits for one."), "Use a disk that is not shared, or a faster one."));
+        alarms.AddRange(SpeedAlarms.Find(node.Name, details, overview));
         alarms.AddRange(SecurityAlarms.Find(node, overview));
         if (details.FileLimit is >= 0 and < LeastFiles)
             alarms.Add(new ClusterAlarm("file-limit", false, Say($"Node {node.Name} may open {details.FileLimit} files and connections."), Say($"Raise the limit to {LeastFiles} or more (ulimit -n, LimitNOFILE).")));
-    }
-
-    private static ClusterAlarm? SlowDiskAlarm(string node, ClusterOverview overview)
-    {
-        const string action = "Check or replace the disk. The node leaves its leaderships to voters with faster disks.";
-        ReplicaOverview[] replicas = [.. overview.Groups.Select(group => group.Find(node)).OfType<ReplicaOverview>()];
-        if (replicas.Any(static replica => replica.DiskHangs)) return new("slow-disk", true, $"The disk of node {node} hangs.", action);
-        return replicas.Max(static replica => (int?)replica.DiskDelayMs) is > 0 and int delayMs
-            ? new("slow-disk", false, Say($"Operations of the disk of node {node} recently took {delayMs} ms."), action)
-            : null;
     }
 
     private static string Say(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);

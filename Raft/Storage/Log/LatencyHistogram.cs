@@ -34,6 +34,14 @@ public sealed class LatencyHistogram
         return MaximumMicroseconds;
     }
 
+    /// <summary>Copies the durations that were added since an earlier copy; all of them without one.</summary>
+    internal LatencyHistogram Since(LatencyHistogram? earlier)
+    {
+        LatencyHistogram rest = new() { _count = Count - (earlier?._count ?? 0), _maximum = MaximumMicroseconds };
+        for (int i = 0; i < _buckets.Length; i++) rest._buckets[i] = Volatile.Read(ref _buckets[i]) - (earlier?._buckets[i] ?? 0);
+        return rest;
+    }
+
     internal void Add(TimeSpan duration)
     {
         long microseconds = Math.Max(0, (long)duration.TotalMicroseconds);

@@ -78,6 +78,9 @@ public sealed class ClusterObserverTests
         Assert.Equal(["clock"], Kinds(With(good with { ClockMs = 990_000 })));
         Assert.Equal(["file-limit"], Kinds(With(good with { FileLimit = 1024 })));
         Assert.Equal(["slow-disk"], Kinds(With(good with { SyncP99Us = 80_000 })));
+        Assert.Equal(["cpu-starved"], Kinds(With(good with { SyncP99Us = 80_000, CpuWaitPercent = 5 })));
+        Assert.Equal(["cpu-starved"], Kinds(With(good with { CpuWaitPercent = 40 })));
+        Assert.Empty(Kinds(With(good with { CpuWaitPercent = 5 })));
         Assert.Equal(["node-failed"], Kinds(With(good with { Problem = "its log is corrupt" })));
         Assert.Equal(["no-leader"], Kinds(fine with { Groups = [fine.Groups[0] with { Leader = null }] }));
         Assert.Empty(Kinds(fine with { Groups = [.. fine.Groups, new("g2", null, 1, 0, replicas)] }));
