@@ -49,7 +49,7 @@ public sealed partial class ShardingService : IDisposable
         _delays = new WriteDelays(node.Shards);
         _loop = new("the update of the shard map", StepAsync, time, logger)
         {
-            RetryPause = RestAfterFailure, LogError = error => LogRoundFailed(logger, node.Node, error),
+            RetryPause = RestAfterFailure, SharesWakeUps = true, LogError = error => LogRoundFailed(logger, node.Node, error),
         };
         _reconciler = new NodeReconciler(new ControllerNode(node.Node, node.NodeId));
         // Any running node may host the controller: it may have moved away from all its initial nodes, which may no longer exist.

@@ -36,7 +36,10 @@ internal sealed partial class BusySilos(IServiceProvider services, ILogger<BusyS
     {
         bool storeHasTheTable = services.GetService<IMembershipTable>() is RaftMembershipTable;
         if (!storeHasTheTable || services.GetService<SiloNodes>() is null) return;
-        BackgroundLoop loop = new("the pings of other silos' nodes", _ => Task.FromResult(PingAll()), TimeProvider.System, logger);
+        BackgroundLoop loop = new("the pings of other silos' nodes", _ => Task.FromResult(PingAll()), TimeProvider.System, logger)
+        {
+            SharesWakeUps = true,
+        };
         // Orleans has read the table in the stage before. A silo votes while it joins, too.
         lifecycle.Subscribe(nameof(BusySilos), ServiceLifecycleStage.RuntimeGrainServices + 1, Start, _ => loop.StopAsync());
 

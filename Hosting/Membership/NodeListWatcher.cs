@@ -86,7 +86,7 @@ internal sealed partial class NodeListWatcher(
     /// <summary>Creates the loop that updates the list until the node is removed.</summary>
     /// <param name="removed">Called once, after the node's removal.</param>
     public BackgroundLoop CreateLoop(Action removed) =>
-        new("the update of the list of nodes", stop => StepAsync(removed, stop), time, logger) { FirstPause = Pause };
+        new("the update of the list of nodes", stop => StepAsync(removed, stop), time, logger) { FirstPause = Pause, SharesWakeUps = true };
 
     /// <summary>Reads the users immediately after a change on this node. The other nodes read them within a second.</summary>
     public async Task LearnUsersAsync(CancellationToken cancellationToken)

@@ -250,7 +250,7 @@ internal sealed partial class NodeHost
     {
         SecondStoreRisk risk = new(this, settings);
         yield return new BeaconSender(this, Time, _logger).RunAsync(Loops, _stopping.Token);
-        BackgroundLoop growth = new("the check for new nodes", _ => CheckGrowthAsync(risk), Time, _logger);
+        BackgroundLoop growth = new("the check for new nodes", _ => CheckGrowthAsync(risk), Time, _logger) { SharesWakeUps = true };
         yield return growth.RunAsync(Loops, _stopping.Token);
         if (node.IsUnlisted) yield return new IdleFolderMonitor(this, Time, _logger).RunAsync(Loops, _stopping.Token);
     }

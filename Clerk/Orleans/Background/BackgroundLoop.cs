@@ -17,6 +17,7 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
     /// <summary>The time for which steps may fail, or one step may run, before the loop has a <see cref="Problem"/>.</summary>
     public static readonly TimeSpan StallTime = TimeSpan.FromMinutes(5);
 
+    private static readonly TimeSpan WakeUpInterval = TimeSpan.FromMilliseconds(500);
     private readonly CancellationTokenSource _stopping = new();
     private readonly RepeatedProblem _errors = new(leastGap: TimeSpan.FromMinutes(1), time);
     private volatile TaskCompletionSource _wake = new(), _retry = new();
@@ -34,6 +35,11 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
 
     /// <summary>The limit of the doubled <see cref="RetryPause"/>. Default: five seconds.</summary>
     public TimeSpan LongestRetryPause { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Whether longer pauses end at the nearest half second of the system's clock. Such loops then wake the thread pool together.
+    /// </summary>
+    public bool SharesWakeUps { get; init; }
 
     /// <summary>Receives each step's error, or null after a success.</summary>
     public Action<Exception?>? Stepped { get; init; }
@@ -92,7 +98,7 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
         {
             try
             {
-                if (pause != TimeSpan.Zero) await PauseAsync(_wake.Task, pause, stopping);
+                if (pause != TimeSpan.Zero) await PauseAsync(_wake.Task, Align(pause), stopping);
                 if (stopping.IsCancellationRequested) return;
                 if (_wake.Task.IsCompleted) _wake = new();
                 if (_retry.Task.IsCompleted) _retry = new();
@@ -111,6 +117,13 @@ internal sealed partial class BackgroundLoop(string name, Func<CancellationToken
                 if (backOff < LongestRetryPause) backOff = backOff * 2 < LongestRetryPause ? backOff * 2 : LongestRetryPause;
             }
         }
+    }
+
+    private TimeSpan Align(TimeSpan pause)
+    {
+        if (!SharesWakeUps || pause < WakeUpInterval || time != TimeProvider.System) return pause;
+        TimeSpan now = TimeSpan.FromMilliseconds(Environment.TickCount64);
+        return (Math.Round((now + pause) / WakeUpInterval) * WakeUpInterval) - now;
     }
 
     private async Task PauseAsync(Task end, TimeSpan pause, CancellationToken stopping)

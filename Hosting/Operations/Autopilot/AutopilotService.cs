@@ -53,7 +53,7 @@ internal sealed partial class AutopilotService(
         Planner planner = new(_settings);
         return new BackgroundLoop("the autopilot", stop => StepAsync(planner, stop), time, logger)
         {
-            RetryPause = Glance, LogError = error => LogRoundFailed(logger, error),
+            RetryPause = Glance, SharesWakeUps = true, LogError = error => LogRoundFailed(logger, error),
         }.RunAsync(loops, stopping);
     }
 

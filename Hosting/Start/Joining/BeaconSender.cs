@@ -32,7 +32,7 @@ internal sealed partial class BeaconSender(NodeHost host, TimeProvider time, ILo
     /// <summary>Sends beacons until it is cancelled. A silent node does not delay those to the others.</summary>
     public async Task RunAsync(BackgroundLoops loops, CancellationToken cancellationToken)
     {
-        await new BackgroundLoop("the search for nodes that are down", StepAsync, time, logger) { RetryPause = Pause }
+        await new BackgroundLoop("the search for nodes that are down", StepAsync, time, logger) { RetryPause = Pause, SharesWakeUps = true }
             .RunAsync(loops, cancellationToken).ConfigureAwait(false);
         await Task.WhenAll(_sending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -21,6 +21,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
     private long _storeBytes;
     private long _storeBytesInCollection;
     private long _otherBytes;
+    private long _turnoverBytes; // the changes of the store's size since the last full collection
     private bool _lookedTight;
     private bool _isTight;
 
@@ -43,7 +44,10 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
     private long LeastStoreBytes => Math.Clamp(32 * MiB, heap.LimitBytes / 20, heap.LimitBytes / 10);
 
     /// <summary>The cost of a collection grows with the heap, so a large heap is measured less often.</summary>
-    private TimeSpan MeasurementInterval => TimeSpan.FromSeconds(30) * Math.Clamp(heap.LimitBytes >> 30, 1, 20);
+    private TimeSpan MeasurementInterval => TimeSpan.FromSeconds(30) * (IsIdle ? 20 : Math.Clamp(heap.LimitBytes >> 30, 1, 20));
+
+    /// <summary>A store whose caches and logs stand still has no use for more room.</summary>
+    private bool IsIdle => !_isTight && _turnoverBytes < MiB;
 
     /// <summary>Records a node's use, and returns its allowance.</summary>
     /// <param name="node">Identifies the node until <see cref="Remove"/>.</param>
@@ -56,6 +60,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
             long storeBytesBefore = _storeBytes;
             _storeBytes += usedBytes - _nodes.GetValueOrDefault(node).UsedBytes;
             _nodes[node] = new NodeUse(usedBytes, budgetBytes);
+            _turnoverBytes += Math.Abs(_storeBytes - storeBytesBefore);
             Measure(storeBytesBefore);
             long bytes = Math.Max(Math.Min(StoreRoom, ComfortableStoreBytes), LeastStoreBytes) / _nodes.Count;
             Allowance = new HeapAllowance(bytes, _isTight ? new HeapShortage(_otherBytes, _usableBytes) : null);
@@ -86,6 +91,7 @@ internal sealed class HeapGovernor(IManagedHeap heap, TimeProvider time)
         if (_reading.LastFullCollection == before.LastFullCollection) return;
 
         _collectedAt = time.GetTimestamp();
+        _turnoverBytes = 0;
         _otherBytes = Math.Max(0, _reading.LiveBytes - _storeBytesInCollection);
 
         // .NET leaves a quarter of a container for native memory. In 512 MiB, a silo needs more, so the kernel would kill the process

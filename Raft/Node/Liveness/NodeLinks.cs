@@ -70,6 +70,12 @@ internal sealed class NodeLinks
 
         internal long Digest { get; set; }
 
+        /// <summary>The call that carries the pulse; null if it could not be sent.</summary>
+        internal Task<byte[]>? Call { get; set; }
+
+        /// <summary>The answer; null if none has arrived. Thread-safe.</summary>
+        internal PulseReply? Reply => Call is { IsCompletedSuccessfully: true } call ? PulseReply.Decode(call.Result) : null;
+
         /// <summary>The time of its sending, by the clock of leases.</summary>
         internal TimeSpan Sent { get; set; }
     }

@@ -25,7 +25,7 @@ internal sealed class NodePulses(IPulseHost host, RaftNodeOptions options, TurnC
         _nextTick = clock.Ticks + clock.HeartbeatTicks;
         _hasSent = false;
 
-        ExpireUnanswered();
+        EndRounds();
         PlanRounds();
         foreach (NodeLinks.Link link in Links.All) Send(link);
     }
@@ -52,10 +52,10 @@ internal sealed class NodePulses(IPulseHost host, RaftNodeOptions options, TurnC
         return new PulseReply(agrees, options.PromiseMs);
     }
 
-    private void ExpireUnanswered()
+    private void EndRounds()
     {
         foreach (NodeLinks.Link link in Links.All)
-            if (link.InFlight is { } late) OnPulseEnded(late, null);
+            if (link.InFlight is { } round) OnPulseEnded(round, round.Reply);
     }
 
     private void PlanRounds()
@@ -95,13 +95,17 @@ internal sealed class NodePulses(IPulseHost host, RaftNodeOptions options, TurnC
         }
 
         _hasSent = true;
-        _ = AwaitReplyAsync(round, call);
+        round.Call = call;
+        _ = AwaitReplyAsync(round, call, isRoutine: link.IsUp && !options.LeaseReads);
     }
 
-    private async Task AwaitReplyAsync(NodeLinks.Round round, Task<byte[]> call)
+    private async Task AwaitReplyAsync(NodeLinks.Round round, Task call, bool isRoutine)
     {
-        await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        PulseReply? reply = call.IsCompletedSuccessfully ? PulseReply.Decode(call.Result) : null;
+        await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        PulseReply? reply = round.Reply;
+
+        // An agreement that renews no lease can wait for the turn that sends the next pulse.
+        if (isRoutine && reply is { Agrees: true }) return;
         inbox.Post(new PulseEnded(round, reply));
     }
 

@@ -8,6 +8,24 @@ public sealed class HeapGovernorTests
 {
     private const long MiB = 1 << 20;
 
+    [Fact]
+    public void IdleStoreThatHasYielded_StartsNoCollections_UntilItIsUsed()
+    {
+        Model process = new(768 * MiB);
+        process.Heap.ApplicationBytes = 400 * MiB;
+        process.Wait();
+        int before = process.Heap.FullCollections;
+        process.Run(steps: 3000);
+        Assert.Equal(before, process.Heap.FullCollections);
+
+        long budget = process.NodeBudget;
+        process.NodeBudget = process.StoreBytes - (2 * MiB);
+        process.Run(steps: 1);
+        process.NodeBudget = budget;
+        process.Run(steps: 2);
+        Assert.Equal(before + 1, process.Heap.FullCollections);
+    }
+
     [Fact, Slow]
     public void GrowingApplication_GetsSeventyPercent_AndTheStoreGrowsBack() =>
         Gen.Select(Gen.Int[384, 32_768], Gen.Int[1, 5], Gen.Int[1, 10]).Sample(static (mebibytes, nodes, permilleInStep) =>
