@@ -73,7 +73,7 @@ public sealed partial class DocumentTests
         string listed = File.ReadAllText(Path.Combine(Root, "docs", "monitoring.md"));
         string[] missing =
         [
-            .. from folder in (string[])["Clerk", "Grains", "Hosting", "KeyValue", "MapReduce", "Providers", "Raft", "Silo"]
+            .. from folder in (string[])["Core", "Grains", "Libraries", "Silo"]
             from file in Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories)
             from Match metric in Metric().Matches(File.ReadAllText(file))
             let name = metric.Groups[1].Value
@@ -87,7 +87,7 @@ public sealed partial class DocumentTests
         string.Concat(heading.TrimStart('#', ' ').Where(static c => char.IsLetterOrDigit(c) || c is ' ' or '-' or '_')
             .Select(static c => c == ' ' ? '-' : char.ToLowerInvariant(c)));
 
-    // `Raft/Core/RaftCore.Reads` stands for RaftCore.Reads.cs, and `Raft/Storage/WriteAheadLog` for a class in a folder below.
+    // `Core/Raft/Core/RaftCore.Reads` stands for RaftCore.Reads.cs, and `Core/Raft/Storage/WriteAheadLog` for a class in a folder below.
     private static bool Exists(string name)
     {
         string path = Path.Combine(Root, name.TrimEnd('/'));

@@ -12,8 +12,7 @@ public sealed partial class EventIdTests
 
     internal static readonly (string File, string Text)[] Sources =
     [
-        .. from folder in (string[])
-            ["Aspire", "Clerk", "Client", "Grains", "Hosting", "KeyValue", "MapReduce", "Providers", "Raft", "Shared", "Silo"]
+        .. from folder in (string[])["Client", "Core", "Grains", "Libraries", "Silo"]
         from path in Directory.EnumerateFiles(Path.Combine(DocumentTests.Root, folder), "*.cs", SearchOption.AllDirectories)
         let file = Path.GetRelativePath(DocumentTests.Root, path)
         where !file.Split(Path.DirectorySeparatorChar).Contains("obj")

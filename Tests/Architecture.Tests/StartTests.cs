@@ -21,5 +21,5 @@ public sealed class StartTests
     }
 
     private static string[] SourcesIn(string folder) =>
-        Directory.GetFiles(Path.Combine(DocumentTests.Root, "Hosting", folder), "*.cs", SearchOption.AllDirectories);
+        Directory.GetFiles(Path.Combine(DocumentTests.Root, "Libraries", "Hosting", folder), "*.cs", SearchOption.AllDirectories);
 }

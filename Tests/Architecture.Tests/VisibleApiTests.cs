@@ -42,9 +42,9 @@ public sealed class VisibleApiTests
     private static HashSet<string> PackagedProjects()
     {
         HashSet<string> projects = [];
-        Add(Path.Combine(DocumentTests.Root, "Hosting", "Quorleans.Hosting.csproj"));
-        Add(Path.Combine(DocumentTests.Root, "Sql", "Core", "Quorleans.Sql.csproj"));
-        Add(Path.Combine(DocumentTests.Root, "Testing", "Quorleans.Testing.csproj"));
+        Add(Path.Combine(DocumentTests.Root, "Libraries", "Hosting", "Quorleans.Hosting.csproj"));
+        Add(Path.Combine(DocumentTests.Root, "Libraries", "Sql", "Core", "Quorleans.Sql.csproj"));
+        Add(Path.Combine(DocumentTests.Root, "Libraries", "Testing", "Quorleans.Testing.csproj"));
         return projects;
 
         void Add(string project)

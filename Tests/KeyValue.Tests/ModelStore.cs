@@ -191,7 +191,8 @@ internal sealed class ModelStore(ShardFunction shardFunction, KeyValueLimits lim
     }
 
     private static Linearizability.OperationKind ModelOf(OperationKind kind) =>
-        OperationModels.Find(OperationTable.Of(kind).Name) ?? throw new NotSupportedException($"There is no model of {kind}: add it to Linearizability/OperationModels.cs.");
+        OperationModels.Find(OperationTable.Of(kind).Name)
+        ?? throw new NotSupportedException($"There is no model of {kind}: add it to Core/Linearizability/OperationModels.cs.");
 
     private bool Remove(string key, ShardId shard)
     {

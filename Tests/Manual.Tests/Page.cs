@@ -20,7 +20,8 @@ internal static partial class Page
         from file in (string[])
         [
             .. Directory.GetFiles(Path.Combine(Root, "docs"), "*.md"),
-            .. Directory.GetDirectories(Path.Combine(Root, "Packages")).Concat(Directory.GetDirectories(Root)).Append(Root)
+            .. ((string[])["", "Core", "Libraries", "Packages"])
+                .SelectMany(static parent => Directory.GetDirectories(Path.Combine(Root, parent))).Append(Root)
                 .Select(static folder => Path.Combine(folder, "README.md")).Where(File.Exists),
         ]
         let page = Path.GetRelativePath(Root, file).Replace('\\', '/')

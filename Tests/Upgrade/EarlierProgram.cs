@@ -35,8 +35,11 @@ internal sealed record EarlierProgram(string Silo, string Client)
         if (File.Exists(program)) return program;
         string source = await ExtractAsync(commit, folder);
         string project = Directory.CreateDirectory(Path.Combine(source, "Tests", "Upgraded")).FullName;
-        bool hasOutbox = Directory.Exists(Path.Combine(source, "Providers", "Outbox"));
-        bool hasTimedEvents = File.Exists(Path.Combine(source, "Providers", "Streams", "Queues", "TimedOutbox.cs"));
+        // Before 0.10, the libraries were at the root.
+        bool hasLayers = Directory.Exists(Path.Combine(source, "Libraries"));
+        string providers = Path.Combine(source, hasLayers ? "Libraries" : "", "Providers");
+        bool hasOutbox = Directory.Exists(Path.Combine(providers, "Outbox"));
+        bool hasTimedEvents = File.Exists(Path.Combine(providers, "Streams", "Queues", "TimedOutbox.cs"));
         foreach (FileInfo file in new DirectoryInfo(Path.Combine(Repository, "Tests", "ChaosApplication")).EnumerateFiles())
         {
             if (!hasOutbox && file.Name == "Transfers.cs") continue;
@@ -44,6 +47,7 @@ internal sealed record EarlierProgram(string Silo, string Client)
             IEnumerable<string> lines = File.ReadLines(file.FullName).Where(line => hasOutbox || !Array.Exists(SinceOutbox, line.Contains));
             if (!hasTimedEvents) lines = lines.Where(static line => !line.Contains("MapDeadlines()", StringComparison.Ordinal));
             lines = lines.Where(static line => !line.Contains("UseQuorleansPlacement()", StringComparison.Ordinal));
+            if (!hasLayers) lines = lines.Select(static line => line.Replace("../Libraries/", "../", StringComparison.Ordinal));
             await File.WriteAllLinesAsync(Path.Combine(project, file.Name), lines);
         }
 
