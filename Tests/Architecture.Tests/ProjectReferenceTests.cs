@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Xml.Linq;
 using NetArchTest.Rules;
 using Xunit;
 using TestResult = NetArchTest.Rules.TestResult;
@@ -115,6 +116,20 @@ public sealed class ProjectReferenceTests
         // IClerk is asynchronous, but the core that implements it is not. PrivateFiles serves only the projects with files.
         string[] failing = [.. (result.FailingTypeNames ?? []).Except(["Quorleans.Clerk.IClerk", "Quorleans.PrivateFiles"])];
         Assert.True(failing.Length == 0, $"{project} must be pure; these types are not: {string.Join(", ", failing)}.");
+    }
+
+    [Fact]
+    public void FolderCore_ReferencesNeitherOrleansNorAnotherFolder()
+    {
+        string core = Path.Combine(DocumentTests.Root, "Core") + Path.DirectorySeparatorChar;
+        string[] projects = Directory.GetFiles(core, "*.csproj", SearchOption.AllDirectories);
+        Assert.NotEmpty(projects);
+        foreach (string project in projects)
+        {
+            Assert.Contains(Path.GetFileNameWithoutExtension(project)["Quorleans.".Length..], Pure);
+            foreach (XAttribute reference in XDocument.Load(project).Descendants("ProjectReference").Attributes("Include"))
+                Assert.StartsWith(core, Path.GetFullPath(reference.Value, Path.GetDirectoryName(project)!), StringComparison.Ordinal);
+        }
     }
 
     [Fact]

@@ -18,8 +18,8 @@ public static class InputPlanner
     private const long SmallestPart = 16;
 
     /// <summary>
-    /// The splits, in the order of the files. Large files are cut, small ones packed together, so that neither 10,000 small files nor one large
-    /// one determines the parallelism. Unless a size is given, files are never packed into fewer splits than there are slots.
+    /// The splits, in the order of the files. Large files are cut, small ones packed together, so that neither 10,000 small files
+    /// nor one large one determines the parallelism. Unless a size is given, files are never packed into fewer splits than there are slots.
     /// </summary>
     /// <param name="files">Full paths.</param>
     /// <param name="format">The format of the records.</param>

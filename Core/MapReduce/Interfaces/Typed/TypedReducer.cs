@@ -90,7 +90,9 @@ internal sealed class TypedValues<TValue>(IUtf8Values bytes, ICodec<TValue> valu
 
     public IEnumerator<TValue> GetEnumerator()
     {
-        if (_begun) throw new InvalidOperationException("a key's values are streamed and can be read only once; copy the values that are needed again");
+        if (_begun)
+            throw new InvalidOperationException(
+                "a key's values are streamed and can be read only once; copy the values that are needed again");
         _begun = true;
         return this;
     }

@@ -30,7 +30,8 @@ internal static class WorkerEnd
 
     /// <summary>The managed heap was full.</summary>
     public static string OutOfMemory(long limitBytes, string where) =>
-        string.Create(CultureInfo.InvariantCulture, $"out of memory: limit {limitBytes >> 20} MB{where}; less --memory, shorter records or less kept in user code help");
+        string.Create(CultureInfo.InvariantCulture,
+            $"out of memory: limit {limitBytes >> 20} MB{where}; less --memory, shorter records or less kept in user code help");
 
     private static string Cause(int status, string firstWords, WorkerKey key, bool wasReady)
     {
