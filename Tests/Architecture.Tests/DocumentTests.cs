@@ -68,6 +68,19 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
+    public void Decisions_AreListedByTheirTitles()
+    {
+        const string head = "# Decisions\n\n<!-- DocumentTests generates this list, with QUORLEANS_REWRITE=1. -->\n\n";
+        string folder = Path.Combine(Root, "docs", "internals", "decisions");
+        string index = Path.Combine(folder, "README.md");
+        string expected = head + string.Concat(
+            from page in Directory.GetFiles(folder, "0*.md").Order(StringComparer.Ordinal)
+            select $"* [{File.ReadLines(page).First()[2..]}]({Path.GetFileName(page)})\n");
+        if (Environment.GetEnvironmentVariable("QUORLEANS_REWRITE") == "1") File.WriteAllText(index, expected);
+        Assert.Equal(expected, File.ReadAllText(index));
+    }
+
+    [Fact]
     public void EveryMetric_IsListed()
     {
         string listed = File.ReadAllText(Path.Combine(Root, "docs", "monitoring.md"));

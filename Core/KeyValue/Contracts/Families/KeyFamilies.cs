@@ -1,6 +1,6 @@
 namespace Quorleans.KeyValue;
 
-/// <summary>All families of reserved keys. CONTRIBUTING.md has the recipe for a new one.</summary>
+/// <summary>All families of reserved keys. docs/internals/changes.md has the recipe for a new one.</summary>
 internal static class KeyFamilies
 {
     // The initializers below fill it, so it comes first. A longer prefix must precede a shorter one that it begins with.

@@ -87,7 +87,8 @@ public enum OperationKind : byte
 
 /// <summary>
 /// All operations on keys. Codecs, validation, the store, transactions, the Clerk and the console read this table. A new operation therefore needs a number
-/// above and two entries here: its description and its execution. The compiler reports a missing one. CONTRIBUTING.md lists the other steps.
+/// above and two entries here: its description and its execution. The compiler reports a missing one.
+/// docs/internals/changes.md lists the other steps.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class OperationTable
