@@ -1,4 +1,5 @@
 using Quorleans.Raft.Node;
+using Xunit;
 
 namespace Quorleans.Raft.Tests;
 
