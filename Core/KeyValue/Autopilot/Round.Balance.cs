@@ -164,8 +164,12 @@ internal sealed partial class Round
             !IsDead(node.Name) && node.HasRoom && !IsAvoided(node.Name) && RateMove(group, node.Name) is { Gain.Risk: > 0 });
 
     /// <summary>Whether a node may get replicas for balance. One from which an operator has taken a replica may be about to go.</summary>
-    private bool TakesLoad(NodeView node) =>
-        IsSteady(node) && node.HasRoom && !_history.IsShunned(node.Name) && !_history.IsFlapping(node.Name) && !IsAvoided(node.Name);
+    private bool TakesLoad(NodeView node)
+    {
+        bool hasFailedLately = _history.IsShunned(node.Name) || _history.IsFlapping(node.Name);
+        bool isReliable = IsSteady(node) && !hasFailedLately;
+        return isReliable && node.HasRoom && !IsAvoided(node.Name);
+    }
 
     private bool IsOnFlappingNode(GroupView group) => group.Members.Any(member => _history.IsFlapping(member.Node));
 
