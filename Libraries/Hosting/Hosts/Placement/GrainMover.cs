@@ -42,12 +42,15 @@ internal sealed class GrainMover(IServiceProvider services) : IActivationWorking
         SiloAddress[] targets = _targets.GetOrAdd(grain.GrainId.Type, static (type, mover) => mover.FindTargets(type), this);
         if (targets.Length < 2) return;
         GrainHomes homes = Leaders.Look(out bool isRecent);
-        if (!homes.IsSpread || !isRecent || _moves >= MovesPerPeriod || now - _silosSince < Settling) return;
+        bool knowsHomes = homes.IsSpread && isRecent;
+        bool silosHaveSettled = now - _silosSince >= Settling;
+        if (!knowsHomes || !silosHaveSettled || _moves >= MovesPerPeriod) return;
 
         ShardId shard = Leaders.ShardOf(grain.GrainId);
         if (homes.SeenAt - homes.SteadySince(shard) < Settling) return;
         SiloAddress? home = homes.HomeOf(shard, grain.GrainId.GetUniformHashCode(), targets, present);
-        if (home is null || home.Equals(present) || Interlocked.Increment(ref _moves) > MovesPerPeriod) return;
+        if (home is null || home.Equals(present)) return;
+        if (Interlocked.Increment(ref _moves) > MovesPerPeriod) return;
 
         // Orleans may call this method while it holds the activation's lock.
         Dictionary<string, object> hint = new() { [IPlacementDirector.PlacementHintKey] = home };
