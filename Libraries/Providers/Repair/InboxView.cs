@@ -47,6 +47,10 @@ internal sealed class InboxView
         from range in stream.Value
         select (stream.Key, range);
 
+    /// <summary>The sequence number of the last event that any of the states has handled through a subscription; 0 for none.</summary>
+    public long LastSequenceOf(Guid subscription) => States.SelectMany(RangesOf)
+        .Where(one => one.Range.Subscription == subscription).Max(static one => (long?)one.Range.Last.Sequence) ?? 0;
+
     /// <summary>The subscriptions through which a state has handled an event.</summary>
     public IEnumerable<Guid> HandlersOf(string state, string stream, EventPosition position) =>
         new InboxRanges(queue: 0, [.. _states.GetValueOrDefault(state)?.GetValueOrDefault(stream) ?? []]).HandlersOf(position);

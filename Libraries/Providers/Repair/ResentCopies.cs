@@ -39,8 +39,8 @@ internal sealed class ResentCopies(IClerk clerk, EventsUnderWay events)
         OwedEvents owed, InboxView handled, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         (_, QueuePosition delivered, QueuePosition end) = await owed.Queue.Log.ReadPositionsAsync(cancellationToken);
-        long after = handled.States.SelectMany(handled.RangesOf).Where(one => one.Range.Subscription == owed.Subscription)
-            .Select(static one => one.Range.Last.Sequence).Append(delivered.Sequence).Append(events.Backlog.Tails[owed.Queue]).Max();
+        long lastHandled = handled.LastSequenceOf(owed.Subscription);
+        long after = Math.Max(lastHandled, Math.Max(delivered.Sequence, events.Backlog.Tails[owed.Queue]));
         while (after < end.Sequence)
         {
             StreamPage page = await owed.Queue.Log.ReadStreamAsync(owed.Part.Record.Stream, after, end.Sequence, cancellationToken);
