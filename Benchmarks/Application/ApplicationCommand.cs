@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Quorleans.Benchmarks.Peers;
 using Quorleans.Benchmarks.Peers.Servers;
-using Quorleans.Tests.Shared;
 using Spectre.Console;
 
 namespace Quorleans.Benchmarks.Application;
@@ -42,7 +41,7 @@ internal sealed class ApplicationCommand : Command
         Option[] options =
             [_only, _rows, _rounds, _seconds, _warmUp, _cold, _stores, _redis, _chart, _packages, _baseline, _program, _silo, _folder];
         foreach (Option option in options.Concat([_defaults, _readyToRun, _grains])) Add(option);
-        SetAction(RunAsync);
+        SetAction(parsed => DataFolder.MeasureInAsync(parsed.GetValue(_folder), (folder, stop) => RunAsync(parsed, folder, stop)));
     }
 
     public static Option<FileInfo> NewProgramOption() =>
@@ -92,30 +91,16 @@ internal sealed class ApplicationCommand : Command
             setup.Wants(groups) ? turns.TryAsync(string.Join(", ", groups.Intersect(setup.Groups)), measure) : Task.CompletedTask;
     }
 
-    private async Task<int> RunAsync(ParseResult parsed)
+    private async Task<int> RunAsync(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)
     {
         Report.Begin("the stores that take turns and their callers share them");
-        using Interruption interruption = new();
-        DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
-        try
-        {
-            TimeSpan slice = TimeSpan.FromSeconds(parsed.GetValue(_seconds)), warmUp = TimeSpan.FromSeconds(parsed.GetValue(_warmUp));
-            Turns turns = new(parsed.GetValue(_rounds), slice, warmUp, parsed.GetValue(_rows)!, interruption.Token);
-            await MeasureAsync(Choose(parsed, folder, interruption.Token), turns, interruption.Token);
-            int status = Report.End(turns.Figures.Marks);
-            if (parsed.GetValue(_chart) is { } chart) await File.WriteAllTextAsync(chart.FullName, Chart.Draw(turns.Figures) + "\n");
-            return status;
-        }
-        catch (Exception e) when (e is InvalidOperationException || interruption.IsRequested)
-        {
-            if (interruption.IsRequested) return Interruption.ExitCode;
-            await Console.Error.WriteLineAsync(e.Message);
-            return 1;
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        TimeSpan slice = TimeSpan.FromSeconds(parsed.GetValue(_seconds)), warmUp = TimeSpan.FromSeconds(parsed.GetValue(_warmUp));
+        Turns turns = new(parsed.GetValue(_rounds), slice, warmUp, parsed.GetValue(_rows)!, cancellationToken);
+        await MeasureAsync(Choose(parsed, folder, cancellationToken), turns, cancellationToken);
+        int status = Report.End(turns.Figures.Marks);
+        if (parsed.GetValue(_chart) is { } chart)
+            await File.WriteAllTextAsync(chart.FullName, Chart.Draw(turns.Figures) + "\n", cancellationToken);
+        return status;
     }
 
     private Setup Choose(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)

@@ -70,6 +70,22 @@ internal sealed class RestorePart(ArchiveObjects objects, int orders, int hours,
         ];
     }
 
+    /// <summary>Restores the shares of three nodes and of six. Each node has a machine of its own, so the slowest one counts.</summary>
+    public static async Task<Mark[]> MeasureSharesAsync(string folder, int gigabytes, int hours, CancellationToken cancellationToken)
+    {
+        string archive = Path.Combine(folder, "shares");
+        using IArchiveStorage storage = ArchiveLocation.Open(archive, TimeProvider.System);
+        RestorePart part = new(new(storage, new ArchiveKeys(null)), gigabytes * OrdersInGigabyte, hours, cancellationToken);
+        double written = await part.WriteAsync() / 1e9;
+        double three = await part.TimeSlowestShareAsync(archive, nodes: 3) / written;
+        double six = await part.TimeSlowestShareAsync(archive, nodes: 6) / written;
+        return
+        [
+            Mark.Beside($"restore of {Mark.Text(written, "GB")} into three nodes, for each gigabyte", Mark.Text(three, "s")),
+            Mark.AtMost("  into six nodes", six, three, "s"),
+        ];
+    }
+
     Task<bool> IWriterRegistry.CheckAsync(long number, ObjectHeader? newest, CancellationToken cancellationToken) => Task.FromResult(true);
 
     Task IWriterRegistry.ReserveAsync(Guid writer, long number, CancellationToken cancellationToken) => Task.CompletedTask;
@@ -81,6 +97,22 @@ internal sealed class RestorePart(ArchiveObjects objects, int orders, int hours,
         StateKey key = KeyOf(order);
         WriteId write = new((ulong)order + 1, (ulong)content);
         return (key.Record, StateRecord.Encode(key, StateFlags.Exists, write, JsonStates.Of(content)));
+    }
+
+    private async Task<double> TimeSlowestShareAsync(string archive, int nodes)
+    {
+        string[] names = [.. Enumerable.Range(1, nodes).Select(static number => $"n{number}")];
+        string[] restore = ["archive", "restore", "--archive", archive, "--plan", $"{archive}-{nodes}.json"];
+        double planning = await TimeAsync([.. restore, "--nodes", string.Join(',', names)]);
+        double slowest = 0;
+        foreach (string node in names)
+        {
+            string data = $"{archive}-{node}";
+            slowest = Math.Max(slowest, await TimeAsync([.. restore, "--node", node, "--to", data]));
+            Directory.Delete(data, recursive: true);
+        }
+
+        return planning + slowest;
     }
 
     private async Task<double> TimeAsync(params string[] arguments)

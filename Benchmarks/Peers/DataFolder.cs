@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorleans.Tests.Shared;
 using Spectre.Console;
 
 namespace Quorleans.Benchmarks.Peers;
@@ -20,5 +21,30 @@ internal static class DataFolder
         if (new DriveInfo(folder.FullName).DriveFormat is "tmpfs" or "ramfs")
             AnsiConsole.Console.MarkupLineInterpolated($"[yellow]{folder.Parent} is in memory, so nothing waits for a disk. Choose a folder on a disk with --folder.[/]");
         return folder;
+    }
+
+    /// <summary>Runs a measurement in a new folder, which is deleted after a failure or Ctrl+C, too.</summary>
+    /// <returns>The command's exit status.</returns>
+    public static async Task<int> MeasureInAsync(DirectoryInfo? parent, Func<DirectoryInfo, CancellationToken, Task<int>> measure)
+    {
+        using Interruption interruption = new();
+        DirectoryInfo folder = Create(parent);
+        try
+        {
+            return await measure(folder, interruption.Token);
+        }
+        catch (Exception) when (interruption.IsRequested)
+        {
+            return Interruption.ExitCode;
+        }
+        catch (InvalidOperationException e)
+        {
+            await Console.Error.WriteLineAsync(e.Message);
+            return 1;
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 }

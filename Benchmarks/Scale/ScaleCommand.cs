@@ -2,7 +2,6 @@ using System.CommandLine;
 using Quorleans.Benchmarks.Application;
 using Quorleans.Benchmarks.Carts;
 using Quorleans.Benchmarks.Peers;
-using Quorleans.Tests.Shared;
 using static Quorleans.Benchmarks.Application.ApplicationCommand;
 
 namespace Quorleans.Benchmarks.Scale;
@@ -42,7 +41,7 @@ internal sealed class ScaleCommand : Command
     {
         foreach (Option option in (Option[])[_nodes, _quota, _callers, _rounds, _seconds, _chart, _program, _baseline, _alone, _folder])
             Add(option);
-        SetAction(RunAsync);
+        SetAction(parsed => DataFolder.MeasureInAsync(parsed.GetValue(_folder), (folder, stop) => RunAsync(parsed, folder, stop)));
     }
 
     private static IEnumerable<Mark> Compare(List<ScalePoint> points)
@@ -58,34 +57,20 @@ internal sealed class ScaleCommand : Command
         }
     }
 
-    private async Task<int> RunAsync(ParseResult parsed)
+    private async Task<int> RunAsync(ParseResult parsed, DirectoryInfo folder, CancellationToken cancellationToken)
     {
         Report.Begin($"each process has {parsed.GetValue(_quota)} % of one, and Redis' server no limit");
-        using Interruption interruption = new();
-        DirectoryInfo folder = DataFolder.Create(parsed.GetValue(_folder));
-        try
+        List<ScalePoint> points = [];
+        Setup setup = new(folder, cancellationToken)
         {
-            List<ScalePoint> points = [];
-            Setup setup = new(folder, interruption.Token)
-            {
-                Groups = [], Stores = [], ColdGrains = 0, RuntimeSettings = RuntimeSettings.All,
-                IsReadyToRun = true, Program = parsed.GetValue(_program)?.FullName,
-            };
-            foreach (Trial trial in Choose(parsed).SelectMany(static one => TrialsOf(one.Store, one.Nodes)))
-                points.AddRange(await MeasureAsync(parsed, setup, trial, interruption.Token));
-            if (parsed.GetValue(_chart) is { } chart) await File.WriteAllTextAsync(chart.FullName, ScaleChart.Draw(points) + "\n");
-            return Report.End([.. Compare(points)]);
-        }
-        catch (Exception e) when (e is InvalidOperationException || interruption.IsRequested)
-        {
-            if (interruption.IsRequested) return Interruption.ExitCode;
-            await Console.Error.WriteLineAsync(e.Message);
-            return 1;
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+            Groups = [], Stores = [], ColdGrains = 0, RuntimeSettings = RuntimeSettings.All,
+            IsReadyToRun = true, Program = parsed.GetValue(_program)?.FullName,
+        };
+        foreach (Trial trial in Choose(parsed).SelectMany(static one => TrialsOf(one.Store, one.Nodes)))
+            points.AddRange(await MeasureAsync(parsed, setup, trial, cancellationToken));
+        if (parsed.GetValue(_chart) is { } chart)
+            await File.WriteAllTextAsync(chart.FullName, ScaleChart.Draw(points) + "\n", cancellationToken);
+        return Report.End([.. Compare(points)]);
     }
 
     private IEnumerable<(string Store, int Nodes)> Choose(ParseResult parsed)
