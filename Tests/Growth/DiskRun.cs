@@ -48,7 +48,7 @@ internal sealed class DiskRun : IAsyncDisposable
 
         await _cluster.KillAsync(Array.FindAll(Nodes, static node => ZoneOf(node) == "c"));
         await StoreAsync(_orders + OrdersOfStep);
-        await _cluster.VerifyAsync("archive", "verify", "--timeout", "60");
+        await _cluster.VerifyAsync("archive", "verify");
         Say("a zone is lost, and the archive has all writes");
 
         await _cluster.KillAsync([.. _cluster.Nodes]);

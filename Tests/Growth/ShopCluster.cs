@@ -19,8 +19,10 @@ internal sealed class ShopCluster : IAsyncDisposable
     {
         _folder = folder;
         _places = [.. NodePlace.OnLoopback(nodes).Select(place => place with { Wrapper = container.Wrapper, Log = LogOf(place.Name) })];
-        // The template has profile-guided optimization, whose further code takes memory. Other tests' processes start without it.
-        Dictionary<string, string> variables = new(container.Variables) { ["DOTNET_TieredPGO"] = "1" };
+        Dictionary<string, string> variables = new(container.Variables);
+
+        // The template has profile-guided optimization, whose further code takes memory. Nine processes lack the CPU time for it.
+        if (nodes == 3) variables["DOTNET_TieredPGO"] = "1";
         _processes = new ClusterProcesses(folder, _places) { Timeout = Timeout, Command = CommandOf, Environment = _ => variables };
         _processes.UseSecret();
         variables["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));
@@ -121,7 +123,9 @@ internal sealed class ShopCluster : IAsyncDisposable
 
     private async Task<Attempt> RunCliAsync(params string[] command)
     {
-        await using ChildProcess cli = await ChildProcess.StartAsync(Programs.Client, [.. command, "--config", _processes.Config]);
+        // The CLI's deadline includes the start of its client, which shares the CPUs with up to nine busy silos.
+        await using ChildProcess cli =
+            await ChildProcess.StartAsync(Programs.Client, [.. command, "--config", _processes.Config, "--timeout", "60"]);
         return new Attempt(await cli.WaitAsync(Timeout) == 0, cli.ToString());
     }
 
