@@ -28,7 +28,15 @@ internal struct ItemStore(ShardId id, ItemCache cache)
     public int Keys { get; private set; }
 
     /// <summary>The bytes of all keys and values.</summary>
-    public long Bytes { get; private set; }
+    public long Bytes
+    {
+        readonly get;
+        private set
+        {
+            field = value;
+            Cache.NoteChange();
+        }
+    }
 
     /// <summary>The sum of <see cref="StrongHash"/> over all keys with value and version.</summary>
     public UInt128 Digest { get; private set; }

@@ -37,7 +37,7 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
 
     private ItemCache Cache => _items.Cache;
 
-    private ExpiryTable Ends => _expiry ??= _origin?._expiry?.Clone() ?? new ExpiryTable(1, TimeMs);
+    private ExpiryTable Ends => _expiry ?? UseTable(_origin?._expiry?.Clone() ?? new ExpiryTable(1, TimeMs));
 
     /// <summary>Copies the keys for reading, in constant time.</summary>
     public KeySpace Clone() => new(_items.Clone()) { _locks = _locks.Clone(), _expiry = _expiry?.Clone() };
@@ -206,7 +206,7 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
     /// <summary>Sets the shard's own time from a snapshot or another group's copy.</summary>
     public void ImportTime(long nowMs, long atMs)
     {
-        if (_expiry is null || _expiry.IsEmpty) _expiry = new ExpiryTable(nowMs, atMs);
+        if (_expiry is null || _expiry.IsEmpty) UseTable(new ExpiryTable(nowMs, atMs));
     }
 
     /// <summary>Adds a record from a snapshot or another group's copy. The keys and <see cref="ImportTime"/> must come first.</summary>
@@ -290,6 +290,12 @@ internal sealed class KeySpace(ItemStore items) : IStoredKeys
     {
         if (item.Expires) DropEnd(key);
         _items.Remove(key, item);
+    }
+
+    private ExpiryTable UseTable(ExpiryTable table)
+    {
+        Cache.NoteChange();
+        return _expiry = table;
     }
 
     private void Bind(ReadOnlySpan<byte> key, ExpiryTable ends, long endMs, long lease)

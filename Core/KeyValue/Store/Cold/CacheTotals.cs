@@ -20,7 +20,9 @@ internal sealed class CacheTotals(int shardCount)
             _total = _total.Plus(_sizes[i], times: -1).Plus(sizes);
             _shards[i] = shard;
             _sizes[i] = sizes;
-            _changed[i] = false;
+
+            // A lease changes the expiry table, and so the cache's size, without touching an item.
+            _changed[i] = shard.Expiry is not null;
             shard.Cache.ChangeFlag = _changed.AsMemory(i, 1);
         }
 

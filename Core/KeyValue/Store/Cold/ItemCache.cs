@@ -341,7 +341,8 @@ internal sealed class ItemCache(CowTree<Item> tree, long valueBytes, long revisi
         return isEnd;
     }
 
-    private void NoteChange() => ChangeFlag.Span.Fill(true);
+    /// <summary>Makes <see cref="CacheTotals"/> measure the shard again.</summary>
+    public void NoteChange() => ChangeFlag.Span.Fill(true);
 
     private void Evict(ReadOnlySpan<byte> key)
     {
