@@ -155,7 +155,9 @@ public sealed partial class EngineTests
     {
         Start(scrubSeconds: 16);
         Write(0, 1000);
-        Settle();
+
+        // A restart would read keys to replay the entries after the last checkpoint.
+        Checkpoint();
         SimulatedNode node = Follower;
         Damage(node, shard: 3);
 
