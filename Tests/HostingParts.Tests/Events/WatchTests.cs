@@ -132,6 +132,25 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void AlarmOfANodesReport_DoesNotEnd_WhenThatReportIsLate()
+    {
+        ProblemWatch watch = new(0);
+        NodeDetails starved = new() { Node = "n2", CpuWaitPercent = 50, FileLimit = -1 };
+        watch.Observe(With(starved), 0);
+        Assert.Equal("cpu-starved", Assert.Single(watch.Observe(With(starved), 30_000)).Alarm);
+        Assert.Empty(watch.Observe(With(null), 35_000));
+        Assert.Equal("alarm-end", Assert.Single(watch.Observe(With(starved with { CpuWaitPercent = 0 }), 40_000)).Kind);
+
+        static ClusterOverview With(NodeDetails? details)
+        {
+            ClusterOverview healthy = Healthy.Assess();
+            NodeOverview[] nodes = [.. healthy.Nodes.Select(node => node.Name == "n2" ? node with { Details = details } : node)];
+            ClusterOverview overview = healthy with { Nodes = nodes };
+            return overview with { Alarms = ClusterAlarm.Find(overview) };
+        }
+    }
+
+    [Fact]
     public void Version_IsAnEvent_OnlyWhenItRises()
     {
         LayoutWatch watch = new();

@@ -14,6 +14,7 @@ internal sealed class ProblemWatch(long startMs)
 
     private readonly Dictionary<string, Problem> _open = [];
     private readonly HashSet<string> _answered = [];
+    private readonly HashSet<string> _reported = [];
 
     /// <summary>The time at which another overview could confirm a problem; null if none waits.</summary>
     public long? NextDueMs => _open.Values.Where(static problem => !problem.IsRecorded).Min(static problem => (long?)problem.DueMs);
@@ -41,6 +42,7 @@ internal sealed class ProblemWatch(long startMs)
     public List<ClusterEvent> Observe(ClusterOverview overview, long nowMs)
     {
         _answered.UnionWith(overview.Nodes.Where(static node => node.IsRunning).Select(static node => node.Name));
+        _reported.UnionWith(overview.Nodes.Where(static node => node.Details is not null).Select(static node => node.Name));
         Dictionary<string, ClusterEvent> current = overview.Alarms.Where(alarm => !IsSeenLocally(alarm, overview))
             .Select(alarm => DescribeStart(alarm, nowMs)).DistinctBy(static start => start.Subject)
             .ToDictionary(static start => start.Subject);
@@ -63,12 +65,15 @@ internal sealed class ProblemWatch(long startMs)
         && overview.Groups.Any(group => group.Name == alarm.Group && group.Find(overview.Node) is not null);
 
     // The alarm about a full disk vanishes when its node stops answering, and many alarms need a leader. They have not ended.
-    private static bool MayBeHidden(ClusterEvent start, ClusterOverview overview)
+    private bool MayBeHidden(ClusterEvent start, ClusterOverview overview)
     {
         if (start.Kind == EventKinds.NodeDown || start.Alarm == EventKinds.NoLeader) return false;
-        return overview.Nodes.Any(node => node.Name == start.Node && !node.IsRunning)
+        return overview.Nodes.Any(node => node.Name == start.Node && LacksReport(node))
             || overview.Alarms.Any(static alarm => alarm.Kind == EventKinds.NoLeader);
     }
+
+    // A starved node counts as running if its replicas answer in time, although its own report may come too late.
+    private bool LacksReport(NodeOverview node) => !node.IsRunning || (node.Details is null && _reported.Contains(node.Name));
 
     private ClusterEvent? Confirm(ClusterEvent start, long nowMs)
     {
