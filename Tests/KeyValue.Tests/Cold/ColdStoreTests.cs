@@ -52,6 +52,30 @@ public sealed class ColdStoreTests : IDisposable
     }
 
     [Fact]
+    public void Fetch_HasAPart_AlthoughAFilterHasAnsweredItsKeyMeanwhile()
+    {
+        Fill(0, 1000);
+        _cold.Checkpoint();
+        _cold.EvictAll();
+        byte[] key = UTF8.GetBytes("key-1-absent");
+        ItemCache cache = _cold.Machine.State.Shards[Shards.Of(key).Value].Cache;
+        StoredItems stored = cache.Stored!;
+        cache.Stored = new LateFilter(stored);
+
+        ReadBatchBuilder twice = new(KeyValueLimits.Default);
+        twice.Begin();
+        twice.TryAdd(ReadOperation.Get(key));
+        twice.TryAdd(ReadOperation.Get(key));
+        using IFetch fetch = _cold.Files.Prefetch(twice.ToArray(), FetchPurpose.Query)!;
+        cache.Stored = stored;
+
+        Assert.Equal(1, fetch.Parts);
+        Read(fetch);
+        fetch.Accept();
+        Assert.Null(Get("key-1-absent"));
+    }
+
+    [Fact]
     public void Checkpoint_WritesOnlyTheChanges()
     {
         Fill(0, 1000);

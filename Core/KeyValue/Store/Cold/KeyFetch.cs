@@ -18,7 +18,11 @@ internal sealed class KeyFetch(StoreCache cache, ISnapshotFiles files, FetchPurp
     private int _unknownValues;
 
     /// <inheritdoc/>
-    public int Parts => (_wanted.Count + KeysInPart - 1) / KeysInPart;
+    /// <remarks>
+    /// A fetch may have nothing to read: another thread can cache a filter between two uses of a missing key in one batch. The fetch still
+    /// needs a part, because only the end of a part completes it.
+    /// </remarks>
+    public int Parts => Math.Max(1, (_wanted.Count + KeysInPart - 1) / KeysInPart);
 
     /// <inheritdoc/>
     public int Keys => _held.Count;
