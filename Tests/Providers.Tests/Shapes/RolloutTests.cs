@@ -26,7 +26,9 @@ public sealed class RolloutTests(ITestOutputHelper output)
 
         _ = int.TryParse(Environment.GetEnvironmentVariable("QUORLEANS_DEPLOYMENTS_MINUTES"), out int minutes);
         Stopwatch clock = Stopwatch.StartNew();
-        for (int nodes = 3; clock.Elapsed.TotalMinutes < minutes; nodes = 9 - nodes)
+
+        // Six come first, because a slow machine has time for only one cluster.
+        for (int nodes = 6; clock.Elapsed.TotalMinutes < minutes; nodes = 9 - nodes)
         {
             Random random = new();
             await using Rollout rollout = new(nodes, random, output);
