@@ -103,10 +103,19 @@ internal sealed class DiskRun : IAsyncDisposable
         async Task<bool> IsAtRestAsync()
         {
             status = await _cluster.ReadStatusAsync();
-            JsonArray[] groups = [.. status["groups"]!.AsArray().Select(static group => group!["replicas"]!.AsArray())];
-            return status["moves"] is JsonArray { Count: 0 } && status["autopilot"]?["steps"] is JsonArray { Count: 0 }
-                && status["autopilot"]?["waits"] is JsonArray { Count: 0 } && groups.All(static replicas => replicas.Count == 3)
-                && (from one in groups from replica in one select $"{replica["node"]}").ToHashSet().SetEquals(_cluster.Nodes);
+            JsonNode[] groups = [.. status["groups"]!.AsArray().OfType<JsonNode>()];
+            bool hasNoPlan = status["autopilot"]?["steps"] is JsonArray and [] && status["autopilot"]?["waits"] is JsonArray and [];
+            bool areComplete = groups.All(static group => group["replicas"]!.AsArray().Count == 3);
+
+            // A busy controller may list no move, although new groups still wait for their shards.
+            HashSet<string> withData =
+            [
+                .. from one in groups
+                   where (int)one["shards"]! > 0
+                   from replica in one["replicas"]!.AsArray()
+                   select $"{replica["node"]}",
+            ];
+            return status["moves"] is JsonArray { Count: 0 } && hasNoPlan && areComplete && withData.SetEquals(_cluster.Nodes);
         }
     }
 
