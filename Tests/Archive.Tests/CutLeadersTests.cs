@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.KeyValue;
 
@@ -21,6 +22,15 @@ public sealed class CutLeadersTests
 
         await AskAsync(leaders, TimeSpan.Zero);
         Assert.Equal(TimeSpan.FromSeconds(1), leaders.TimeoutOf(Group));
+    }
+
+    [Fact]
+    public async Task Hold_AfterAFollowerHasAnsweredTheRead_GoesToTheLeader()
+    {
+        CutLeaders leaders = new(_time);
+        await AskAsync(leaders, TimeSpan.Zero);
+        Assert.Equal(7, await leaders.HoldAsync(Group, static node => Task.FromResult<HoldReply?>(new(node == "n1" ? 7 : 0, "n1"))));
+        Assert.Equal("n1", leaders.Of(Group));
     }
 
     // Only n3 is up.

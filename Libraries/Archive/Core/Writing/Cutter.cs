@@ -61,8 +61,8 @@ internal sealed class Cutter(IGroupCuts groups)
             places.Select((place, i) => holds[i] == 0 ? Task.FromResult<GroupCut?>(null) : groups.ReadAsync(place, holds[i])))
             .ConfigureAwait(false);
         int late = Array.IndexOf(parts, null);
-        // A slow network or a busy machine needs longer holds.
-        _holdMs = Math.Clamp(late < 0 ? _holdMs - (_holdMs / 8) : 2 * _holdMs, ShortestHoldMs, LongestHoldMs);
+        // A slow network or a busy machine needs longer holds. There each attempt takes seconds, so the limit rises in few steps.
+        _holdMs = Math.Clamp(late < 0 ? _holdMs - (_holdMs / 8) : 4 * _holdMs, ShortestHoldMs, LongestHoldMs);
         return late < 0 ? Join(map, parts!) : Fail($"{GroupNames.Of(places[late].Gid)} has not answered while its writes were held");
     }
 

@@ -48,14 +48,11 @@ internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimePro
     }
 
     /// <inheritdoc/>
-    public async Task<long> HoldAsync(GroupPlace group, int holdMs)
+    public Task<long> HoldAsync(GroupPlace group, int holdMs)
     {
         string name = GroupNames.Of(group.Gid);
-        HoldReply? reply = await CallAsync<HoldReply>(
-            _leaders.Of(group), CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs),
-            async grain => await grain.Hold(name, holdMs));
-        if (reply?.Leader is { } leader) _leaders.Set(group, leader);
-        return reply?.Ticket ?? 0;
+        return _leaders.HoldAsync(group, node => CallAsync<HoldReply>(
+            node, CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs), async grain => await grain.Hold(name, holdMs)));
     }
 
     private Task<GroupCut?> ReadAtAsync(string node, string group, long hold, TimeSpan timeout) => CallAsync(

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
@@ -35,5 +36,15 @@ internal sealed class CutLeaders(TimeProvider time)
 
         _lastWaits[group.Gid] = time.GetElapsedTime(began);
         return answer;
+    }
+
+    /// <summary>Returns the ticket of a new hold, or 0. A follower may have answered the last read; it then names the leader.</summary>
+    public async Task<long> HoldAsync(GroupPlace group, Func<string, Task<HoldReply?>> hold)
+    {
+        string asked = Of(group);
+        HoldReply? reply = await hold(asked);
+        if (reply is not { Ticket: 0, Leader: { } leader } || leader == asked) return reply?.Ticket ?? 0;
+        Set(group, leader);
+        return (await hold(leader))?.Ticket ?? 0;
     }
 }
