@@ -107,7 +107,9 @@ internal sealed class DiskRun : IAsyncDisposable
             bool hasNoPlan = status["autopilot"]?["steps"] is JsonArray and [] && status["autopilot"]?["waits"] is JsonArray and [];
             bool areComplete = groups.All(static group => group["replicas"]!.AsArray().Count == 3);
 
-            // A busy controller may list no move, although new groups still wait for their shards.
+            // The page lists no move while the controller is too busy to answer, so only the shares show that the moves have ended.
+            int[] shares = [.. groups.Select(static group => (int)group["shards"]!).Where(static shards => shards > 0)];
+            bool isEven = shares.Length > 0 && shares.Max() <= 2 * shares.Min();
             HashSet<string> withData =
             [
                 .. from one in groups
@@ -115,7 +117,8 @@ internal sealed class DiskRun : IAsyncDisposable
                    from replica in one["replicas"]!.AsArray()
                    select $"{replica["node"]}",
             ];
-            return status["moves"] is JsonArray { Count: 0 } && hasNoPlan && areComplete && withData.SetEquals(_cluster.Nodes);
+            bool isShared = isEven && withData.SetEquals(_cluster.Nodes);
+            return status["moves"] is JsonArray { Count: 0 } && hasNoPlan && areComplete && isShared;
         }
     }
 
