@@ -45,12 +45,22 @@ internal sealed class NodeTails(LocalReplicas replicas, StateMachines machines)
     {
         if (replicas.Raft is not { } raft) return default;
         using TailAnswer answer = new(request);
-        foreach (GroupId group in raft.Groups.Where(group => machines.FindStore(group.Name) is not null))
-        {
-            // A replica that is cut off would report for ever that nothing has changed.
-            if (await raft.GetStateAsync(group.Name).ConfigureAwait(false) is { Failure: null, IsMember: true, Leader: not null })
-                await raft.LookAsync(group.Name, (machine, _, _) => answer.Add((KeyValueStateMachine)machine)).ConfigureAwait(false);
-        }
+        string[] groups =
+        [
+            .. from one in raft.Groups
+               let store = machines.FindStore(one.Name)
+               where store is not null
+               orderby answer.TurnOf(store)
+               select one.Name,
+        ];
+
+        // On a busy node each call to the loop waits for a thread, so the calls for all groups go together.
+        ReplicaState?[] states = await Task.WhenAll(groups.Select(raft.GetStateAsync)).ConfigureAwait(false);
+
+        // A replica that is cut off would report for ever that nothing has changed.
+        IEnumerable<string> current = groups.Where((_, i) => states[i] is { Failure: null, IsMember: true, Leader: not null });
+        await Task.WhenAll(current.Select(name => raft.LookAsync(name, (machine, _, _) => answer.Add((KeyValueStateMachine)machine))))
+            .ConfigureAwait(false);
 
         // A read that may wait for the disk gets a thread of its own, because the pool belongs to the application.
         return !answer.ReadsDisk ? answer.Encode() : await Task.Factory

@@ -13,6 +13,8 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
 
     public IReadOnlyList<string> Nodes { get; } = [name];
 
+    public ShardMap? Map => null;
+
     public (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster => (cluster.Id, cluster.Shards, KeyValueLimits.Default);
 
     public IClerk Clerk => cluster.Clerk;

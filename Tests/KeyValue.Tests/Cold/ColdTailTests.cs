@@ -29,6 +29,18 @@ public sealed class ColdTailTests
         Assert.InRange(answer.Encode().Length, 8_000_000, 8_300_000);
     }
 
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(4, 0)]
+    [InlineData(1, 2)]
+    public void Store_TakesItsTurnInAnAnswer_WithItsFirstRequestedShard(int shards, int turn)
+    {
+        TestStore store = new(shardFunction: ShardFunction.HashTag(shards));
+        store.ApplyPayload(TailCommand.Start(1, chunkBytes: 1).Encode(), wantResult: false);
+        using TailAnswer answer = new(new TailRequest(1 << 20, [(3, 0), (1, 0)]));
+        Assert.Equal(turn, answer.TurnOf(store.Machine));
+    }
+
     [Fact]
     public void Chunks_AreHiddenFromClients_AndCannotBeWritten()
     {

@@ -141,6 +141,7 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
         await client.PauseAsync(random.Between(0, 100_000)).ConfigureAwait(false);
         ChangeCollector? collector = tenure.Collector;
         if ((collector?.HasWaitingCut ?? tenure.Spool.Count > 0) || client.ChooseMap() is not { } map) return;
+        collector?.Map = map;
         long callUs = Cluster.World.NowUs;
         if (await (tenure.Cutter ??= new Cutter(this)).TryCutAsync(map, mayHold: !random.OneIn(4)).ConfigureAwait(false) is not { } cut)
             return;

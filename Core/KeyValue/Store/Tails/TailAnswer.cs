@@ -17,6 +17,17 @@ internal sealed class TailAnswer(TailRequest request) : IDisposable
     /// <summary>Whether <see cref="Encode"/> may wait for the disk.</summary>
     public bool ReadsDisk => _files.Count > 0;
 
+    /// <summary>
+    /// A store's turn in the answer: the place of its first shard in the request. The first store may take all the room, so in a fixed
+    /// order the others would wait for its whole backlog. Called on any thread.
+    /// </summary>
+    public int TurnOf(KeyValueStateMachine store)
+    {
+        HashSet<int> shards = [.. store.DescribeTails().Select(static tail => tail.Shard)];
+        int place = request.Positions.FindIndex(position => shards.Contains(position.Shard));
+        return place < 0 ? request.Positions.Count : place;
+    }
+
     /// <summary>Adds the shards that a store serves. Called on the thread that applies entries.</summary>
     public TailAnswer Add(KeyValueStateMachine store)
     {

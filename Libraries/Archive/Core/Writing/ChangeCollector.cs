@@ -61,6 +61,14 @@ internal sealed class ChangeCollector
         set => _nodes.Nodes = value;
     }
 
+    /// <inheritdoc cref="NodeChooser.Map"/>
+    /// <remarks>A window stays on its node after a shard's move, so the map counts only for tails.</remarks>
+    public ShardMap? Map
+    {
+        get => _nodes.Map;
+        set => _nodes.Map = UsesTails ? value : null;
+    }
+
     /// <summary>The size of the tails' answers of one round together.</summary>
     public int AnswerBytes { get; init; } = CollectedChanges.BatchBytes;
 

@@ -3,7 +3,7 @@ using Quorleans.KeyValue;
 namespace Quorleans.Archive;
 
 /// <summary>
-/// Chooses the node that is asked for each shard's changes. The own node comes first, because it costs no call.
+/// Chooses the node that is asked for each shard's changes. The own node comes first if it may have the shard, because it costs no call.
 /// </summary>
 /// <remarks>
 /// All replicas have the same tail. Before cluster version 8 there are only the nodes' windows for watches, which differ. A change then
@@ -19,6 +19,9 @@ internal sealed class NodeChooser(string self, int shardCount)
     /// <summary>The cluster's nodes.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [self];
 
+    /// <summary>Says which nodes have a shard. It may be stale, so it only decides who is asked first. Null to ask all in turn.</summary>
+    public ShardMap? Map { get; set; }
+
     /// <summary>Whether the next change of a shard is in no window.</summary>
     public bool HasGap { get; private set; }
 
@@ -26,9 +29,13 @@ internal sealed class NodeChooser(string self, int shardCount)
     public string Of(int shard, long nowMs)
     {
         ref Source source = ref _sources[shard];
-        if (source.BehindSinceMs is null && nowMs - source.SinceMs > ReturnAfterMs)
-            source = new Source(self, nowMs) { Previous = source.Node == self ? null : source.Node };
-        return source.Node;
+        if (source.BehindSinceMs is not null || nowMs - source.SinceMs <= ReturnAfterMs) return source.Node;
+
+        // A node with a backlog fills each answer, and so never shows that it lacks a shard. That shard would wait for the whole backlog.
+        IReadOnlyList<string> holders = HoldersOf(shard);
+        string best = Map is null || holders.Contains(self) ? self : holders.Contains(source.Node) ? source.Node : holders[0];
+        source = new Source(best, nowMs) { Previous = source.Node == best ? null : source.Node };
+        return best;
     }
 
     /// <summary>Takes a node's answer for a shard.</summary>
@@ -43,7 +50,11 @@ internal sealed class NodeChooser(string self, int shardCount)
         ref Source source = ref _sources[shard];
         if (hasAdvanced) source = new Source(source.Node, source.SinceMs);
         if (end?.Status == ChangesStatus.Behind) source.BehindSinceMs ??= nowMs;
-        if (end?.Status == ChangesStatus.Ok && (hasAdvanced || (!isOverdue && source.BehindSinceMs is null))) return false;
+        if (end?.Status == ChangesStatus.Ok && (hasAdvanced || (!isOverdue && source.BehindSinceMs is null)))
+        {
+            source.Failures = 0;
+            return false;
+        }
 
         // Hints could keep the search between two nodes.
         string asked = source.Node;
@@ -51,10 +62,35 @@ internal sealed class NodeChooser(string self, int shardCount)
             ? named
             : source.Previous;
         source.Previous = null;
-        (source.Node, source.SinceMs) = (hint ?? Nodes.SkipWhile(node => node != asked).Skip(1).FirstOrDefault() ?? Nodes[0], nowMs);
+        source.Node = hint ?? NextOf(shard, asked, source.Failures++);
+        source.SinceMs = nowMs;
         HasGap |= source.BehindSinceMs is { } since && ++source.Misses > 2 * Nodes.Count && nowMs - since > LostAfterMs;
         return source.Node != asked;
     }
 
-    private record struct Source(string Node, long SinceMs, long? BehindSinceMs = null, int Misses = 0, string? Previous = null);
+    // Each holder is asked twice before the map is doubted.
+    private string NextOf(int shard, string asked, int failures)
+    {
+        IReadOnlyList<string> holders = HoldersOf(shard);
+        IReadOnlyList<string> nodes = failures < 2 * holders.Count ? holders : Nodes;
+        return nodes.SkipWhile(node => node != asked).Skip(1).FirstOrDefault() ?? nodes[0];
+    }
+
+    private IReadOnlyList<string> HoldersOf(int shard)
+    {
+        if (Map is not { } map) return Nodes;
+        ShardPlace place = map.Shards[shard];
+        string[] holders =
+        [
+            .. map.Groups.Where(group => group.Gid == place.Owner || group.Gid == place.MoveTo)
+                .SelectMany(static group => group.Nodes, static (_, node) => node.Name).Distinct(),
+        ];
+        return holders.Length > 0 ? holders : Nodes;
+    }
+
+    private record struct Source(string Node, long SinceMs, long? BehindSinceMs = null, int Misses = 0, string? Previous = null)
+    {
+        /// <summary>The number of requests in a row that have brought nothing.</summary>
+        public int Failures { get; set; }
+    }
 }

@@ -107,12 +107,18 @@ internal sealed partial class ArchiveFeed
         {
             collector = _spoolBytes < _site.Store.SpoolBytes ? _collector : null;
             collector?.Nodes = _site.Store.Nodes;
+            collector?.Map = _site.Store.Map;
             questions = collector?.Ask(NowMs) ?? [];
         }
 
         if (collector is null) return Idle;
         long askedMs = _site.CalendarMs;
-        ReadOnlyMemory<byte>[] answers = await Task.WhenAll(questions.Select(one => _site.Store.ReadChangesAsync(one.Node, one.Request)));
+        Task<ReadOnlyMemory<byte>[]> answering = Task.WhenAll(questions.Select(one => _site.Store.ReadChangesAsync(one.Node, one.Request)));
+
+        // On a busy machine, compressing a full round takes as long as fetching one. A writer that is behind does both at once.
+        lock (_lock)
+            if (_collector == collector && collector.UsesTails) Seal(collector);
+        ReadOnlyMemory<byte>[] answers = await answering;
         lock (_lock)
         {
             if (_collector != collector) return TimeSpan.Zero;
@@ -120,7 +126,8 @@ internal sealed partial class ArchiveFeed
             for (int i = 0; i < answers.Length; i++) hasMore |= collector.Take(questions[i], answers[i], NowMs, askedMs);
             bool isIdle = collector.TimeUntilCut(NowMs) > ChangeCollector.CutEveryMs;
             if (wasIdle && !isIdle) _cutting.Wake();
-            Seal(collector);
+            bool sealsInNextRound = hasMore && collector.UsesTails;
+            if (!sealsInNextRound) Seal(collector);
             if (collector.Gap is { } reason) EndRun(reason);
             return hasMore ? TimeSpan.Zero : collector.HasWaitingCut ? Awaiting : isIdle ? Idle : Busy;
         }

@@ -27,7 +27,6 @@ internal sealed class ArchivedStore : IArchivedStore
     private readonly GroupCaller _groups;
     private Func<TailStatus[]>? _lastTails;
     private List<string[]> _lastVoters = [];
-    private ShardMap? _map;
 
     public ArchivedStore(NodeHost host, IServiceProvider silo, TimeProvider time)
     {
@@ -42,6 +41,8 @@ internal sealed class ArchivedStore : IArchivedStore
     public string Node => _node.Node;
 
     public IReadOnlyList<string> Nodes => [.. _host.Peers.Configuration.Nodes.Select(static node => node.Name).DefaultIfEmpty(Node)];
+
+    public ShardMap? Map { get; private set; }
 
     public (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster =>
         (_host.Description!.ClusterId, _node.Shards, _host.Description.Limits);
@@ -153,7 +154,7 @@ internal sealed class ArchivedStore : IArchivedStore
     private async Task<ShardMap?> GetMapAsync(CancellationToken cancellationToken)
     {
         if (_node is { LocalMap: { } local, Raft: { } raft } && await raft.GetStateAsync(GroupNames.Controller) is { IsMember: true })
-            return local;
-        return _map = (await _controller.GetMapAsync(_map, cancellationToken))?.Map ?? _map;
+            return Map = local;
+        return Map = (await _controller.GetMapAsync(Map, cancellationToken))?.Map ?? Map;
     }
 }

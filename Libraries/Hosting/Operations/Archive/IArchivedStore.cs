@@ -13,6 +13,9 @@ internal interface IArchivedStore
     /// <summary>All nodes.</summary>
     IReadOnlyList<string> Nodes { get; }
 
+    /// <summary>The map of shards at the last cut or command; null before the first.</summary>
+    ShardMap? Map { get; }
+
     /// <summary>The cluster's id, shard function and limits.</summary>
     (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster { get; }
 
