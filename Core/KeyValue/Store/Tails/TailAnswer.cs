@@ -23,7 +23,8 @@ internal sealed class TailAnswer(TailRequest request) : IDisposable
     /// </summary>
     public int TurnOf(KeyValueStateMachine store)
     {
-        HashSet<int> shards = [.. store.DescribeTails().Select(static tail => tail.Shard)];
+        HashSet<int> shards = [];
+        foreach (TailStatus tail in store.DescribeTails()) shards.Add(tail.Shard);
         int place = request.Positions.FindIndex(position => shards.Contains(position.Shard));
         return place < 0 ? request.Positions.Count : place;
     }
