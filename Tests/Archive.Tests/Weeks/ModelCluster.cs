@@ -51,6 +51,9 @@ internal sealed class ModelCluster
     /// <summary>Changes each answer on its way to the writer.</summary>
     public Action<byte[]>? Tamper { get; set; }
 
+    /// <summary>The number of the next captures that fail.</summary>
+    public int LostCaptures { get; set; }
+
     public string Content => Describe(ReadItems().Where(static item => ArchivedKeys.Includes(item.Key.Span)));
 
     /// <summary>All keys with their values and versions.</summary>

@@ -44,7 +44,16 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
     public Task<(Cut? Cut, string? Problem)> TryCutAsync(CancellationToken cancellationToken) =>
         Task.FromResult<(Cut?, string?)>(cluster.HasMajority ? (Cut.Of(cluster.Store.ReadCut().Shards, []), null) : (null, "no leader"));
 
-    public IAsyncEnumerable<Change> ReadItemsAsync(Change after, CancellationToken cancellationToken) => cluster.ReadItems()
-        .Where(item => item.Shard > after.Shard || (item.Shard == after.Shard && item.Key.Span.SequenceCompareTo(after.Key.Span) > 0))
-        .ToAsyncEnumerable();
+    public IAsyncEnumerable<Change> ReadItemsAsync(Change after, CancellationToken cancellationToken)
+    {
+        if (cluster.LostCaptures > 0)
+        {
+            cluster.LostCaptures--;
+            throw new InvalidOperationException("The node that holds the capture does not answer.");
+        }
+
+        return cluster.ReadItems()
+            .Where(item => item.Shard > after.Shard || (item.Shard == after.Shard && item.Key.Span.SequenceCompareTo(after.Key.Span) > 0))
+            .ToAsyncEnumerable();
+    }
 }

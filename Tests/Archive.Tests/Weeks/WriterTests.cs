@@ -32,6 +32,19 @@ public sealed partial class WriterTests
     });
 
     [Fact]
+    public void LostCapture_IsNoProblem_OnceTheBaseGoesOn() => Operator.Run(1, static async user =>
+    {
+        World world = user.World;
+        for (int i = 0; i < 6; i++) world.Cluster.Write($"large{i}", OperationKind.Put, world.Random.GetHexString(900_000));
+        world.Remember();
+        world.Cluster.LostCaptures = 1;
+        world.Start();
+        await world.WaitAsync(Minute);
+        string[] failedWorksComplete = ["[9405]", "[9406]", "[9402]"];
+        Assert.Equal(failedWorksComplete, world.Trace.SelectMany(line => failedWorksComplete.Where(line.Contains)));
+    });
+
+    [Fact]
     public void Verify_FollowsSegmentsIntoTheirPack() => Run(1, static async (world, _) =>
     {
         using OpenArchive archive = world.Open();

@@ -73,6 +73,9 @@ internal sealed partial class BaseCopier(ArchiveSite site, ArchiveFeed feed)
             TimeSpan rested = site.Time.GetElapsedTime(workingSince);
             await Task.WhenAll(writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, site.Time, stopping));
             if (feed.Current?.Run != run) return;
+
+            // A large base takes minutes. The error of an earlier capture must not look like a present one for so long.
+            site.Report(Work, null);
             workingSince = site.Time.GetTimestamp();
         }
 
