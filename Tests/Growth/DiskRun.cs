@@ -48,10 +48,12 @@ internal sealed class DiskRun : IAsyncDisposable
 
         await _cluster.KillAsync(Array.FindAll(Nodes, static node => ZoneOf(node) == "c"));
         await StoreAsync(_orders + OrdersOfStep);
+        await AwaitRestorePointAsync(DateTimeOffset.UtcNow);
         await _cluster.VerifyAsync("archive", "verify");
         Say("a zone is lost, and the archive has all writes");
 
         await _cluster.KillAsync([.. _cluster.Nodes]);
+        DateTimeOffset lost = DateTimeOffset.UtcNow;
         await RestoreAsync();
         foreach (string node in Nodes) Mount(node, $"remount,size={3 * _mebibytes}m");
         foreach (string node in Nodes[7..].Reverse())
@@ -60,6 +62,7 @@ internal sealed class DiskRun : IAsyncDisposable
             await AwaitRestAsync($"{node} has left");
         }
 
+        await AwaitRestorePointAsync(lost);
         await _shop.CheckAsync(_orders);
     }
 
@@ -91,6 +94,17 @@ internal sealed class DiskRun : IAsyncDisposable
 
     private async Task<bool> IsFillingAsync() => (await _cluster.ReadStatusAsync())["alarms"]!.AsArray()
         .Any(static alarm => $"{alarm!["kind"]}" is "disks-filling" or "disk-space" or "disk-full");
+
+    // A restored store begins with a new base. So does one whose writes have outrun the archive until they exceeded their small share of
+    // these disks. Until that base is complete, `archive verify` rightly fails.
+    private async Task AwaitRestorePointAsync(DateTimeOffset since)
+    {
+        if (!await Poll.UntilAsync(HasPointAsync, TimeSpan.FromSeconds(10), TimeSpan.FromMinutes(10)))
+            throw new TimeoutException($"Expected a restore point after {since:O}: {(await _cluster.ReadStatusAsync())["alarms"]}");
+        Say("the archive has a new restore point");
+
+        async Task<bool> HasPointAsync() => await _cluster.ReadNewestRestorePointAsync() >= since;
+    }
 
     // At rest, each group has three replicas on running nodes, and all of those have data.
     private async Task AwaitRestAsync(string result)
