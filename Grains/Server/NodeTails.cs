@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Quorleans.KeyValue;
 using Quorleans.KeyValue.Store;
-using Quorleans.Raft;
 using Quorleans.Raft.Node;
 
 namespace Quorleans.Grains.Raft;
