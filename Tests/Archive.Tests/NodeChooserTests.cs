@@ -18,6 +18,7 @@ public sealed class NodeChooserTests
     public void Shard_IsAskedOnlyWhereItIs_AlsoAfterALongTime()
     {
         Assert.Equal("n1", _chooser.Of(0, _nowMs));
+        Assert.Equal(["n4"], Search(servedBy: "n4"));
         Assert.Equal(["n4", "n6", "n8"], Search(servedBy: "n8"));
         for (int round = 0; round < 30; round++) Assert.Equal(["n8"], Search(servedBy: "n8"));
         Assert.Equal(["n8", "n4"], Search(servedBy: "n4"));
