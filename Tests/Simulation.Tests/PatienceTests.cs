@@ -64,6 +64,17 @@ public sealed class PatienceTests
     }
 
     [Fact]
+    public void SlowStart_DelaysNoLaterFailover()
+    {
+        LivenessCluster cluster = new();
+        Starve(cluster, new Random(1), turns: 10);
+        cluster.Run(10_000);
+        SimulatedNode old = cluster.Leader;
+        old.Crash(UnsyncedFate.Kept);
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, 0, 600);
+    }
+
+    [Fact]
     public void CrashInAStarvedCluster_IsStillNoticed()
     {
         LivenessCluster cluster = new();

@@ -10,6 +10,9 @@ internal sealed class Patience(int electionTicks)
 {
     // With the default timeout, a node waits for at least 4.5 s at the bound, and is calm again after 20 s.
     private const int MostTimeouts = 16, CalmAfterTimeouts = 72, Margin = 3;
+
+    // A process is slow while it compiles its code, for up to 10 s. That says nothing about the time after its start.
+    private const int StartTimeouts = 36;
     private long _calmAt;
 
     /// <summary>The node's ticks since its start.</summary>
@@ -30,6 +33,7 @@ internal sealed class Patience(int electionTicks)
         // A far longer silence was an outage, which no timeout would have outlasted.
         if (ticks < electionTicks || ticks > (long)MostTimeouts * electionTicks) return;
         Timeouts = (int)Math.Clamp(Margin * ticks / electionTicks, Timeouts, MostTimeouts);
-        _calmAt = Now + ((long)CalmAfterTimeouts * electionTicks);
+        long startedAt = (long)StartTimeouts * electionTicks;
+        _calmAt = Now < startedAt ? startedAt : Now + ((long)CalmAfterTimeouts * electionTicks);
     }
 }
