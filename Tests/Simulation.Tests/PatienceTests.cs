@@ -46,23 +46,6 @@ public sealed class PatienceTests
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, 0, 600);
     }
 
-    [Theory]
-    [InlineData(1ul)]
-    [InlineData(2ul)]
-    public void LeaderThatStallsForSeconds_AgainAndAgain_KeepsItsTerm_UntilItCrashes(ulong seed)
-    {
-        LivenessCluster cluster = new(seed);
-        Starve(cluster, new Random((int)seed), turns: 60);
-        Stall(cluster, 1_800);
-        Term term = TermOf(cluster);
-        for (int i = 0; i < 10; i++) Stall(cluster, 3_800);
-        Assert.Equal(term, TermOf(cluster));
-
-        SimulatedNode old = cluster.Leader;
-        old.Crash(UnsyncedFate.Kept);
-        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalSeconds, 0, 7);
-    }
-
     [Fact]
     public void SlowStart_DelaysNoLaterFailover()
     {
@@ -85,15 +68,6 @@ public sealed class PatienceTests
     }
 
     private static Term TermOf(LivenessCluster cluster) => cluster.Leader.Core("g1")!.Term;
-
-    private static void Stall(LivenessCluster cluster, int milliseconds)
-    {
-        SimulatedNode leader = cluster.Leader;
-        leader.Pause();
-        cluster.Run(milliseconds);
-        leader.Resume();
-        cluster.Run(5_000);
-    }
 
     // In each turn, one node gets no processor.
     private static void Starve(LivenessCluster cluster, Random random, int turns)

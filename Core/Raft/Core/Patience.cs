@@ -8,8 +8,8 @@ namespace Quorleans.Raft;
 /// <param name="electionTicks">The timeout of a calm node.</param>
 internal sealed class Patience(int electionTicks)
 {
-    // With the default timeout, a node waits for at least 4.5 s at the bound, and is calm again after 20 s.
-    private const int MostTimeouts = 16, CalmAfterTimeouts = 72, Margin = 3;
+    // With the default timeout, a node waits for at least 2.2 s at the bound, and is calm again after 20 s.
+    private const int MostTimeouts = 8, CalmAfterTimeouts = 72, Margin = 3;
 
     // A process is slow while it compiles its code, for up to 10 s. That says nothing about the time after its start.
     private const int StartTimeouts = 36;
@@ -31,7 +31,7 @@ internal sealed class Patience(int electionTicks)
     public void OnSilenceEnded(long ticks)
     {
         // A far longer silence was an outage, which no timeout would have outlasted.
-        if (ticks < electionTicks || ticks > (long)MostTimeouts * electionTicks) return;
+        if (ticks < electionTicks || ticks > 2L * MostTimeouts * electionTicks) return;
         Timeouts = (int)Math.Clamp(Margin * ticks / electionTicks, Timeouts, MostTimeouts);
         long startedAt = (long)StartTimeouts * electionTicks;
         _calmAt = Now < startedAt ? startedAt : Now + ((long)CalmAfterTimeouts * electionTicks);

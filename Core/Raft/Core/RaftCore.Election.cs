@@ -234,7 +234,7 @@ public sealed partial class RaftCore
     private void ResetElectionTimer()
     {
         _electionElapsed = 0;
-        _electionTimeout = SilenceTicks + _random.Next(ElectionTicks);
+        _electionTimeout = ElectionTicks + _random.Next(ElectionTicks);
     }
 
     private RaftMessage VoteReply(RaftMessage request, bool granted, Term term) => new()

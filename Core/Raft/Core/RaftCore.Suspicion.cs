@@ -3,8 +3,6 @@ namespace Quorleans.Raft;
 // Finds out whether the members that this one has given up were only slow (decision 0068).
 public sealed partial class RaftCore
 {
-    // Only the wait for a silent member grows further. A lost message, or the random part of that wait, must not cost as much.
-    private const int MostTimeoutsOfAStep = 8;
     private Suspicion? _suspicion;
     private int _failedQuorumChecks;
 
@@ -13,11 +11,9 @@ public sealed partial class RaftCore
 
     private int Timeouts => Patience?.Timeouts ?? 1;
 
-    private int SilenceTicks => Timeouts * _options.ElectionTicks;
+    private int ElectionTicks => Timeouts * _options.ElectionTicks;
 
-    private int ElectionTicks => Math.Min(Timeouts, MostTimeoutsOfAStep) * _options.ElectionTicks;
-
-    private int RetransmitTicks => Math.Min(Timeouts, MostTimeoutsOfAStep) * _options.RetransmitTicks;
+    private int RetransmitTicks => Timeouts * _options.RetransmitTicks;
 
     private void Suspect(int silentTicks)
     {
