@@ -50,7 +50,9 @@ internal sealed class NodeChooser(string self, int shardCount)
         ref Source source = ref _sources[shard];
         if (hasAdvanced) source = new Source(source.Node, source.SinceMs);
         if (end?.Status == ChangesStatus.Behind) source.BehindSinceMs ??= nowMs;
-        if (end?.Status == ChangesStatus.Ok && (hasAdvanced || (!isOverdue && source.BehindSinceMs is null)))
+        bool isAwaited = isOverdue || source.BehindSinceMs is not null;
+        bool isStuck = isAwaited && !hasAdvanced;
+        if (end?.Status == ChangesStatus.Ok && !isStuck)
         {
             source.Failures = 0;
             return false;
@@ -68,7 +70,7 @@ internal sealed class NodeChooser(string self, int shardCount)
         return source.Node != asked;
     }
 
-    // Each holder is asked twice before the map is doubted.
+    // The map may be stale, so all nodes are tried once each of the shard's holders has failed twice.
     private string NextOf(int shard, string asked, int failures)
     {
         IReadOnlyList<string> holders = HoldersOf(shard);
