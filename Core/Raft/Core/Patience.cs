@@ -11,7 +11,7 @@ internal sealed class Patience(int electionTicks)
     // With the default timeout, a node waits for at least 2.2 s at the bound, and is calm again after 20 s.
     private const int MostTimeouts = 8, CalmAfterTimeouts = 72, Margin = 3;
 
-    // A process is slow while it compiles its code, for up to 10 s. That says nothing about the time after its start.
+    // A new process is slow while it compiles its code. Patience from its first 10 s ends then, so that it delays no later failover.
     private const int StartTimeouts = 36;
     private long _calmAt;
 
