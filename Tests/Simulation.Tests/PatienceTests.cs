@@ -67,6 +67,56 @@ public sealed class PatienceTests
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalSeconds, 0, 5);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void NodesThatLackCpu_OutlastTheirLeadersLongPauses_ButNotItsCrash(int seed)
+    {
+        LivenessCluster cluster = new((ulong)seed);
+        ReportLateWakeUps(cluster);
+        Starve(cluster, new Random(seed), turns: 40);
+        PauseLeader(cluster, pauseMs: 1_500, thenMs: 1_000);
+        Term term = TermOf(cluster);
+        for (int i = 0; i < 4; i++) PauseLeader(cluster, pauseMs: 6_000, thenMs: 30_000);
+        Assert.Equal(term, TermOf(cluster));
+        Assert.All(cluster.Followers, static node => Assert.True(node.Raft!.IsStarved));
+
+        SimulatedNode old = cluster.Leader;
+        old.Crash(UnsyncedFate.Kept);
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalSeconds, 0, 9.1);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(40)]
+    public void LackOfCpu_WithoutRecentSilences_DelaysNoFailover(int earlierTurns)
+    {
+        LivenessCluster cluster = new();
+        ReportLateWakeUps(cluster);
+        Starve(cluster, new Random(1), earlierTurns);
+        cluster.Run(65_000);
+        SimulatedNode old = cluster.Leader;
+        old.Crash(UnsyncedFate.Kept);
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, 0, 600);
+    }
+
+    private static void ReportLateWakeUps(LivenessCluster cluster)
+    {
+        CpuWaits waits = new();
+        for (int i = 0; i < 10; i++) waits.Add(planned: TimeSpan.FromMilliseconds(50), actual: TimeSpan.FromMilliseconds(120));
+        foreach (SimulatedNode node in cluster.Nodes) node.ReportCpuWaits(waits);
+    }
+
+    private static void PauseLeader(LivenessCluster cluster, int pauseMs, int thenMs)
+    {
+        SimulatedNode leader = cluster.Leader;
+        leader.Pause();
+        cluster.Run(pauseMs);
+        leader.Resume();
+        cluster.Run(thenMs);
+    }
+
     private static Term TermOf(LivenessCluster cluster) => cluster.Leader.Core("g1")!.Term;
 
     // In each turn, one node gets no processor.

@@ -13,7 +13,11 @@ internal sealed class Patience(int electionTicks)
 
     // A new process is slow while it compiles its code. Patience from its first 10 s ends then, so that it delays no later failover.
     private const int StartTimeouts = 36;
+
+    // With a fiftieth of a core, one garbage collection stops a leader for 3 to 6 s. A new leader would be as slow as the old one.
+    private const int StarvedFactor = 3;
     private long _calmAt;
+    private bool _lacksCpu;
 
     /// <summary>The node's ticks since its start.</summary>
     public long Now { get; private set; }
@@ -21,9 +25,22 @@ internal sealed class Patience(int electionTicks)
     /// <summary>The number of election timeouts for which to wait.</summary>
     public int Timeouts { get; private set; } = 1;
 
-    public void Advance(int ticks)
+    /// <summary>The same for a leader that waits for its followers, and for a follower that waits for its leader.</summary>
+    public int SilenceTimeouts => Factor * Timeouts;
+
+    /// <summary>Whether the node waits beyond the bound. Lost messages lead to the bound, too, so it must also lack CPU time.</summary>
+    public bool IsStarved => _lacksCpu && Timeouts == MostTimeouts && Now >= StartedAt;
+
+    private long StartedAt => (long)StartTimeouts * electionTicks;
+
+    private int Factor => IsStarved ? StarvedFactor : 1;
+
+    /// <param name="ticks">The ticks since the last call.</param>
+    /// <param name="lacksCpu">Whether this node has recently had to wait for a processor, again and again.</param>
+    public void Advance(int ticks, bool lacksCpu)
     {
         Now += ticks;
+        _lacksCpu = lacksCpu;
         if (Now >= _calmAt) Timeouts = 1;
     }
 
@@ -31,9 +48,8 @@ internal sealed class Patience(int electionTicks)
     public void OnSilenceEnded(long ticks)
     {
         // A far longer silence was an outage, which no timeout would have outlasted.
-        if (ticks < electionTicks || ticks > 2L * MostTimeouts * electionTicks) return;
+        if (ticks < electionTicks || ticks > 2L * Factor * MostTimeouts * electionTicks) return;
         Timeouts = (int)Math.Clamp(Margin * ticks / electionTicks, Timeouts, MostTimeouts);
-        long startedAt = (long)StartTimeouts * electionTicks;
-        _calmAt = Now < startedAt ? startedAt : Now + ((long)CalmAfterTimeouts * electionTicks);
+        _calmAt = Now < StartedAt ? StartedAt : Now + ((long)Factor * CalmAfterTimeouts * electionTicks);
     }
 }

@@ -234,7 +234,8 @@ public sealed partial class RaftCore
     private void ResetElectionTimer()
     {
         _electionElapsed = 0;
-        _electionTimeout = ElectionTicks + _random.Next(ElectionTicks);
+        int leastTicks = Leader.IsNone ? ElectionTicks : SilenceTimeouts * _options.ElectionTicks;
+        _electionTimeout = leastTicks + _random.Next(ElectionTicks);
     }
 
     private RaftMessage VoteReply(RaftMessage request, bool granted, Term term) => new()

@@ -11,6 +11,8 @@ public sealed partial class RaftCore
 
     private int Timeouts => Patience?.Timeouts ?? 1;
 
+    private int SilenceTimeouts => Patience?.SilenceTimeouts ?? 1;
+
     private int ElectionTicks => Timeouts * _options.ElectionTicks;
 
     private int RetransmitTicks => Timeouts * _options.RetransmitTicks;
@@ -40,7 +42,7 @@ public sealed partial class RaftCore
             return false;
         }
 
-        if (++_failedQuorumChecks < Timeouts) return false;
+        if (++_failedQuorumChecks < SilenceTimeouts) return false;
         Suspect(_failedQuorumChecks * _options.ElectionTicks);
         return true;
     }

@@ -16,8 +16,8 @@ internal sealed partial class NodeLoop
 
     internal TurnClock Clock { get; }
 
-    /// <summary>Null if the caller provides the ticks.</summary>
-    internal CpuWaits? CpuWaits => _loopClock?.CpuWaits;
+    /// <summary>The waits of the scheduler's clock. A caller that provides the ticks may provide these, too.</summary>
+    internal CpuWaits? CpuWaits { get; set; }
 
     internal long Ticks => Clock.Ticks;
 
@@ -32,6 +32,7 @@ internal sealed partial class NodeLoop
     internal bool TryStartClock()
     {
         _loopClock = (_scheduler as IClockScheduler)?.StartClock(Options, _inbox.Schedule);
+        CpuWaits = _loopClock?.CpuWaits;
         return _loopClock is not null;
     }
 
@@ -67,7 +68,7 @@ internal sealed partial class NodeLoop
         // must be due afterwards. The check of its quorum must not be due, because the answers to the last heartbeat may be among these messages.
         (int election, int heartbeat) = (Options.Raft.ElectionTicks, Options.Raft.HeartbeatTicks);
         int ticks = Math.Min(TakeTicks(), Math.Max(_plannedTicks, Math.Min(_plannedTicks + heartbeat, election - heartbeat)));
-        Clock.Advance(ticks);
+        Clock.Advance(ticks, lacksCpu: CpuWaits is { Percent: > 0 });
         return ticks;
     }
 

@@ -22,6 +22,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     private readonly Action<string> _stop;
     private readonly Action _close;
     private readonly Task _ended;
+    private readonly Patience _patience;
     private ITimer? _timer;
     private uint _referrals;
     private int _disposed;
@@ -35,6 +36,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         (Load, Traffic, Statistics) = (new LoadStatistics(admission), traffic, loop.Log.Statistics);
         (_stop, _close, _ended, Failed) = (loop.Stop, loop.Dispose, loop.Ended, loop.Failed);
         (Memory, _queryAtOnce) = (loop.Memory, loop.TryQueryAtOnce);
+        _patience = loop.Clock.Patience;
         _portsByName = ports.GetAlternateLookup<ReadOnlySpan<char>>();
         loop.RoleChanged = state => _roleChanged?.Invoke(state);
         loop.MembersChanged = state => MembersChanged?.Invoke(state);
@@ -67,6 +69,10 @@ public sealed partial class RaftNode : IAsyncDisposable
 
     /// <inheritdoc cref="NodeLoop.CpuWaits"/>
     internal CpuWaits? CpuWaits { get; private set; }
+
+    /// <inheritdoc cref="Patience.IsStarved"/>
+    /// <remarks>Only for reports, because the loop may change it meanwhile.</remarks>
+    internal bool IsStarved => _patience.IsStarved;
 
     /// <summary>Called on the node's loop when a replica's role, term or leader has changed. Must be quick.</summary>
     public Action<ReplicaState>? RoleChanged

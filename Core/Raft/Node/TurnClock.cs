@@ -23,7 +23,7 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
 
     internal void BeginTurn() => TurnStarted = time.GetTimestamp();
 
-    internal void Advance(int ticks) => Patience.Advance(ticks);
+    internal void Advance(int ticks, bool lacksCpu = false) => Patience.Advance(ticks, lacksCpu);
 
     internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);
 

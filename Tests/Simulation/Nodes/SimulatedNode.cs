@@ -186,6 +186,9 @@ public sealed class SimulatedNode : SimulatedProcess
     /// <summary>Its log, to look at between events; null while it is down.</summary>
     internal WriteAheadLog? Log => LoopOf(Raft)?.Log;
 
+    /// <summary>Gives the running node a record of its waits for a CPU, as its thread would keep it.</summary>
+    internal void ReportCpuWaits(CpuWaits waits) => LoopOf(Raft)!.CpuWaits = waits;
+
     private static NodeLoop? LoopOf(RaftNode? node) => (NodeLoop?)node?.Loop;
 
     /// <summary>Why its replica of a group does not run any more, or null while it does.</summary>
