@@ -94,6 +94,9 @@ public sealed record NodeDetails
     /// <summary>The share of the last seconds that it has spent in long waits for a CPU; 0 from earlier programs.</summary>
     [Id(141)] internal int CpuWaitPercent { get; init; }
 
+    /// <summary>Whether these waits and slow answers have led to its longest election timeouts.</summary>
+    [Id(142)] internal bool IsStarved { get; init; }
+
     /// <summary>Its failure domain, such as a rack or an availability zone; null if it names none.</summary>
     [Id(40)] public string? Zone { get; init; }
 

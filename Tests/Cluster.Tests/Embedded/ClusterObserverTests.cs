@@ -80,6 +80,7 @@ public sealed class ClusterObserverTests
         Assert.Equal(["slow-disk"], Kinds(With(good with { SyncP99Us = 80_000 })));
         Assert.Equal(["cpu-starved"], Kinds(With(good with { SyncP99Us = 80_000, CpuWaitPercent = 5 })));
         Assert.Equal(["cpu-starved"], Kinds(With(good with { CpuWaitPercent = 40 })));
+        Assert.Equal(["cpu-starved"], Kinds(With(good with { CpuWaitPercent = 5, IsStarved = true })));
         Assert.Empty(Kinds(With(good with { CpuWaitPercent = 5 })));
         Assert.Equal(["node-failed"], Kinds(With(good with { Problem = "its log is corrupt" })));
         Assert.Equal(["no-leader"], Kinds(fine with { Groups = [fine.Groups[0] with { Leader = null }] }));

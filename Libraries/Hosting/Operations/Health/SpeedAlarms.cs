@@ -8,12 +8,12 @@ internal static class SpeedAlarms
 {
     private const double SlowSyncUs = 50_000;
 
-    // Shorter waits are reported only if they have slowed the log.
+    // Shorter waits are reported only if they have slowed the log, or lengthened the election timeouts.
     private const int StarvedPercent = 25;
 
     public static IEnumerable<ClusterAlarm> Find(string node, NodeDetails details, ClusterOverview overview)
     {
-        bool isStarved = details.CpuWaitPercent >= StarvedPercent;
+        bool isStarved = details.IsStarved || details.CpuWaitPercent >= StarvedPercent;
         ClusterAlarm? disk = OfOperations(node, overview, isStarved);
         bool hasSlowSyncs = disk is null && details.SyncP99Us > SlowSyncUs;
         bool cpuSlowsSyncs = hasSlowSyncs && details.CpuWaitPercent > 0;
