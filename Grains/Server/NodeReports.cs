@@ -46,7 +46,7 @@ internal sealed class NodeReports(LocalReplicas replicas, ReplicaReports reports
             DiskBytes = size,
             SyncP99Us = raft is null ? 0 : MeasureSyncs(raft.Statistics.SyncLatency, lacksCpu: cpuWaitPercent > 0),
             CpuWaitPercent = cpuWaitPercent,
-            IsStarved = raft is { IsStarved: true },
+            IsStarved = cpuWaitPercent > 0 && raft is { IsStarved: true },
             SyncUs = raft is { Statistics.Syncs: > 0 } ? raft.Statistics.RecentSync.TotalMicroseconds : 0,
             Reads = activity.Reads,
             Writes = activity.Writes,

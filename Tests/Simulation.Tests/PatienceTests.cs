@@ -101,6 +101,23 @@ public sealed class PatienceTests
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, 0, 600);
     }
 
+    [Fact]
+    public void LackOfCpu_CountsForAMinuteAfterTheLastLateWakeUps()
+    {
+        LivenessCluster cluster = new();
+        ReportLateWakeUps(cluster);
+        Starve(cluster, new Random(1), turns: 40);
+        PauseLeader(cluster, pauseMs: 1_500, thenMs: 1_000);
+        foreach (SimulatedNode node in cluster.Nodes) node.ReportCpuWaits(new CpuWaits());
+        cluster.Run(40_000);
+        Term term = TermOf(cluster);
+        PauseLeader(cluster, pauseMs: 6_000, thenMs: 20_000);
+        Assert.Equal(term, TermOf(cluster));
+
+        PauseLeader(cluster, pauseMs: 6_000, thenMs: 1_000);
+        Assert.NotEqual(term, TermOf(cluster));
+    }
+
     private static void ReportLateWakeUps(LivenessCluster cluster)
     {
         CpuWaits waits = new();

@@ -17,7 +17,7 @@ internal sealed class Patience(int electionTicks)
     // With a fiftieth of a core, one garbage collection stops a leader for 3 to 6 s. A new leader would be as slow as the old one.
     private const int StarvedFactor = 3;
     private long _calmAt;
-    private bool _lacksCpu;
+    private long _lacksCpuUntil;
 
     /// <summary>The node's ticks since its start.</summary>
     public long Now { get; private set; }
@@ -29,9 +29,11 @@ internal sealed class Patience(int electionTicks)
     public int SilenceTimeouts => Factor * Timeouts;
 
     /// <summary>Whether the node waits beyond the bound. Lost messages lead to the bound, too, so it must also lack CPU time.</summary>
-    public bool IsStarved => _lacksCpu && Timeouts == MostTimeouts && Now >= StartedAt;
+    public bool IsStarved => Now < _lacksCpuUntil && Timeouts == MostTimeouts && Now >= StartedAt;
 
     private long StartedAt => (long)StartTimeouts * electionTicks;
+
+    private long CalmTicks => (long)CalmAfterTimeouts * electionTicks;
 
     private int Factor => IsStarved ? StarvedFactor : 1;
 
@@ -40,7 +42,8 @@ internal sealed class Patience(int electionTicks)
     public void Advance(int ticks, bool lacksCpu)
     {
         Now += ticks;
-        _lacksCpu = lacksCpu;
+        // A starved node with little to do may wake in time for a while, although its next garbage collection takes as long.
+        if (lacksCpu) _lacksCpuUntil = Now + (StarvedFactor * CalmTicks);
         if (Now >= _calmAt) Timeouts = 1;
     }
 
@@ -50,6 +53,6 @@ internal sealed class Patience(int electionTicks)
         // A far longer silence was an outage, which no timeout would have outlasted.
         if (ticks < electionTicks || ticks > 2L * Factor * MostTimeouts * electionTicks) return;
         Timeouts = (int)Math.Clamp(Margin * ticks / electionTicks, Timeouts, MostTimeouts);
-        _calmAt = Now < StartedAt ? StartedAt : Now + ((long)Factor * CalmAfterTimeouts * electionTicks);
+        _calmAt = Now < StartedAt ? StartedAt : Now + (Factor * CalmTicks);
     }
 }
