@@ -88,6 +88,9 @@ internal sealed record NodeView(string Name, NodeHealth Health)
     /// <summary>Whether its disk is or recently was slow, so that it would give a leadership away again.</summary>
     public bool HasSlowDisk { get; init; }
 
+    /// <summary>Whether its process keeps waiting for a CPU.</summary>
+    public bool IsStarved { get; init; }
+
     /// <summary>Its failure domain; empty if it names none.</summary>
     public string Zone { get; init; } = "";
 

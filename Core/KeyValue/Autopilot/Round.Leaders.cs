@@ -92,8 +92,11 @@ internal sealed partial class Round
     {
         bool isManual = Record.Has(MarkKind.Lead, group.Name, group.Leader!) || Record.Has(MarkKind.Keep);
         if (isManual) return [];
-        return group.Voters.Where(IsCurrent).Select(static voter => voter.Node).Where(CanLead);
+        return group.Voters.Where(IsCurrent).Select(static voter => voter.Node).Where(node => CanLead(node) && !WouldSlow(group, node));
     }
+
+    // A starved leader slows its whole group. Among starved nodes leaders still move, because their own load may be the cause.
+    private bool WouldSlow(GroupView group, string heir) => _nodes[heir].IsStarved && !_nodes[group.Leader!].IsStarved;
 
     private bool CanLead(string node) => _nodes[node] is { HasRoom: true, HasSlowDisk: false } && !_history.IsFlapping(node);
 

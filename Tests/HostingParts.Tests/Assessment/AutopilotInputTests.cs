@@ -52,6 +52,18 @@ public sealed class AutopilotInputTests
         Assert.Null(view.Shards);
     }
 
+    [Theory]
+    [InlineData(5, false, false)]
+    [InlineData(5, true, true)]
+    [InlineData(40, false, true)]
+    public void View_CallsANodeStarved_AfterLongWaitsOrLongerTimeouts(int waitPercent, bool hasLongestTimeouts, bool isStarved)
+    {
+        NodeOverview node = Node("n1", null);
+        NodeDetails details = node.Details! with { CpuWaitPercent = waitPercent, IsStarved = hasLongestTimeouts };
+        ClusterReports reports = new() { Node = "n1", Nodes = [node with { Details = details }] };
+        Assert.Equal(isStarved, Assert.Single(AutopilotViews.Of(reports, removed: [], founders: []).Nodes).IsStarved);
+    }
+
     [Fact]
     public void File_HasTheOptionsAndZones_AndRefusesWrongOnes()
     {

@@ -334,6 +334,18 @@ public sealed class PlannerTests
         Assert.Empty(cluster.Taken.OfType<MoveLeader>());
     }
 
+    [Theory]
+    [InlineData("n2", "n3")]
+    [InlineData("n2 n3", "n1")]
+    [InlineData("n1 n2 n3", "n2")]
+    public void Leader_MovesToAStarvedNode_OnlyFromAnotherOne(string starved, string dataLeader)
+    {
+        ModelCluster cluster = new(3);
+        foreach (string node in starved.Split(' ')) cluster.Change(node, static view => view with { IsStarved = true });
+        cluster.Settle();
+        Assert.Equal(dataLeader, cluster.Groups["g1"].Leader);
+    }
+
     [Theory, Slow]
     [InlineData(3)]
     [InlineData(5)]

@@ -65,6 +65,7 @@ internal static class AutopilotViews
             StopRequest = node.Autopilot?.StopRequest, IsStarting = node.Autopilot?.IsStarting ?? true,
             Space = node is { DiskFreeBytes: >= 0, DiskBytes: > 0 } ? new(node.DiskFreeBytes, ClusterAlarm.DiskReserveOf(node)) : null,
             HasSlowDisk = reports.Replicas.Any(replica => replica.Node == name && replica.DiskDelayMs > 0),
+            IsStarved = SpeedAlarms.IsStarved(node),
         };
     }
 

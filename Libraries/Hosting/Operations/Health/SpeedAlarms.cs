@@ -11,9 +11,11 @@ internal static class SpeedAlarms
     // Shorter waits are reported only if they have slowed the log, or lengthened the election timeouts.
     private const int StarvedPercent = 25;
 
+    public static bool IsStarved(NodeDetails details) => details.IsStarved || details.CpuWaitPercent >= StarvedPercent;
+
     public static IEnumerable<ClusterAlarm> Find(string node, NodeDetails details, ClusterOverview overview)
     {
-        bool isStarved = details.IsStarved || details.CpuWaitPercent >= StarvedPercent;
+        bool isStarved = IsStarved(details);
         ClusterAlarm? disk = OfOperations(node, overview, isStarved);
         bool hasSlowSyncs = disk is null && details.SyncP99Us > SlowSyncUs;
         bool cpuSlowsSyncs = hasSlowSyncs && details.CpuWaitPercent > 0;
