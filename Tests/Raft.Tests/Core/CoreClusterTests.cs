@@ -15,7 +15,7 @@ public sealed class CoreClusterTests
     [Fact]
     public void PropertiesHoldAndProgressResumes_UnderRandomFaults()
     {
-        int seeds = Setting("QUORLEANS_CORE_SEEDS", Depth.Of(300));
+        int seeds = Setting("QUORLEANS_CORE_SEEDS", Depth.Of(3000));
         int first = Setting("QUORLEANS_CORE_FIRST_SEED", 1);
         long committed = 0;
         long reads = 0;
@@ -78,7 +78,9 @@ public sealed class CoreClusterTests
             && Current(cluster).All(m => m.Core.Leader == leader.Id));
         RunUntil(cluster, bound, "who was removed to know it", () => cluster.Members.All(m => m.Retired || cluster.Checker.Membership.IsMember(m.Id) || HasNobodyToAsk(cluster, m)));
         ProposeResult target = default;
-        RunUntil(cluster, bound, "everybody to apply a proposal", () =>
+        // With the smallest messages, a member that lags gets one entry in each round trip.
+        long backlog = cluster.Checker.Committed.Value - Current(cluster).Min(static member => member.Core.Log.LastIndex.Value);
+        RunUntil(cluster, bound + Math.Max(0, backlog) * cluster.LongestRoundTrip, "everybody to apply a proposal", () =>
         {
             // Taken by a leader that is deposed at once, it can still be lost: then it is made again.
             if (cluster.Leader is not { } leader) return false;

@@ -97,7 +97,6 @@ internal sealed class ClusterChecker(IReadOnlyList<CoreMember> members, int coun
 
     internal void Installed(CoreMember member) => CheckState(member);
 
-    /// <summary>Records the start of a client's read, which must see everything that was acknowledged before.</summary>
     /// <summary>Begins a read beside each member. All such reads so far then reach each leader, as after any delay.</summary>
     internal void CheckWitnesses(List<CoreMember> all)
     {
@@ -112,6 +111,7 @@ internal sealed class ClusterChecker(IReadOnlyList<CoreMember> members, int coun
         }
     }
 
+    /// <summary>Records the start of a client's read, which must see everything that was acknowledged before.</summary>
     internal void ReadBegun(long context) => _reads.Add(context, Acknowledged);
 
     internal void ReadEnded(CoreMember member, ReadState read)
@@ -209,18 +209,29 @@ internal sealed class ClusterChecker(IReadOnlyList<CoreMember> members, int coun
     private void CheckConfigurations(CoreMember member)
     {
         RaftCore core = member.Core;
-        if (core.Role == RaftRole.Leader)
-        {
-            int open = 0;
-            foreach (ref readonly LogEntry entry in core.Log.Range(LogIndex.Max(core.Commit, core.Log.BaseIndex).Next, core.Log.LastIndex))
-                if (entry.Kind == EntryKind.Configuration) open++;
-            Require(open <= 1, member, $"it leads with {open} configurations that are not committed");
-        }
+        if (core.Role == RaftRole.Leader) CheckOneChangeAtATime(member);
 
         LogIndex inForce = core.Membership.Index;
         bool stands = inForce <= core.Log.BaseIndex || core.Log[inForce].Kind == EntryKind.Configuration;
         Require(stands, member, $"its configuration is that of {inForce}, where none stands");
         Require(!core.IsRemoved || _membership.IsGone(member.Id), member, $"it takes itself for removed, but the committed configuration of {_membership.Index} has it");
+    }
+
+    private void CheckOneChangeAtATime(CoreMember leader)
+    {
+        RaftCore core = leader.Core;
+        // A leader announces only the commits that are on its own disk. So its successor may inherit a committed configuration without
+        // knowing that it is committed. The successor must know it before it appends a configuration itself.
+        bool isInherited = core.Log.TryTermAt(core.Membership.Index, out Term appendedIn) && appendedIn < core.Term;
+        int open = 0;
+        foreach (ref readonly LogEntry entry in core.Log.Range(LogIndex.Max(core.Commit, core.Log.BaseIndex).Next, core.Log.LastIndex))
+        {
+            if (entry.Kind != EntryKind.Configuration) continue;
+            bool isCommitted = entry.Index <= Committed && _chosen[(int)entry.Index.Value].Term == entry.Term;
+            if (!isInherited || !isCommitted) open++;
+        }
+
+        Require(open <= 1, leader, $"it leads with {open} configurations that are not committed");
     }
 
     /// <summary>State machine safety (§5.4.3).</summary>

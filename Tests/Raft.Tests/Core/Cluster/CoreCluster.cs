@@ -62,6 +62,9 @@ internal sealed partial class CoreCluster : IMemberHost
     /// <summary>How many changes of configuration were begun.</summary>
     internal int Changes { get; private set; }
 
+    /// <summary>Milliseconds for a request, the receiver's write and the answer, if nothing is lost.</summary>
+    internal int LongestRoundTrip => 2 * _profile.MaxDelay + _profile.MaxDiskDelay;
+
     internal long Events { get; private set; }
 
     /// <summary>A running hash over all that happened: two runs of a seed must agree on it.</summary>
@@ -219,7 +222,10 @@ internal sealed partial class CoreCluster : IMemberHost
         // A core has no timer for a read that it forwarded. Its driver reports a missing answer.
         if (message.Kind == MessageKind.ReadIndex) Push(EventKind.Lost, member, 300, message);
         // Create the member's replica when its id is committed, as a driver does. Until then another member could get the id.
-        while (message.To.Value > _members.Count && member.Core.Membership.Index <= member.Core.Commit) Join();
+        // A message may have waited in the output while its sender's log lost the entry that added the receiver.
+        Membership known = member.Core.Membership;
+        bool isIdCommitted = known.Index <= member.Core.Commit && message.To.Value < known.NextId.Value;
+        while (isIdCommitted && message.To.Value > _members.Count) Join();
         if (message.To.Value > _members.Count)
         {
             Push(EventKind.Lost, member, _random.Next(100), message);
