@@ -375,9 +375,10 @@ public sealed partial class RaftCoreTests
         Kind = MessageKind.RequestVote, From = new MemberId(from), To = new MemberId(2), Term = new Term(term),
     };
 
-    private static RaftMessage VoteReply(bool preVote) => new()
+    private static RaftMessage VoteReply(bool preVote, int from = 2) => new()
     {
-        Kind = MessageKind.RequestVoteReply, From = new MemberId(2), To = new MemberId(1), Term = new Term(1), PreVote = preVote, Accepted = true,
+        Kind = MessageKind.RequestVoteReply, From = new MemberId(from), To = new MemberId(1), Term = new Term(1), PreVote = preVote,
+        Accepted = true,
     };
 
     private static RaftMessage Acknowledge(RaftCore core, int from, long match, long sequence = 0) => new()
