@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Quorleans.Raft.Tests;
 
-// Which witness spares a leader the round for a read (decision 0057).
+// A witness is a member whose term the caller of a read has seen. It can replace the leader's round of heartbeats (decision 0057).
 public sealed partial class RaftCoreTests
 {
     [Theory]

@@ -221,7 +221,7 @@ internal sealed class ClusterChecker(IReadOnlyList<CoreMember> members, int coun
     {
         RaftCore core = leader.Core;
         // A leader announces only the commits that are on its own disk. So its successor may inherit a committed configuration without
-        // knowing that it is committed. The successor must know it before it appends a configuration itself.
+        // knowing that it is committed. Once the successor has appended a configuration itself, only its own commit index counts.
         bool isInherited = core.Log.TryTermAt(core.Membership.Index, out Term appendedIn) && appendedIn < core.Term;
         int open = 0;
         foreach (ref readonly LogEntry entry in core.Log.Range(LogIndex.Max(core.Commit, core.Log.BaseIndex).Next, core.Log.LastIndex))

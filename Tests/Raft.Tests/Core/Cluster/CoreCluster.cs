@@ -222,7 +222,7 @@ internal sealed partial class CoreCluster : IMemberHost
         // A core has no timer for a read that it forwarded. Its driver reports a missing answer.
         if (message.Kind == MessageKind.ReadIndex) Push(EventKind.Lost, member, 300, message);
         // Create the member's replica when its id is committed, as a driver does. Until then another member could get the id.
-        // A message may have waited in the output while its sender's log lost the entry that added the receiver.
+        // The sender may have truncated its log since it created this message, so the receiver's id is checked, too.
         Membership known = member.Core.Membership;
         bool isIdCommitted = known.Index <= member.Core.Commit && message.To.Value < known.NextId.Value;
         while (isIdCommitted && message.To.Value > _members.Count) Join();
