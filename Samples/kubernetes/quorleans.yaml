@@ -68,7 +68,7 @@ spec:
       containers:
         - name: node
           # Built from Samples/container/Containerfile. A new tag starts a rolling upgrade; without one, any restart might change the program.
-          image: quorleans:0.10.0
+          image: quorleans:0.11.0
           args: [--config, /config/cluster.json, --node, $(POD), --stop-wait, "300"]
           envFrom: [{ secretRef: { name: quorleans-archive, optional: true } }]
           env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
@@ -83,7 +83,7 @@ spec:
       # A pod that cluster.json does not list needs a certificate, and must be added to the cluster.
       initContainers:
         - name: add
-          image: quorleans:0.10.0
+          image: quorleans:0.11.0
           command:
             - bash
             - -c

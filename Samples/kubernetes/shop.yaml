@@ -1,5 +1,5 @@
 # The Shop as a StatefulSet whose pods store its data. docs/kubernetes.md does the same with a Helm chart, and more.
-#   docker build -f Samples/Shop/Containerfile -t shop:0.10.0 .
+#   docker build -f Samples/Shop/Containerfile -t shop:0.11.0 .
 #   kubectl create secret generic shop --from-literal=secret="$(quorleans secret new)"
 #   kubectl apply -f Samples/kubernetes/shop.yaml
 # When the pods are ready, forbid a second store. Later applies keep this setting; without it, five pods raise the alarm second-store.
@@ -60,7 +60,7 @@ spec:
               podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: shop } } }
       containers:
         - name: shop
-          image: shop:0.10.0
+          image: shop:0.11.0
           ports: [{ name: http, containerPort: 8080 }]
           envFrom: [{ secretRef: { name: shop-archive, optional: true } }]
           env:

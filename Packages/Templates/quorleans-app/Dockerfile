@@ -9,7 +9,7 @@ COPY . .
 # Orleans places grains on a silo as soon as it joins. Without ReadyToRun, their first calls wait for the JIT compiler.
 RUN dotnet publish *.csproj -c Release -o /out/app -p:PublishReadyToRun=true -p:RestoreAdditionalProjectSources=/packages
 # The chart's jobs run the CLI.
-RUN dotnet tool install quorleans --version "0.10.*" --add-source /packages --tool-path /out/cli
+RUN dotnet tool install quorleans --version "0.11.*" --add-source /packages --tool-path /out/cli
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /out/cli /usr/local/bin
