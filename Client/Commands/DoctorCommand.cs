@@ -144,10 +144,10 @@ internal sealed class DoctorCommand : ClientCommand
         bool allAnswer = reports.Length == overview.Nodes.Count;
         string nodes = allAnswer ? "every node" : "every node that answers";
         long? leastFree = reports.Where(static node => node.DiskBytes > 0).Min(static node => (long?)node.DiskFreeBytes);
-        bool lacksSpace = overview.Alarms.Any(static alarm => alarm.Kind is "disk-space" or "disk-full");
+        bool lacksSpace = overview.Alarms.Any(static alarm => alarm.Is(AlarmKinds.DiskSpace) || alarm.Is(AlarmKinds.DiskFull));
         if (leastFree is not null && !lacksSpace) yield return Say($"{nodes} has {leastFree >> 20} MiB or more left on its disk");
 
-        if (overview.Alarms.Any(static alarm => alarm.Kind is "slow-disk" or "cpu-starved")) yield break;
+        if (overview.Alarms.Any(static alarm => alarm.Is(AlarmKinds.SlowDisk) || alarm.Is(AlarmKinds.CpuStarved))) yield break;
         string syncs = Say($"a sync of the log takes {reports.Max(static node => node.SyncUs) / 1000:F1} ms or less");
         yield return allAnswer ? syncs : $"{syncs} on {nodes}";
     }

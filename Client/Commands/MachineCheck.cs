@@ -25,7 +25,8 @@ internal static class MachineCheck
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            bad.Add(new ClusterAlarm("data-directory", true, $"The data directory {node.Data} cannot be written: {e.Message}", "Choose a directory that this user may write."));
+            bad.Add(new ClusterAlarm(AlarmKinds.DataDirectory, true, $"The data directory {node.Data} cannot be written: {e.Message}",
+                "Choose a directory that this user may write."));
         }
 
         return (good, bad);
@@ -49,7 +50,7 @@ internal static class MachineCheck
             }
             catch (ClusterException e)
             {
-                bad.Add(new ClusterAlarm("port", true, e.Message, "If the node runs already, leave out --node."));
+                bad.Add(new ClusterAlarm(AlarmKinds.Port, true, e.Message, "If the node runs already, leave out --node."));
             }
         }
 
@@ -62,7 +63,9 @@ internal static class MachineCheck
         PrivateFiles.CreateFolder(folder);
         DriveInfo drive = new(folder);
         string space = string.Create(CultureInfo.InvariantCulture, $"{drive.AvailableFreeSpace >> 20} MiB");
-        if (drive.AvailableFreeSpace < LeastFreeBytes) bad.Add(new ClusterAlarm("disk-space", false, $"The disk of {folder} has {space} left.", "Make space, or use a larger disk."));
+        if (drive.AvailableFreeSpace < LeastFreeBytes)
+            bad.Add(new ClusterAlarm(AlarmKinds.DiskSpace, false, $"The disk of {folder} has {space} left.",
+                "Make space, or use a larger disk."));
         else good.Add($"the disk of {folder} has {space} left");
 
         TimeSpan[] times = new TimeSpan[Syncs];
@@ -81,7 +84,9 @@ internal static class MachineCheck
 
         Array.Sort(times);
         string text = string.Create(CultureInfo.InvariantCulture, $"{times[Syncs / 2].TotalMilliseconds:F1} ms, the slowest of {Syncs} {times[^1].TotalMilliseconds:F1} ms");
-        if (times[Syncs / 2] > SlowSync) bad.Add(new ClusterAlarm("slow-disk", false, $"A sync of the disk of {folder} takes {text}; every write waits for one.", "Use a disk that is not shared, or a faster one."));
+        if (times[Syncs / 2] > SlowSync)
+            bad.Add(new(AlarmKinds.SlowDisk, false, $"A sync of the disk of {folder} takes {text}; every write waits for one.",
+                "Use a disk that is not shared, or a faster one."));
         else good.Add($"a sync of that disk takes {text}");
     }
 }

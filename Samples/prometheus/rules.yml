@@ -2,6 +2,18 @@
 groups:
   - name: quorleans
     rules:
+      # These two rules cover every alarm of quorleans doctor. A calm node looks for alarms every 30 to 60 seconds, so "for" is longer.
+      - alert: QuorleansAlarm
+        expr: max by (job, kind) (quorleans_alarm_level) >= 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The cluster has the alarm {{ $labels.kind }}. quorleans doctor shows its cause and remedy." }
+      - alert: QuorleansSeriousAlarm
+        expr: max by (job, kind) (quorleans_alarm_level) == 2
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "The cluster has the serious alarm {{ $labels.kind }}. quorleans doctor shows its cause and remedy." }
+      # The remaining rules have thresholds that you can tune, and most name the node or the group. Some overlap with an alarm.
       - alert: QuorleansNodeDown
         expr: up{job="quorleans"} == 0
         for: 2m

@@ -64,6 +64,22 @@ public sealed class PartTests
         ];
     }
 
+    // The public constructor takes the kind as a string. An alarm that is made with it could be missing from the gauge and the manual.
+    [Fact]
+    public void Alarms_AreMadeOnlyFromRowsOfTheirTable()
+    {
+        using ModuleDefinition hosting = Read("Quorleans.Hosting"), cli = Read("Quorleans.Client");
+        IEnumerable<string> callers =
+            from type in hosting.GetTypes().Concat(cli.GetTypes())
+            from method in type.Methods
+            where Code(method).Any(static step => step.Operand is MethodReference
+            {
+                Name: ".ctor", DeclaringType.Name: "ClusterAlarm", Parameters: [{ ParameterType.Name: "String" }, ..],
+            })
+            select $"{type.FullName}.{method.Name}";
+        Assert.Equal(["Quorleans.Hosting.ClusterAlarm..ctor"], callers);
+    }
+
     private static ModuleDefinition Read(string name) => ModuleDefinition.ReadModule(Path.Combine(AppContext.BaseDirectory, name + ".dll"));
 
     private static bool IsConstructor(MethodDefinition method) => method is { IsConstructor: true, IsStatic: false };

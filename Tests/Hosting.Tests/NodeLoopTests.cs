@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -19,6 +20,7 @@ public sealed class NodeLoopTests
         Grains.Raft.NodeService node = silo.GetRequiredService<NodeHost>().RequireService();
         node.Findings = ["An earlier comparison has found a difference."];
         await HasAlarmAsync("replicas-differ", "An earlier comparison");
+        await HasLevelAsync("replicas-differ", 2);
         loops.All.Single(static loop => loop.Name == ReplicaCheck.Name).Wake();
         await Eventually.Holds("the next comparison ends the alarm", () => node.Findings.Count == 0);
 
@@ -40,5 +42,29 @@ public sealed class NodeLoopTests
         Task HasAlarmAsync(string kind, string text) => Eventually.Holds($"there is the alarm {kind}", async () =>
             (await ApplicationObserver.AssessAsync(silo)).Alarms
             .Any(alarm => alarm.Kind == kind && alarm.Text.Contains(text, StringComparison.Ordinal)));
+
+        Task HasLevelAsync(string kind, int level) => Eventually.Holds($"the gauge of {kind} is {level}", () =>
+        {
+            loops.All.Single(static loop => loop.Name == "the survey for events").Wake();
+            return ReadLevels(kind).Contains(level);
+        });
+    }
+
+    // The gauge also has the nodes of other tests in this process.
+    private static List<int> ReadLevels(string kind)
+    {
+        List<int> levels = [];
+        using MeterListener listener = new();
+        listener.InstrumentPublished = static (instrument, self) =>
+        {
+            if (instrument.Name == "quorleans.alarm.level") self.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<int>((_, level, tags, _) =>
+        {
+            if (tags[1].Value as string == kind) levels.Add(level);
+        });
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return levels;
     }
 }

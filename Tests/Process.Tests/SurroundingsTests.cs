@@ -55,12 +55,14 @@ public sealed partial class SurroundingsTests : IDisposable
             Expected.Of<DirectoryNotFoundException>);
         await Eventually.Holds("its operations are counted", async () =>
             (metrics = await web.GetStringAsync(new Uri("/metrics", UriKind.Relative))).Contains("_backup_age", StringComparison.Ordinal)
+            && metrics.Contains("_alarm_level", StringComparison.Ordinal)
             && metrics.Contains("_clerk_duration", StringComparison.Ordinal), Expected.FailedRequest);
         string dashboard = await File.ReadAllTextAsync(Path.GetFullPath("../../Samples/grafana/quorleans.json", Path.GetDirectoryName(Programs.SiloProject)! + "/x"));
         string[] names = [.. MetricName().Matches(dashboard).Select(static match => match.Value).Distinct()];
         Assert.InRange(names.Length, 8, 100);
         Assert.All(names, name =>
             Assert.Contains($"# TYPE {name.Replace("_bucket", "", StringComparison.Ordinal)} ", metrics, StringComparison.Ordinal));
+        Assert.Matches("\nquorleans_alarm_level{[^}]*kind=\"cpu-starved\"", metrics);
 
         ClientRun list = await ClientProcess.RunAsync(Programs.Client, ["node", "list", .. setup.ClientArguments], environment: proxied);
         Assert.Equal((0, ""), (list.Status, list.Error));

@@ -17,7 +17,7 @@ internal static class SecurityAlarms
         if (weak.FirstOrDefault() == node.Name)
         {
             yield return new ClusterAlarm(
-                "weak-secret", false,
+                AlarmKinds.WeakSecret, false,
                 $"The secret of {string.Join(", ", weak)} is not random. Anyone who guesses it can read and change all data.",
                 ClusterSecret.HowToRotate);
         }
@@ -26,7 +26,7 @@ internal static class SecurityAlarms
         if (overview.Nodes.FirstOrDefault(static other => other.Details is { LacksUsers: true })?.Name == node.Name)
         {
             yield return new ClusterAlarm(
-                "no-users", false, "The cluster has no user, so every client with a certificate may do everything.",
+                AlarmKinds.NoUsers, false, "The cluster has no user, so every client with a certificate may do everything.",
                 "user add NAME --role operate");
         }
     }
@@ -38,7 +38,7 @@ internal static class SecurityAlarms
     public static ClusterAlarm? FindExpiry(string certificate, DateTimeOffset expiry, DateTimeOffset now) => expiry - now > Warning
         ? null
         : new ClusterAlarm(
-            "certificate", expiry - now < Urgent,
+            AlarmKinds.Certificate, expiry - now < Urgent,
             $"{certificate}, or its authority, {(expiry < now ? "expired" : "expires")} on {CertificateTrust.Format(expiry)}.",
             "Make a new certificate and replace the files. No restart is needed.");
 

@@ -21,7 +21,8 @@ internal static class ArchiveAlarms
         if (StatusOf(overview.Nodes) is not { } status) return null;
         string? leader = overview.Groups.FirstOrDefault(static group => group.Name == GroupNames.Members)?.Leader;
         return !status.IsWriter && overview.Nodes.Any(node => node.Name == leader && node.Details is { Archive: null })
-            ? new("archive-lag", true, $"Node {leader} would write the archive, but lacks the setting.", "Give all nodes the same archive.")
+            ? new(AlarmKinds.ArchiveLag, true, $"Node {leader} would write the archive, but lacks the setting.",
+                "Give all nodes the same archive.")
             : Find(status with { HasDropped = overview.Nodes.Any(static node => node.Details?.Archive?.HasDropped == true) });
     }
 
@@ -34,23 +35,23 @@ internal static class ArchiveAlarms
         {
             { IsWriter: false } => null,
             { IsForeign: true } => new(
-                "archive-foreign", true, $"This cluster does not write the archive {status.Location}. {status.Problem}",
+                AlarmKinds.ArchiveForeign, true, $"This cluster does not write the archive {status.Location}. {status.Problem}",
                 "If this cluster has lost its data, restore it first: stop the nodes, and run `archive restore --archive PLACE --to "
                 + "EMPTY-DIRECTORY --adopt`. Give a copy another archive, or none. Only if this cluster's data shall replace the "
                 + "archived data: archive adopt"),
             { HasDropped: true } => new(
-                "archive-gap", true,
+                AlarmKinds.ArchiveGap, true,
                 $"The changes that wait for the archive exceed their limit, so the store drops the oldest. {status.Problem}".TrimEnd(),
                 repair),
             { Gap: { } reason, Problem: null } => new(
-                "archive-gap", false, $"The archive has a gap, because {reason}.", "Wait for its new base; see: archive verify"),
+                AlarmKinds.ArchiveGap, false, $"The archive has a gap, because {reason}.", "Wait for its new base; see: archive verify"),
             { AgeMs: > MostAgeMs, HasBase: false, Problem: null } => new(
-                "archive-lag", false, "The archive has no new restore points until its base is complete.", "Wait for it."),
+                AlarmKinds.ArchiveLag, false, "The archive has no new restore points until its base is complete.", "Wait for it."),
             { AgeMs: > MostAgeMs } => new(
-                "archive-lag", true,
+                AlarmKinds.ArchiveLag, true,
                 $"The archive has got no restore point for {BackupAlarms.Format(status.AgeMs)}. {status.Problem}".TrimEnd(),
                 repair),
-            { Problem: { } problem } => new("archive-failed", false, problem, repair),
+            { Problem: { } problem } => new(AlarmKinds.ArchiveFailed, false, problem, repair),
             _ => null,
         };
     }

@@ -14,8 +14,9 @@ internal static class BackupAlarms
     /// <summary>Returns the alarm, or null.</summary>
     public static ClusterAlarm? Find(ClusterOverview overview) => StatusOf(overview) switch
     {
-        { } status when status.AgeMs > status.MaxAgeMs => new ClusterAlarm("backup-age", true, DescribeAge(status), Action),
-        { Problem: { } problem } => new ClusterAlarm("backup-failed", false, $"The last scheduled backup failed {problem}.", Action),
+        { } status when status.AgeMs > status.MaxAgeMs => new ClusterAlarm(AlarmKinds.BackupAge, true, DescribeAge(status), Action),
+        { Problem: { } problem } =>
+            new ClusterAlarm(AlarmKinds.BackupFailed, false, $"The last scheduled backup failed {problem}.", Action),
         _ => null,
     };
 

@@ -79,13 +79,14 @@ internal sealed class NodeRecorder
     }
 
     /// <summary>Watches the other nodes from a silo that has joined, until it stops.</summary>
-    public Task SurveyAsync(IServiceProvider silo, CancellationToken stopping)
+    public async Task SurveyAsync(IServiceProvider silo, CancellationToken stopping)
     {
         ProblemSurvey survey = new(_host, silo, this, _clock);
         BackgroundLoop loop = new("the survey for events", survey.StepAsync, TimeProvider.System, _logger);
         EventLogging log = new(_logger, _node.Node, _clock.NowMs);
         _silo = new JoinedSilo(survey, loop, log, silo.GetRequiredService<SiloLocator>(), silo.GetRequiredService<ShardingService>());
-        return loop.RunAsync(_host.Loops, stopping);
+        using AlarmMetrics metrics = new(_node.Node, () => _hasEnded ? null : survey.Last?.Alarms);
+        await loop.RunAsync(_host.Loops, stopping).ConfigureAwait(false);
     }
 
     /// <summary>Records a step of the autopilot.</summary>

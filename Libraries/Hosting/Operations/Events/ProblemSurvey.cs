@@ -6,14 +6,16 @@ namespace Quorleans.Hosting;
 /// <param name="NodesUp">The number of nodes that answered.</param>
 /// <param name="Silent">The others.</param>
 /// <param name="Open">The recorded problems that have not ended.</param>
-internal sealed record SurveyResult(int NodesUp, SilentNode[] Silent, ClusterEvent[] Open)
+/// <param name="Alarms">All alarms that the survey found, also those that have not lasted long enough to be recorded.</param>
+internal sealed record SurveyResult(int NodesUp, SilentNode[] Silent, ClusterEvent[] Open, IReadOnlyList<ClusterAlarm> Alarms)
 {
     /// <summary>Whether a node is recorded as down.</summary>
     public bool MissesNode => Array.Exists(Open, static problem => problem.Kind == EventKinds.NodeDown);
 
     /// <summary>The groups on other nodes that have no leader.</summary>
     public IEnumerable<string> Leaderless =>
-        Open.Where(static problem => problem.Alarm == EventKinds.NoLeader).Select(static problem => problem.Group).OfType<string>();
+        Open.Where(static problem => problem.Alarm == AlarmKinds.NoLeader.Name)
+            .Select(static problem => problem.Group).OfType<string>();
 }
 
 /// <summary>Surveys the cluster for a node's recorder: rarely while all is well, and often while a node is down.</summary>
@@ -52,7 +54,7 @@ internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRe
         recorder.Journal.Copy(overview.Nodes.SelectMany(static node => node.Details?.Recent?.Samples ?? []));
         recorder.Record(_watch.Observe(overview, askedMs));
         SilentNode[] silent = [.. _watch.Silent.Select(node => node with { SinceMs = clock.ToWallMs(node.SinceMs) })];
-        _last = new SurveyResult(overview.Nodes.Count - silent.Length, silent, [.. _watch.Open]);
+        _last = new SurveyResult(overview.Nodes.Count - silent.Length, silent, [.. _watch.Open], overview.Alarms);
 
         long pauseMs = overview.Nodes.Count < LargeCluster ? CalmPauseMs : LargeCalmPauseMs;
         if (overview.Alarms.Any(MayEndSoon)) pauseMs = TroubledPauseMs;
@@ -60,7 +62,8 @@ internal sealed class ProblemSurvey(NodeHost host, IServiceProvider silo, NodeRe
         return TimeSpan.FromMilliseconds(pauseMs);
     }
 
-    private static bool MayEndSoon(ClusterAlarm alarm) => alarm.IsSerious || alarm.Kind is "node-down" or "lag" or "replica-idle";
+    private static bool MayEndSoon(ClusterAlarm alarm) =>
+        alarm.IsSerious || alarm.Is(AlarmKinds.NodeDown) || alarm.Is(AlarmKinds.Lag) || alarm.Is(AlarmKinds.ReplicaIdle);
 
     private async Task<ClusterOverview> AssessAsync(CancellationToken stopping)
     {

@@ -61,15 +61,15 @@ internal sealed class ProblemWatch(long startMs)
 
     // LeaderWatch has the exact times for the groups of this node.
     private static bool IsSeenLocally(ClusterAlarm alarm, ClusterOverview overview) =>
-        alarm.Kind == EventKinds.NoLeader
+        alarm.Is(AlarmKinds.NoLeader)
         && overview.Groups.Any(group => group.Name == alarm.Group && group.Find(overview.Node) is not null);
 
     // The alarm about a full disk vanishes when its node stops answering, and many alarms need a leader. They have not ended.
     private bool MayBeHidden(ClusterEvent start, ClusterOverview overview)
     {
-        if (start.Kind == EventKinds.NodeDown || start.Alarm == EventKinds.NoLeader) return false;
+        if (start.Kind == EventKinds.NodeDown || start.Alarm == AlarmKinds.NoLeader.Name) return false;
         return overview.Nodes.Any(node => node.Name == start.Node && LacksReport(node))
-            || overview.Alarms.Any(static alarm => alarm.Kind == EventKinds.NoLeader);
+            || overview.Alarms.Any(static alarm => alarm.Is(AlarmKinds.NoLeader));
     }
 
     // A starved node counts as running if its replicas answer in time, although its own report may come too late.
@@ -94,7 +94,7 @@ internal sealed class ProblemWatch(long startMs)
 
     private static ClusterEvent DescribeStart(ClusterAlarm alarm, long nowMs)
     {
-        if (alarm.Kind == EventKinds.NodeDown)
+        if (alarm.Is(AlarmKinds.NodeDown))
         {
             return new ClusterEvent
             {

@@ -6,14 +6,6 @@ namespace Quorleans.Hosting;
 /// <summary>Sorts alarms into causes and their effects. A fault spreads from a node to its replicas, and on to their groups.</summary>
 internal static class AlarmFolding
 {
-    private enum Scope
-    {
-        Node,
-        Replica,
-        Group,
-        Other,
-    }
-
     /// <summary>Returns the causes: those of an outage, then other serious ones, then the rest.</summary>
     public static VerdictCause[] Fold(ClusterOverview overview)
     {
@@ -36,15 +28,13 @@ internal static class AlarmFolding
         cause with { IsSerious = cause.IsSerious || effect.IsSerious, Effects = [.. cause.Effects, effect] };
 
     private static bool StopsAGroup(VerdictCause cause) =>
-        cause.Kind == "no-leader" || cause.Effects.Any(static effect => effect.Kind == "no-leader");
+        cause.Is(AlarmKinds.NoLeader) || cause.Effects.Any(static effect => effect.Is(AlarmKinds.NoLeader));
 
-    private static Scope ScopeOf(string kind, bool isSerious) => kind switch
+    private static AlarmScope ScopeOf(string kind, bool isSerious) => AlarmKinds.Find(kind)?.Scope switch
     {
-        "node-down" or "node-failed" or "no-vote" => Scope.Node,
-        "slow-disk" or "disk-space" when isSerious => Scope.Node,
-        "replica-failed" or "replica-idle" or "lag" or "disk-full" => Scope.Replica,
-        "no-leader" or "no-controller" or "no-spare-vote" => Scope.Group,
-        _ => Scope.Other,
+        null => AlarmScope.Other,
+        AlarmScope.NodeIfSerious => isSerious ? AlarmScope.Node : AlarmScope.Other,
+        { } scope => scope,
     };
 
     private static bool Explains(VerdictCause cause, ClusterAlarm alarm, ClusterOverview overview)
@@ -54,22 +44,22 @@ internal static class AlarmFolding
         bool isOfItsNode = alarm.Node is { } node && cause.Nodes.Contains(node);
         return ScopeOf(alarm.Kind, alarm.IsSerious) switch
         {
-            Scope.Node => cause.Kind == "node-down" && alarm.Kind == "node-down",
-            Scope.Replica => isOfItsNode && (isAlike || ScopeOf(cause.Kind, cause.IsSerious) == Scope.Node),
-            Scope.Group => isAlike || ExplainsGroup(cause, alarm, overview),
-            _ when alarm.Text == ClockAlarms.TooFewAnswers => cause.Kind == "node-down",
+            AlarmScope.Node => cause.Is(AlarmKinds.NodeDown) && alarm.Is(AlarmKinds.NodeDown),
+            AlarmScope.Replica => isOfItsNode && (isAlike || ScopeOf(cause.Kind, cause.IsSerious) == AlarmScope.Node),
+            AlarmScope.Group => isAlike || ExplainsGroup(cause, alarm, overview),
+            _ when alarm.Text == ClockAlarms.TooFewAnswers => cause.Is(AlarmKinds.NodeDown),
             _ => isAlike,
         };
     }
 
     private static bool ExplainsGroup(VerdictCause cause, ClusterAlarm alarm, ClusterOverview overview)
     {
-        if (overview.Groups.Count == 0) return cause.Kind is "node-down" or "no-leader";
-        bool isController = alarm.Kind == "no-controller";
-        if (isController && cause.Kind == "no-leader") return true;
+        if (overview.Groups.Count == 0) return cause.Is(AlarmKinds.NodeDown) || cause.Is(AlarmKinds.NoLeader);
+        bool isController = alarm.Is(AlarmKinds.NoController);
+        if (isController && cause.Is(AlarmKinds.NoLeader)) return true;
         string? name = isController ? GroupNames.Controller : alarm.Group;
         // If all nodes of the controller are down, the overview lacks its group.
-        if (isController && overview.Groups.All(group => group.Name != name)) return cause.Kind == "node-down";
+        if (isController && overview.Groups.All(group => group.Name != name)) return cause.Is(AlarmKinds.NodeDown);
         return overview.Groups.Where(group => name is null || group.Name == name).SelectMany(static group => group.Voters)
             .Any(voter => voter.Fault != ReplicaFault.None && cause.Nodes.Contains(voter.Node));
     }
@@ -78,7 +68,7 @@ internal static class AlarmFolding
     {
         // A node that is starting needs no operator. It has not asked the others, whose state is then unknown.
         NodeOverview[] silent = [.. overview.Nodes.Where(static node => !node.IsRunning && node.State is not ("Starting" or "Unknown"))];
-        if (silent.Length == 0 || overview.Alarms.All(static alarm => alarm.Kind != "node-down")) return null;
+        if (silent.Length == 0 || overview.Alarms.All(static alarm => !alarm.Is(AlarmKinds.NodeDown))) return null;
         string[] names = [.. silent.Select(static node => node.Name)];
         long? sinceMs = silent.All(static node => node.DownSinceMs is not null) ? silent.Max(static node => node.DownSinceMs) : null;
         string state = (names.Length, sinceMs) switch
@@ -88,7 +78,8 @@ internal static class AlarmFolding
             (1, _) => $"has not answered since {DescribeTimes(silent, overview.ClockMs)}",
             _ => $"have not answered since {DescribeTimes(silent, overview.ClockMs)}",
         };
-        return new VerdictCause("node-down", false, $"{Wording.List(names)} {state}.", FindRemedy(overview, names), sinceMs, names, []);
+        string text = $"{Wording.List(names)} {state}.";
+        return new VerdictCause(AlarmKinds.NodeDown.Name, false, text, FindRemedy(overview, names), sinceMs, names, []);
     }
 
     // For example "18:10:45 UTC (n3) and 18:12:03 UTC (n1, n2)". A time that all nodes share needs no names.

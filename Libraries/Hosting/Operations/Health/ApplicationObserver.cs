@@ -64,6 +64,6 @@ internal static class ApplicationObserver
         Node = "",
         ClockMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
         AssessmentVersion = ClusterAssessment.Version,
-        Alarms = [new ClusterAlarm("node-down", true, "This process is not connected to the store.", "Check its gateways and its secret.")],
+        Alarms = [new(AlarmKinds.NodeDown, true, "This process is not connected to the store.", "Check its gateways and its secret.")],
     };
 }

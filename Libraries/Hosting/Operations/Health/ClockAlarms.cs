@@ -8,7 +8,7 @@ internal static class ClockAlarms
     /// <summary>The text of the alarm that follows from nodes that are down.</summary>
     public const string TooFewAnswers = "Too few nodes answer to agree on the time, so expiry and retention wait.";
 
-    private const string Kind = "clock", Action = "Let chrony or another NTP service set the clocks.";
+    private const string Action = "Let chrony or another NTP service set the clocks.";
     private const long ToleranceMs = 1000;
 
     /// <summary>Returns an alarm for each wrong clock, or one for all clocks if no majority agrees.</summary>
@@ -20,10 +20,8 @@ internal static class ClockAlarms
         {
             return from clock in clocks
                    where Math.Abs(clock.Ms - agreed) > ToleranceMs
-                   select new ClusterAlarm(Kind, false, $"The clock of node {Compare(clock, agreed)} those of most nodes.", Action)
-                   {
-                       Node = clock.Node,
-                   };
+                   let difference = $"The clock of node {Compare(clock, agreed)} those of most nodes."
+                   select new ClusterAlarm(AlarmKinds.Clock, false, difference, Action) { Node = clock.Node };
         }
 
         if (clocks.Length == 0) return [];
@@ -31,7 +29,7 @@ internal static class ClockAlarms
         if (last.Ms - first.Ms <= ToleranceMs) return FindSilence(overview);
         string text = $"No majority of the nodes agrees on the time: the clock of node {Compare(last, first.Ms)} that of {first.Node}.";
         if (last.Ms - first.Ms > ClusterClock.Tolerance.TotalMilliseconds) text += " Expiry and retention may wait meanwhile.";
-        return [new ClusterAlarm(Kind, false, text, Action)];
+        return [new ClusterAlarm(AlarmKinds.Clock, false, text, Action)];
 
         static long Time((string Node, long Ms) clock) => clock.Ms;
     }
@@ -42,7 +40,7 @@ internal static class ClockAlarms
         if (overview.Groups.Count == 0 || overview.Groups.Any(static group => group.Leader is null)) return [];
         string[] silent = [.. from node in overview.Nodes where node.State != nameof(NodeState.Running) select node.Name];
         if (2 * silent.Length < overview.Nodes.Count) return [];
-        return [new(Kind, false, TooFewAnswers, $"Start or remove {string.Join(", ", silent)}.")];
+        return [new(AlarmKinds.Clock, false, TooFewAnswers, $"Start or remove {string.Join(", ", silent)}.")];
     }
 
     private static string Compare((string Node, long Ms) clock, long otherMs) =>

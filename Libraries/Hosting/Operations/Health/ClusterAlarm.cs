@@ -6,7 +6,9 @@ using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
-/// <summary>A problem that an operator should look at. docs/monitoring.md explains each <paramref name="Kind"/>.</summary>
+/// <summary>
+/// A problem that an operator should look at. docs/monitoring.md and docs/checklist.md explain each <paramref name="Kind"/>.
+/// </summary>
 /// <param name="Kind">The kind of problem, such as <c>disk-space</c>.</param>
 /// <param name="IsSerious">Whether requests fail or data may be lost now; otherwise this is about to happen.</param>
 /// <param name="Text">The problem and the affected part, in a sentence.</param>
@@ -16,6 +18,12 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
 {
     private const long LeastFreeBytes = 1L << 30, LeastFiles = 4096;
     private const double LeastFreeShare = 0.1;
+
+    /// <summary>Creates an alarm from a row of <see cref="AlarmKinds"/>. The product creates all its alarms this way.</summary>
+    internal ClusterAlarm(AlarmKind kind, bool isSerious, string text, string action)
+        : this(kind.Name, isSerious, text, action)
+    {
+    }
 
     /// <summary>The node that has the problem; null if it is not about one node, and from earlier programs.</summary>
     [JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -45,7 +53,7 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         // A node that is starting cannot judge the others.
         if (overview.Nodes.FirstOrDefault(node => node.Name == overview.Node) is { Details: null } self && overview.Groups.Count == 0)
         {
-            alarms.Add(new ClusterAlarm("node-down", true, $"Node {self.Name} is not up ({self.State}{(self.Detail is null ? "" : $": {self.Detail.TrimEnd('.')}")}).", "Ask another node for the cluster's state."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.NodeDown, true, DescribeDown(self), "Ask another node for the cluster's state."));
             return [alarms[0].WithoutTrace() with { Node = self.Name }];
         }
 
@@ -59,15 +67,20 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         alarms.AddRange(ClockAlarms.Find(overview));
         alarms.AddRange(GroupAlarms.Find(overview));
         if (overview.Autopilot?.MissingSpace is { } missing)
-            alarms.Add(new ClusterAlarm("disks-filling", false, missing, "Enlarge these disks, add nodes, or delete keys."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.DisksFilling, false, missing, "Enlarge these disks, add nodes, or delete keys."));
         if (BackupAlarms.Find(overview) is { } backup) alarms.Add(backup);
         if (ArchiveAlarms.Find(overview) is { } archive) alarms.Add(archive);
         if (overview.Groups.Count == 0 && overview.Nodes.All(static node => node.State != nameof(NodeState.Running)))
-            alarms.Add(new ClusterAlarm("no-leader", true, "No node is up, so no group has a leader.", "Bring a majority up."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.NoLeader, true, "No node is up, so no group has a leader.", "Bring a majority up."));
         if (overview.Shards == 0)
-            alarms.Add(new ClusterAlarm("no-controller", true, "The shard controller does not answer, so no shard can move, and clients without the shard map cannot find groups.", $"Bring a majority of the nodes of {GroupNames.Controller} up."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.NoController, true,
+                "The shard controller does not answer, so no shard can move, and clients without the shard map cannot find groups.",
+                $"Bring a majority of the nodes of {GroupNames.Controller} up."));
         return [.. alarms.Select(static alarm => alarm.WithoutTrace()).OrderByDescending(static alarm => alarm.IsSerious)];
     }
+
+    /// <summary>Whether the alarm is of a kind.</summary>
+    internal bool Is(AlarmKind kind) => Kind == kind.Name;
 
     /// <summary>The same alarm without the stack trace of an error that it quotes.</summary>
     internal ClusterAlarm WithoutTrace() =>
@@ -82,23 +95,35 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
     private static void Look(NodeOverview node, ClusterOverview overview, List<ClusterAlarm> alarms)
     {
         if (node.State != nameof(NodeState.Running))
-            alarms.Add(new ClusterAlarm("node-down", false, $"Node {node.Name} is not up ({node.State}{(node.Detail is null ? "" : $": {node.Detail.TrimEnd('.')}")}).", "Start it, or replace the machine."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.NodeDown, false, DescribeDown(node), "Start it, or replace the machine."));
         if (node.Details is not { } details) return;
-        if (details.Problem is { } problem) alarms.Add(new ClusterAlarm("node-failed", true, $"Node {node.Name} serves nothing: {problem}", "Look at its disk, then start it again or replace it."));
+        if (details.Problem is { } problem)
+            alarms.Add(new ClusterAlarm(AlarmKinds.NodeFailed, true, $"Node {node.Name} serves nothing: {problem}",
+                "Look at its disk, then start it again or replace it."));
         if (LacksDiskSpace(details) && details.DiskFreeBytes is var free)
-            alarms.Add(new ClusterAlarm("disk-space", free < LeastFreeBytes / 10, Say($"Node {node.Name} has {free >> 20} MiB left on the disk of {details.DataDirectory}."), "Delete keys or other files, or give the node a larger disk."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.DiskSpace, free < LeastFreeBytes / 10,
+                Say($"Node {node.Name} has {free >> 20} MiB left on the disk of {details.DataDirectory}."),
+                "Delete keys or other files, or give the node a larger disk."));
         if (details.SecondStoreRisk is { } risk)
-            alarms.Add(new ClusterAlarm(SecondStoreRisk.Kind, false, risk, "Change the setting, and restart that process."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.SecondStore, false, risk, "Change the setting, and restart that process."));
         if (MemoryAlarm.Of(details) is { } memory) alarms.Add(memory);
         foreach (string finding in details.Findings)
-            alarms.Add(new ClusterAlarm("replicas-differ", true, finding, "Keep the data directories for analysis. Then replace the replica that differs from the others: remove-replica GROUP NODE, then add-replica GROUP NODE"));
+            alarms.Add(new ClusterAlarm(AlarmKinds.ReplicasDiffer, true, finding,
+                "Keep the data directories for analysis. Then replace the replica that differs from the others: "
+                + "remove-replica GROUP NODE, then add-replica GROUP NODE"));
         foreach (string loop in details.StalledLoops ?? [])
-            alarms.Add(new ClusterAlarm("loop-stalled", false, $"On node {node.Name}, {loop}.", "Read its log, then restart the process."));
+            alarms.Add(new ClusterAlarm(AlarmKinds.LoopStalled, false, $"On node {node.Name}, {loop}.",
+                "Read its log, then restart the process."));
         alarms.AddRange(SpeedAlarms.Find(node.Name, details, overview));
         alarms.AddRange(SecurityAlarms.Find(node, overview));
         if (details.FileLimit is >= 0 and < LeastFiles)
-            alarms.Add(new ClusterAlarm("file-limit", false, Say($"Node {node.Name} may open {details.FileLimit} files and connections."), Say($"Raise the limit to {LeastFiles} or more (ulimit -n, LimitNOFILE).")));
+            alarms.Add(new ClusterAlarm(AlarmKinds.FileLimit, false,
+                Say($"Node {node.Name} may open {details.FileLimit} files and connections."),
+                    Say($"Raise the limit to {LeastFiles} or more (ulimit -n, LimitNOFILE).")));
     }
+
+    private static string DescribeDown(NodeOverview node) =>
+        $"Node {node.Name} is not up ({node.State}{(node.Detail is null ? "" : $": {node.Detail.TrimEnd('.')}")}).";
 
     private static string Say(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

@@ -22,7 +22,7 @@ internal sealed record ClusterVerdict(string Level, string Text, int MayFail, IR
         if (causes is not [var first, ..]) return new(Ok, $"The store works. {DescribeReserve(mayFail)}", mayFail, causes);
 
         string cause = $"{first.Text.TrimEnd('.')}. {first.Action}";
-        if (overview.Alarms.Any(static alarm => alarm.Kind == "no-leader"))
+        if (overview.Alarms.Any(static alarm => alarm.Is(AlarmKinds.NoLeader)))
             return new(Down, $"{DescribeOutage(needed)}: {cause}", 0, causes);
         if (needed.Length == 0 && first.IsSerious) return new(Down, $"The store cannot be reached from here: {cause}", 0, causes);
         string state = first.IsSerious ? "The store has a serious problem." : "The store works.";
@@ -49,4 +49,8 @@ internal sealed record ClusterVerdict(string Level, string Text, int MayFail, IR
 /// <param name="Effects">The alarms that follow from it.</param>
 internal sealed record VerdictCause(
     string Kind, bool IsSerious, string Text, string Action, long? SinceMs, IReadOnlyList<string> Nodes,
-    IReadOnlyList<ClusterAlarm> Effects);
+    IReadOnlyList<ClusterAlarm> Effects)
+{
+    /// <summary>Whether the cause is of a kind.</summary>
+    public bool Is(AlarmKind kind) => Kind == kind.Name;
+}

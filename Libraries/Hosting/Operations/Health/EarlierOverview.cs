@@ -21,7 +21,7 @@ internal static class EarlierOverview
         };
         IReadOnlyList<ClusterAlarm> found = ClusterAlarm.Find(amended);
         // Without a leader, that program takes the voters that answer for all, and reports single copies.
-        HashSet<string> replaced = ["single-copy", .. found.Select(static alarm => alarm.Kind)];
+        HashSet<string> replaced = [AlarmKinds.SingleCopy.Name, .. found.Select(static alarm => alarm.Kind)];
         IEnumerable<ClusterAlarm> kept = overview.Alarms.Where(alarm => !replaced.Contains(alarm.Kind));
         return amended with { Alarms = [.. found.Concat(kept).OrderByDescending(static alarm => alarm.IsSerious)] };
     }

@@ -36,7 +36,7 @@ internal static class GroupAlarms
         int working = group.WorkingVoters.Count();
         if (working >= group.Majority)
         {
-            return new ClusterAlarm("no-leader", true, text,
+            return new ClusterAlarm(AlarmKinds.NoLeader, true, text,
                 "A majority of its nodes is up. If no election follows within seconds, look at the network between them.");
         }
 
@@ -46,14 +46,14 @@ internal static class GroupAlarms
             ? "Too few of its replicas are left. See \"Lost majority\" in docs/operations.md."
             : $"Bring {some}{string.Join(", ", down)} up.";
         string votes = Say($"It needs {group.Majority} of its {group.Voters.Count()} votes, and has {working}.");
-        return new ClusterAlarm("no-leader", true, $"{text} {votes}", action);
+        return new ClusterAlarm(AlarmKinds.NoLeader, true, $"{text} {votes}", action);
     }
 
     private static IEnumerable<ClusterAlarm> LostVotes(ClusterOverview overview) =>
         from node in overview.Groups.SelectMany(static one => NamesOf(one.Replicas)).Distinct().Order(StringComparer.Ordinal)
         let lost = DescribeLostVotes(overview, node)
         where lost is not null
-        select new ClusterAlarm("no-vote", false, $"Node {lost}.",
+        select new ClusterAlarm(AlarmKinds.NoVote, false, $"Node {lost}.",
             $"{(overview.IsPiloted ? Piloted : $"Run node replace {node}.")} Stop no other node before that.") { Node = node };
 
     private static IEnumerable<ClusterAlarm> OfReplicas(ClusterOverview overview) =>
@@ -69,28 +69,28 @@ internal static class GroupAlarms
         const string look = "Look at the node's disk and network.";
         return replica.Fault switch
         {
-            _ when replica.Condition == ReplicaCondition.DiskFull => new ClusterAlarm("disk-full", true,
+            _ when replica.Condition == ReplicaCondition.DiskFull => new ClusterAlarm(AlarmKinds.DiskFull, true,
                 $"The disk of node {replica.Node} is full; group {group.Name} refuses large writes there.",
                 "Delete keys or other files, or give the node a larger disk."),
-            ReplicaFault.Failed => new ClusterAlarm("replica-failed", true, $"{name} does not work.",
+            ReplicaFault.Failed => new ClusterAlarm(AlarmKinds.ReplicaFailed, true, $"{name} does not work.",
                 group.Replicas.Count == 1 ? "Look at the node's log, and restart the node. If its files are damaged, restore a backup."
                     : isPiloted ? $"Look at the node's log. {Piloted}"
                     : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}")
             {
                 UserData = replica.Detail ?? replica.State,
             },
-            _ when replica.LostKeys is { } lost => new ClusterAlarm("keys-lost", true,
+            _ when replica.LostKeys is { } lost => new ClusterAlarm(AlarmKinds.KeysLost, true,
                 $"{name} has lost data of which no good copy exists.",
                 $"accept-loss {group.Name}, with --from FILE if you have a backup") { UserData = $"{lost}. {replica.Detail}" },
-            ReplicaFault.None or ReplicaFault.Behind when replica.Detail is { } damage => new ClusterAlarm("replica-damaged", true,
+            ReplicaFault.None or ReplicaFault.Behind when replica.Detail is { } damage => new ClusterAlarm(AlarmKinds.ReplicaDamaged, true,
                 $"{name} serves at most its undamaged keys.", "Check the node's disk, and follow the message of `doctor`.")
             {
                 UserData = damage,
             },
-            ReplicaFault.Behind when replica.LoadsSnapshot => new ClusterAlarm("lag", false, $"{name} loads a snapshot.", "Wait for it."),
-            ReplicaFault.Behind => new ClusterAlarm("lag", false, Say($"{name} is {replica.Lag} entries behind."), look),
-            ReplicaFault.CutOff => new ClusterAlarm("replica-idle", false, $"{name} does not follow its leader {group.Leader}.", look),
-            ReplicaFault.Missing when replica.HasVote => new ClusterAlarm("replica-idle", false, $"{name} has a vote, but does not exist.",
+            ReplicaFault.Behind when replica.LoadsSnapshot => new(AlarmKinds.Lag, false, $"{name} loads a snapshot.", "Wait for it."),
+            ReplicaFault.Behind => new(AlarmKinds.Lag, false, Say($"{name} is {replica.Lag} entries behind."), look),
+            ReplicaFault.CutOff => new(AlarmKinds.ReplicaIdle, false, $"{name} does not follow its leader {group.Leader}.", look),
+            ReplicaFault.Missing when replica.HasVote => new(AlarmKinds.ReplicaIdle, false, $"{name} has a vote, but does not exist.",
                 "A new group creates it within seconds. Otherwise look at the node's log."),
             _ => null,
         };
@@ -104,7 +104,8 @@ internal static class GroupAlarms
         where one.Leader is not null && overview.Needs(one) && working.Length == one.Majority
             && (working.Length < one.Voters.Count() || isPair)
         group one.Name by (Nodes: string.Join(" or ", working), IsPair: isPair) into same
-        select new ClusterAlarm("no-spare-vote", false, $"If {same.Key.Nodes} stops, {string.Join(", ", same)} will have no majority.",
+        select new ClusterAlarm(AlarmKinds.NoSpareVote, false,
+            $"If {same.Key.Nodes} stops, {string.Join(", ", same)} will have no majority.",
             !same.Key.IsPair ? "Stop no node until the other replicas work again."
             : overview.IsPiloted ? "Stop neither until there is a third voter. `autopilot plan` shows the steps, or why there are none."
             : "Stop neither until there is a third voter: add-replica GROUP NODE");
@@ -114,20 +115,20 @@ internal static class GroupAlarms
     {
         if (overview.Autopilot is not { Exposed: [_, ..] groups }) yield break;
         string remedy = overview.IsPiloted ? Piloted : "`autopilot resume` moves a replica.";
-        yield return new ClusterAlarm("scale-down", false, $"The last two nodes hold the majority of {string.Join(", ", groups)}.",
+        yield return new ClusterAlarm(AlarmKinds.ScaleDown, false, $"The last two nodes hold the majority of {string.Join(", ", groups)}.",
             $"{remedy} Do not stop both before that.");
     }
 
     private static IEnumerable<ClusterAlarm> HeldStops(ClusterOverview overview) =>
         from reason in overview.Autopilot?.HeldStops ?? []
         let moves = overview.IsPiloted ? "The autopilot moves copies to nodes that stay." : "No copy moves while the autopilot is not on."
-        select new ClusterAlarm("stop-waiting", false, $"Node {reason}", $"{moves} {StopGate.Remedy}");
+        select new ClusterAlarm(AlarmKinds.StopWaiting, false, $"Node {reason}", $"{moves} {StopGate.Remedy}");
 
     // Without a leader, the members may be unknown, and no-leader is the alarm.
     private static IEnumerable<ClusterAlarm> SingleCopies(ClusterOverview overview) =>
         from one in overview.Groups
         where overview.Nodes.Count > 1 && one.Leader is not null && overview.Needs(one) && one.Voters.Count() == 1
-        select new ClusterAlarm("single-copy", false, $"Group {one.Name} has only one replica, on node {one.Voters.First().Node}.",
+        select new ClusterAlarm(AlarmKinds.SingleCopy, false, $"Group {one.Name} has only one replica, on node {one.Voters.First().Node}.",
             overview.IsPiloted ? "Run three nodes or more. The autopilot gives them votes." : $"add-replica {one.Name} NODE")
         {
             Group = one.Name,

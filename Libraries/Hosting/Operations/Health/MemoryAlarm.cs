@@ -14,7 +14,7 @@ internal static class MemoryAlarm
     {
         if (node.HeapShortage is not { } cause) return null;
         string text = $"Node {node.Node} is short of memory: {cause}. The store is slower, and the process may run out of memory.";
-        return new ClusterAlarm("memory-tight", false, text, HeapShortage.Remedy);
+        return new ClusterAlarm(AlarmKinds.MemoryTight, false, text, HeapShortage.Remedy);
     }
 
     /// <summary>The alarm of a node whose data has reached four fifths of its limit; otherwise null.</summary>
@@ -24,7 +24,7 @@ internal static class MemoryAlarm
         (long data, long budget, long limit) = (node.DataBytes >> 20, node.MemoryBudgetBytes >> 20, node.DataLimitBytes >> 20);
         string use = FormattableString.Invariant($"holds {data} MiB of data, and its memory budget of {budget} MiB allows {limit} MiB");
         return node.DataBytes >= node.DataLimitBytes
-            ? new ClusterAlarm("memory-full", true, $"Node {node.Node} {use}. Its groups refuse writes that add data.", Action)
-            : new ClusterAlarm("memory-space", false, $"Node {node.Node} {use}.", Action);
+            ? new ClusterAlarm(AlarmKinds.MemoryFull, true, $"Node {node.Node} {use}. Its groups refuse writes that add data.", Action)
+            : new ClusterAlarm(AlarmKinds.MemorySpace, false, $"Node {node.Node} {use}.", Action);
     }
 }

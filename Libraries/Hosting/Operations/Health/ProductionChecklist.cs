@@ -16,42 +16,43 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal static class ProductionChecklist
 {
-    private const string InferredClasses = "inferred-classes", StrandedEvents = "stranded-events";
     private static readonly TimeSpan SlowDetection = TimeSpan.FromSeconds(10);
 
-    private static readonly (string Kind, Func<Setup, bool> IsUnmet, string Problem, string Action)[] Items =
+    private static readonly (AlarmKind Kind, Func<Setup, bool> IsUnmet, string Problem, string Action)[] Items =
     [
-        ("not-linux", static _ => !OperatingSystem.IsLinux(), "the operating system is not Linux", "Use others for development only."),
-        ("no-tls", static node => node.Host.Peers.Certificates is not { AcceptsPlain: false },
+        (AlarmKinds.NotLinux, static _ => !OperatingSystem.IsLinux(),
+            "the operating system is not Linux", "Use others for development only."),
+        (AlarmKinds.NoTls, static node => node.Host.Peers.Certificates is not { AcceptsPlain: false },
             "ports accept connections without TLS", "Give all processes the same secret, with TlsMode Require."),
-        ("service-id", static node => node.LacksServiceId, "the ServiceId is not set",
+        (AlarmKinds.ServiceId, static node => node.LacksServiceId, "the ServiceId is not set",
             "Set Orleans:ServiceId. If the store has grain states already, set it to 'default': another name hides them."),
-        ("temporary-data", static node => node.HasTemporaryData,
+        (AlarmKinds.TemporaryData, static node => node.HasTemporaryData,
             "the data is in a temporary folder, in memory, in a container without a volume, or in the program's folder",
             "Stop the process, move the data to a disk that outlives deployments, and set the data directory."),
-        ("no-backups", static node => node.Host.Plan is { Backup: null, Archive: null },
+        (AlarmKinds.NoBackups, static node => node.Host.Plan is { Backup: null, Archive: null },
             "no backups are scheduled, and there is no archive",
             "Set Orleans:Quorleans:Archive or Backup:Folder, or the server's --archive or --backup-folder."),
-        ("local-archive", static node => node.HasLocalArchive,
+        (AlarmKinds.LocalArchive, static node => node.HasLocalArchive,
             "the archive is on the file system of the data", "Use S3 or Azure, or mount its folder from another machine."),
-        ("local-backups", static node => node.HasLocalBackups,
+        (AlarmKinds.LocalBackups, static node => node.HasLocalBackups,
             "backups go to the file system of the data", "Mount the backup folder from another machine."),
-        ("open-browser", static node => node.Host.HasOpenBrowser, "the browser shows all data to every signed-in user",
+        (AlarmKinds.OpenBrowser, static node => node.Host.HasOpenBrowser, "the browser shows all data to every signed-in user",
             "Call RequireAuthorization on the result of MapQuorleansBrowser, with a policy that asks for a role or a claim."),
-        ("slow-detection", static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
+        (AlarmKinds.SlowDetection, static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
             "Orleans is slow to move the grains of a frozen host", "Call UseQuorleansFailureDetection on all silos."),
-        (InferredClasses, static node => node.InfersClasses, "changed state classes are read with inferences, which can be wrong",
+        (AlarmKinds.InferredClasses, static node => node.InfersClasses,
+            "changed state classes are read with inferences, which can be wrong",
             "Call UseQuorleansStrictClasses on all silos; docs/classes.md has the steps."),
     ];
 
     /// <summary>Whether a finding is only a recommendation, and leaves the exit status alone.</summary>
-    public static bool IsAdvice(ClusterAlarm finding) => finding.Kind is InferredClasses or StrandedEvents;
+    public static bool IsAdvice(ClusterAlarm finding) => AlarmKinds.Find(finding.Kind)?.Source == AlarmSource.Advice;
 
     /// <summary>Names the providers whose events wait in vain. That is advice, because a removed provider may be meant to return.</summary>
     public static IEnumerable<ClusterAlarm> FindStrandedEvents(ClusterOverview overview) =>
         from provider in overview.Nodes.SelectMany(static node => node.Details?.StrandedProviders ?? []).Distinct()
         select new ClusterAlarm(
-            StrandedEvents, false, $"Events wait for the stream provider '{provider}', which no running silo has.",
+            AlarmKinds.StrandedEvents, false, $"Events wait for the stream provider '{provider}', which no running silo has.",
             "To deliver them, add the provider again. To delete them, use 'streams drop'.");
 
     /// <summary>Checks a node's own set-up, for its report.</summary>
@@ -66,25 +67,27 @@ internal static class ProductionChecklist
             $"Archive: {host.Plan.Archive}", $"ArchiveRetention: {host.Plan.Archive?.Retention}",
             $"The id of ArchiveKey: {(host.Plan.Archive?.Key is { } key ? Convert.ToHexString(new ArchiveKeys(key).CurrentId) : "")}",
         ];
-        return ([.. from item in Items where item.IsUnmet(node) select item.Kind], [.. settings.Select(FormattableString.Invariant)]);
+        return ([.. from item in Items where item.IsUnmet(node) select item.Kind.Name], [.. settings.Select(FormattableString.Invariant)]);
     }
 
     /// <summary>Finds the unmet items in the reports of the nodes that answer.</summary>
     public static IEnumerable<ClusterAlarm> Find(ClusterOverview overview)
     {
         NodeDetails[] nodes = [.. overview.Nodes.Select(static node => node.Details).OfType<NodeDetails>()];
-        if (overview.Nodes.Count < 3) yield return new("few-machines", false, "The cluster has fewer than three nodes.", "Start more.");
+        if (overview.Nodes.Count < 3)
+            yield return new(AlarmKinds.FewMachines, false, "The cluster has fewer than three nodes.", "Start more.");
         foreach (IGrouping<string?, NodeDetails> machine in nodes.GroupBy(static node => node.Machine))
         {
             if (machine.Key is not null && machine.Count() > 1)
-                yield return new("few-machines", false, $"{Names(machine)} share the machine {machine.Key}.", "Give each node its own.");
+                yield return new(AlarmKinds.FewMachines, false, $"{Names(machine)} share the machine {machine.Key}.",
+                    "Give each node its own.");
         }
 
         if (Names(nodes.Where(static node => node.UnmetItems is null)) is { Length: > 0 } old)
-            yield return new("unchecked", false, $"On {old}, the program is too old to report its set-up.", "Upgrade it.");
-        foreach ((string kind, _, string problem, string action) in Items)
+            yield return new(AlarmKinds.Unchecked, false, $"On {old}, the program is too old to report its set-up.", "Upgrade it.");
+        foreach ((AlarmKind kind, _, string problem, string action) in Items)
         {
-            if (Names(nodes.Where(node => node.UnmetItems?.Contains(kind) == true)) is { Length: > 0 } names)
+            if (Names(nodes.Where(node => node.UnmetItems?.Contains(kind.Name) == true)) is { Length: > 0 } names)
                 yield return new(kind, false, $"On {names}, {problem}.", action);
         }
 
@@ -96,7 +99,8 @@ internal static class ProductionChecklist
             group $"'{parts[^1]}' on {Names(same)}" by parts[0] into values
             where values.Count() > 1
             select $"{values.Key} is {string.Join(", but ", values)}.";
-        foreach (string text in differences) yield return new("settings-differ", false, text, "Give all processes the same settings.");
+        foreach (string text in differences)
+            yield return new(AlarmKinds.SettingsDiffer, false, text, "Give all processes the same settings.");
     }
 
     private static string Names(IEnumerable<NodeDetails> nodes) => string.Join(", ", nodes.Select(static node => node.Node));

@@ -39,7 +39,7 @@ internal sealed class SetAsideSurvey(Func<IClerk?> clerk, TimeProvider time)
             {
                 bool[] queues = await Task.WhenAll(provider.Queues.Select(queue => queue.HasAsideAsync(limit.Token))).ConfigureAwait(false);
                 if (!queues.Contains(true)) continue;
-                alarms.Add(new("events-set-aside", false, $"Events of {Uri.UnescapeDataString(provider.Name)} are set aside.",
+                alarms.Add(new(AlarmKinds.EventsSetAside, false, $"Events of {Uri.UnescapeDataString(provider.Name)} are set aside.",
                     "The browser and “quorleans streams failed” show them. Correct the subscriber, then resend or discard them."));
             }
 

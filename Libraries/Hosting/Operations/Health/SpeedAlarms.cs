@@ -28,17 +28,20 @@ internal static class SpeedAlarms
     {
         const string action = "Check or replace the disk. The node leaves its leaderships to voters with faster disks.";
         ReplicaOverview[] replicas = [.. overview.Groups.Select(group => group.Find(node)).OfType<ReplicaOverview>()];
-        if (replicas.Any(static replica => replica.DiskHangs)) return new("slow-disk", true, $"The disk of node {node} hangs.", action);
+        if (replicas.Any(static replica => replica.DiskHangs))
+            return new(AlarmKinds.SlowDisk, true, $"The disk of node {node} hangs.", action);
         return !isStarved && replicas.Max(static replica => (int?)replica.DiskDelayMs) is > 0 and int delayMs
-            ? new("slow-disk", false, Invariant($"Operations of the disk of node {node} recently took {delayMs} ms."), action)
+            ? new(AlarmKinds.SlowDisk, false, Invariant($"Operations of the disk of node {node} recently took {delayMs} ms."), action)
             : null;
     }
 
     private static ClusterAlarm OfCpu(string node, int percent) => new(
-        "cpu-starved", false, Invariant($"Node {node} lacks CPU time: it has spent {percent} % of the last 20 s in long waits for it."),
+        AlarmKinds.CpuStarved, false,
+        Invariant($"Node {node} lacks CPU time: it has spent {percent} % of the last 20 s in long waits for it."),
         "Raise the CPU limit of its container, or move other work off its machine.");
 
     private static ClusterAlarm OfSyncs(string node, double ms) => new(
-        "slow-disk", false, Invariant($"One of 100 syncs of the log takes {ms:F0} ms or more on node {node}; every write waits for one."),
+        AlarmKinds.SlowDisk, false,
+        Invariant($"One of 100 syncs of the log takes {ms:F0} ms or more on node {node}; every write waits for one."),
         "Use a disk that is not shared, or a faster one.");
 }

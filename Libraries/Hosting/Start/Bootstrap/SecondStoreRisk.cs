@@ -5,9 +5,6 @@ namespace Quorleans.Hosting;
 /// <param name="settings">Its settings.</param>
 internal sealed class SecondStoreRisk(NodeHost host, StoreSettings settings)
 {
-    /// <summary>The kind of the alarm.</summary>
-    public const string Kind = "second-store";
-
     private readonly bool _wouldCreate = StoreDecision.WouldCreate(settings);
 
     /// <summary>The problem and its remedy, as of the last <see cref="Update"/>; null if there is none.</summary>
