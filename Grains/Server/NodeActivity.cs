@@ -47,14 +47,14 @@ internal sealed class NodeActivity(string node)
     /// <summary>Records that a batch was answered.</summary>
     /// <param name="request">The batch.</param>
     /// <param name="reply">The answer.</param>
-    /// <param name="arrived">The time at which the batch arrived, from <see cref="Stopwatch"/>.</param>
-    public void Answered(SubmitRequest request, SubmitReply reply, long arrived)
+    /// <param name="duration">The time since the batch arrived.</param>
+    public void Answered(SubmitRequest request, SubmitReply reply, TimeSpan duration)
     {
         int operations = reply.Status == OutcomeStatus.Ok ? CountOf(request.Payload) : 0;
         if (operations == 0) return;
         if (request.IsQuery) Interlocked.Add(ref _reads, operations);
         else Interlocked.Add(ref _writes, operations);
-        double microseconds = Stopwatch.GetElapsedTime(arrived).TotalMicroseconds;
+        double microseconds = duration.TotalMicroseconds;
         Interlocked.Increment(ref _batches);
         Interlocked.Add(ref _waitedUs, (long)microseconds);
         NodeMetrics.Answered(node, request.IsQuery, microseconds / 1e6);

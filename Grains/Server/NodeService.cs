@@ -69,7 +69,7 @@ public sealed class NodeService : IAsyncDisposable
         _membership = new MembershipChanges(_replicas);
         _leadership = new LeadershipTransfers(_replicas);
         Tails = new NodeTails(_replicas, _machines);
-        Submissions = new Submissions(_replicas, _machines, _captures, Tails);
+        Submissions = new Submissions(_replicas, _machines, _captures, Tails, options.Time);
         LateReplies = new LateReplies(Node, TimeProvider.System);
         _replicaReports = new ReplicaReports(_replicas, _machines, SpokenVersion);
         _nodeReports = new NodeReports(_replicas, _replicaReports, Submissions.Activity);

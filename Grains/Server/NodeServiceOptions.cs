@@ -57,7 +57,7 @@ public sealed record NodeServiceOptions
     public Func<IDisk, IDisk>? ChangeDisk { get; init; }
 
     /// <summary>The maximum delay of a batch on a slow disk; see <see cref="RaftNodeOptions.MaxGather"/>. Default: 5 ms.</summary>
-    public TimeSpan MaxGather { get; init; } = TimeSpan.FromMilliseconds(5);
+    public TimeSpan MaxGather { get; init; } = TimeSpan.FromMilliseconds(BatchingDelays.LongestLogPauseMs);
 
     /// <summary>
     /// The memory for recent changes in bytes. Watches continue from these changes after an interruption. The oldest ones are dropped first. Default:

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorleans.GrainInterfaces;
 using Quorleans.KeyValue;
 using Quorleans.Raft;
@@ -11,14 +10,11 @@ namespace Quorleans.Grains.Raft;
 /// <param name="machines">Their state machines.</param>
 /// <param name="captures">Holds back the writes of groups that are being captured.</param>
 /// <param name="tails">Stamps the time before writes.</param>
-internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures, NodeTails tails)
+/// <param name="time">The node's clock.</param>
+internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures, NodeTails tails, TimeProvider time)
 {
     private const int VersionRetryMs = 50;
     private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
-
-    // Several times the duration of a commit with a fast disk. Clients wait for later replies separately, which costs little compared
-    // with a slow disk. A busy node waits longer, because each of its replies would otherwise need a second call.
-    private const int CalmWaitMs = 20, LongestWaitMs = 200, WaitPerQueuedMs = 3;
     private readonly RoundTrips _writes = new(), _reads = new();
 
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>
@@ -38,7 +34,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
     {
         ArgumentNullException.ThrowIfNull(batch);
         return replicas.Raft is { } raft
-            ? SubmitAloneAsync(raft, group, batch, Stopwatch.GetTimestamp())
+            ? SubmitAloneAsync(raft, group, batch, time.GetTimestamp())
             : Refuse(OutcomeStatus.Unavailable, replicas.Problem);
     }
 
@@ -57,7 +53,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         }
 
         if (replicas.Raft is not { } raft) return RefuseAll(batches, OutcomeStatus.Unavailable, replicas.Problem);
-        long arrived = Stopwatch.GetTimestamp();
+        long arrived = time.GetTimestamp();
         bool isSingle = waitsForSingleBatch && batches.Length == 1;
         Task<SubmitReply>[] replies = new Task<SubmitReply>[batches.Length];
         List<GroupBatch>? shared = null;
@@ -80,10 +76,10 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
 
     private static TimeSpan WaitFor(RoundTrips recent)
     {
-        lock (recent) return TimeSpan.FromMilliseconds(Math.Clamp(WaitPerQueuedMs * recent.QueuedMs, CalmWaitMs, LongestWaitMs));
+        lock (recent) return TimeSpan.FromMilliseconds(BatchingDelays.ReplyWaitMs(recent.QueuedMs));
     }
 
-    private Task AwaitReadsAsync(Task[] replies) => Task.WhenAll(replies).WaitAsync(WaitFor(_reads));
+    private Task AwaitReadsAsync(Task[] replies) => Task.WhenAll(replies).WaitAsync(WaitFor(_reads), time);
 
     private static Task<SubmitReply>[] RefuseAll(SubmitRequest[] batches, OutcomeStatus status, string? error) =>
         [.. Enumerable.Repeat(Refuse(status, error), batches.Length)];
@@ -158,7 +154,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         if (outcome.Status == OutcomeStatus.Ok)
         {
             RoundTrips recent = batch.IsQuery ? _reads : _writes;
-            lock (recent) recent.Add(Stopwatch.GetElapsedTime(arrived).TotalMilliseconds);
+            lock (recent) recent.Add(time.GetElapsedTime(arrived).TotalMilliseconds);
         }
 
         if (outcome.Status == OutcomeStatus.Invalid && !batch.IsQuery)
@@ -173,7 +169,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
             LeaderHint = outcome.Leader, LogTimeMs = outcome.Time.Milliseconds, Error = outcome.Error, RetryAfterMs = outcome.RetryAfterMs,
             HasOnePhase = machines.VersionOf(group) >= ClusterFormats.OnePhase,
         };
-        Activity.Answered(batch, reply, arrived);
+        Activity.Answered(batch, reply, time.GetElapsedTime(arrived));
         return reply;
     }
 

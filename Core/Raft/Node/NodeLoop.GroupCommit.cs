@@ -5,7 +5,6 @@ namespace Quorleans.Raft.Node;
 // puts both halves into one batch.
 internal sealed partial class NodeLoop
 {
-    private static readonly TimeSpan LeastGather = TimeSpan.FromMilliseconds(1);
     private readonly ITimer? _gatherTimer;
     private long _durableAt;
     private bool _isGathering;
@@ -48,8 +47,8 @@ internal sealed partial class NodeLoop
     private TimeSpan? GatherLeft()
     {
         if (Options.MaxGather <= TimeSpan.Zero) return null;
-        TimeSpan window = TimeSpan.FromTicks(Math.Min(Log.Statistics.RecentSync.Ticks / 2, Options.MaxGather.Ticks));
-        if (window < LeastGather) return null;
+        TimeSpan window = BatchingDelays.LogPause(Log.Statistics.RecentSync, Options.MaxGather);
+        if (window == TimeSpan.Zero) return null;
         TimeSpan left = window - Options.Time.GetElapsedTime(_durableAt);
         return left <= TimeSpan.Zero ? null : TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds));
     }

@@ -9,7 +9,6 @@ internal sealed class PeerRequests(
 {
     // Orleans limits a message to 8 MiB. A larger request is sent by itself.
     private const int MaximumBundleBytes = 2 << 20;
-    private const int HoldPerQueuedMs = 2;
 
     private readonly List<Bundle> _bundles = [];
     private volatile bool _transportHasBatches = true;
@@ -47,10 +46,9 @@ internal sealed class PeerRequests(
         }
     }
 
-    // A lost message must not delay a heartbeat by more than half of its interval.
     private bool IsHeld(Bundle bundle)
     {
-        int holdTicks = Math.Min(HoldPerQueuedMs * bundle.RoundTrips.QueuedMs / options.Raft.TickMilliseconds, clock.HeartbeatTicks / 2);
+        int holdTicks = BatchingDelays.PeerHoldTicks(bundle.RoundTrips.QueuedMs, options.Raft.TickMilliseconds, clock.HeartbeatTicks);
         return bundle.Newest is { } call && clock.Ticks - call.SentTick < holdTicks;
     }
 

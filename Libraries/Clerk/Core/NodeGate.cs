@@ -7,13 +7,6 @@ namespace Quorleans.Clerk;
 /// </summary>
 internal sealed class NodeGate(string node)
 {
-    // A group that cannot commit must not delay the others on its node for longer. This is several times the duration of a call with a fast disk. With a slow disk,
-    // additional calls cost little in comparison.
-    private const int CalmHoldMs = 10;
-
-    // Calls to a busy node take longer than that. If each opened the gate before its answer, the node would get ever smaller ones.
-    private const int LongestHoldMs = 200, HoldPerQueuedMs = 3;
-
     private readonly Queue<ClerkCall> _holding = new();
 
     /// <summary>The node's name.</summary>
@@ -23,9 +16,9 @@ internal sealed class NodeGate(string node)
     public RoundTrips RoundTrips { get; } = new();
 
     /// <summary>Whether calls to the node wait in queues.</summary>
-    public bool IsBusy => HoldMs > CalmHoldMs;
+    public bool IsBusy => HoldMs > BatchingDelays.CalmCallHoldMs;
 
-    private int HoldMs => Math.Clamp(HoldPerQueuedMs * RoundTrips.QueuedMs, CalmHoldMs, LongestHoldMs);
+    private int HoldMs => BatchingDelays.CallHoldMs(RoundTrips.QueuedMs);
 
     /// <summary>The call to which attempts are being added, or null.</summary>
     public ClerkCall? Current { get; set; }

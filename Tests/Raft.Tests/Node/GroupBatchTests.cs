@@ -198,6 +198,60 @@ public sealed class GroupBatchTests
         Assert.All(await proposing, static outcome => Assert.Equal(OutcomeStatus.Unknown, VirtualTrio.StatusOf(outcome)));
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(1, 1)]
+    [InlineData(10, 4)]
+    public void PeerRequests_WaitBehindAMessageInFlight_ForTwiceTheQueueingTime_AndHalfAHeartbeatAtMost(int queuedTicks, int heldTicks)
+    {
+        VirtualTrio trio = StartWithBusyFollower(queuedTicks);
+        trio.Hung.Add("n2");
+        Assert.True(ProposeAndFindOnFollower(trio, "g1"), "With no message in flight, a request must leave at once.");
+        ProposeAndFindOnFollower(trio, "g2");
+        Assert.Equal(trio.State("n1", "g2").Last, trio.State("n3", "g2").Last);
+        int ticks = 0;
+        for (; ticks < 100 && !FollowerHasAllOf(trio, "g2"); ticks++) trio.Tick();
+        Assert.Equal(heldTicks, ticks);
+    }
+
+    [Fact]
+    public void PeerRequests_ThatWait_ShareOneMessage_WhenTheResponseArrives()
+    {
+        VirtualTrio trio = StartWithBusyFollower(queuedTicks: 10);
+        trio.Hung.Add("n2");
+        Assert.Equal([true, false, false], Array.ConvertAll(Names, group => ProposeAndFindOnFollower(trio, group)));
+        trio.Carried.Clear();
+        trio.Hung.Clear();
+        trio.Settle();
+        Assert.Contains("n2: g2 g3", trio.Carried);
+        Assert.All(Names, group => Assert.True(FollowerHasAllOf(trio, group)));
+    }
+
+    // The follower n2 has responded at once while the groups elected n1. Since then, its disk has delayed each response.
+    private static VirtualTrio StartWithBusyFollower(int queuedTicks)
+    {
+        VirtualTrio trio = StartLedBy("n1");
+        for (int i = 0; i < 20; i++)
+        {
+            trio.Hung.Add("n2");
+            trio.Propose("n1", 1);
+            trio.Tick(queuedTicks);
+            trio.Hung.Clear();
+            trio.Settle();
+        }
+
+        return trio;
+    }
+
+    private static bool ProposeAndFindOnFollower(VirtualTrio trio, string group)
+    {
+        _ = trio["n1"].ProposeAsync(group, 1, new byte[1]);
+        trio.Settle();
+        return FollowerHasAllOf(trio, group);
+    }
+
+    private static bool FollowerHasAllOf(VirtualTrio trio, string group) => trio.State("n2", group).Last == trio.State("n1", group).Last;
+
     private static VirtualTrio StartLedBy(string node)
     {
         VirtualTrio trio = new(groups: Groups);
