@@ -97,6 +97,9 @@ public sealed record NodeDetails
     /// <summary>Whether these waits and slow answers have led to its longest election timeouts.</summary>
     [Id(142)] internal bool IsStarved { get; init; }
 
+    /// <summary>The cause of its load shedding's refusals in the last minute; none from earlier programs.</summary>
+    [Id(160)] internal Shortage Overload { get; init; }
+
     /// <summary>Its failure domain, such as a rack or an availability zone; null if it names none.</summary>
     [Id(40)] public string? Zone { get; init; }
 

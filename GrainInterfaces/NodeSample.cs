@@ -45,4 +45,7 @@ internal sealed record NodeSample
 
     /// <summary>Its other groups. They tell a node that was cut off from an outage.</summary>
     [Id(12)] public string[] Served { get; init; } = [];
+
+    /// <summary>The requests and calls that its load shedding refused.</summary>
+    [Id(13)] public long Refused { get; init; }
 }

@@ -196,6 +196,9 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>Returns the value for <see cref="NodeDetails.StalledLoops"/>.</summary>
     internal Func<string[]> DescribeLoops { get; set; } = static () => [];
 
+    /// <summary>Returns load shedding's refusals since the start, and <see cref="NodeDetails.Overload"/>.</summary>
+    internal Func<(long Refused, Shortage Cause)> DescribeRefusals { get; set; } = static () => default;
+
     /// <summary>Returns the value for <see cref="NodeDetails.StrandedProviders"/>.</summary>
     internal Func<string[]> FindStrandedProviders { get; set; } = static () => [];
 
@@ -324,6 +327,7 @@ public sealed class NodeService : IAsyncDisposable
         {
             Backup = DescribeBackups(), Zone = Zone, Autopilot = DescribeAutopilot(), LacksTracker = LacksTracker,
             SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(), Recent = DescribeRecent(),
+            Overload = DescribeRefusals().Cause,
             UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings, Archive = DescribeArchive(), ServesArchive = true,
             StrandedProviders = FindStrandedProviders(),
         };
@@ -363,7 +367,7 @@ public sealed class NodeService : IAsyncDisposable
     internal void OnClusterChange(Action wake) => ClusterChanged += wake;
 
     /// <inheritdoc cref="NodeReports.ReadGauges"/>
-    internal NodeSample ReadGauges() => _nodeReports.ReadGauges();
+    internal NodeSample ReadGauges() => _nodeReports.ReadGauges() with { Refused = DescribeRefusals().Refused };
 
     /// <summary>The time for which a replica's previous leader had been silent, and whether that was an election timeout.</summary>
     internal (long Ms, bool TimedOut) LeaderSilenceOf(ReplicaState replica)

@@ -231,6 +231,15 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         lock (_lock) return _core.LeaderOf(shard);
     }
 
+    /// <inheritdoc cref="ClerkCore.LongestWaitMs"/>
+    internal long LongestWaitMs
+    {
+        get
+        {
+            lock (_lock) return _core.LongestWaitMs;
+        }
+    }
+
     /// <summary>Removes an operation whose caller cancelled the wait.</summary>
     internal void Forget(PendingOperation operation)
     {

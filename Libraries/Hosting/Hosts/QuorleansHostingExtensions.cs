@@ -13,6 +13,7 @@ using Quorleans;
 using Quorleans.Clerk;
 using Quorleans.Grains.Placement;
 using Quorleans.Hosting;
+using Quorleans.Hosting.Shedding;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Storage;
@@ -121,6 +122,22 @@ public static class QuorleansHostingExtensions
         ArgumentNullException.ThrowIfNull(silo);
         ContainerHeap.FitProcess();
         WriteLimiter.OfProcess ??= new WriteLimiter(ContainerHeap.OfProcess.LimitBytes);
+        return silo;
+    }
+
+    /// <summary>
+    /// Delays new work while the cluster is short of CPU time, disk throughput or memory, and refuses it if the shortage lasts. It needs no
+    /// limit: it measures the waiting in the thread pools and in the store, and the heap. Call it on all silos.
+    /// </summary>
+    /// <remarks>
+    /// An HTTP request gets 503 and <c>Retry-After</c> before its endpoint runs; <c>DisableRateLimiting</c> exempts an endpoint. Another
+    /// call from outside of grains throws <see cref="GatewayTooBusyException"/>, and its method has not run. The calls of grains, of
+    /// admitted requests and of the store always pass, and so do health checks. See <c>docs/overload.md</c>.
+    /// </remarks>
+    public static ISiloBuilder UseQuorleansLoadShedding(this ISiloBuilder silo)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        LoadShedder.AddTo(silo.Services);
         return silo;
     }
 

@@ -320,6 +320,7 @@ internal sealed partial class NodeHost
         Progress.Enter(StartStep.StartServices);
         NodeService node = RequireService();
         node.DescribeLoops = Loops.FindProblems;
+        if (silo.GetService<RefusalRecord>() is { } refusals) node.DescribeRefusals = refusals.Describe;
         if (silo.GetService<Providers.Streams.StrandedProviders>() is { } stranded) node.FindStrandedProviders = () => stranded.Names;
         if (_endpoint?.NodeList?.CreateLoop(OnRemoved) is { } nodeList)
         {

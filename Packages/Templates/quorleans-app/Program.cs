@@ -17,6 +17,9 @@ builder.UseOrleans(silo =>
     // From the fourth node on, each grain runs on the silo that leads its data.
     silo.UseQuorleansPlacement();
 
+    // In a peak of traffic, excess requests get 503 before they take CPU time and memory from the others.
+    silo.UseQuorleansLoadShedding();
+
     // In a small container, .NET's limit for the heap leaves too little for the rest of the process.
     silo.UseQuorleansHeapLimit();
 

@@ -40,6 +40,24 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public void Refusals_AreARateOfAllNodes()
+    {
+        List<NodeSample> samples = [];
+        foreach (string node in (string[])["n1", "n2"])
+        {
+            long refused = 0;
+            NodeSampler sampler = new(() => new NodeSample { Node = node, Refused = refused }, isRestart: false);
+            for (int second = 0; second <= 64; second += 2)
+            {
+                if (second is > 20 and <= 40) refused += 100;
+                if (sampler.Observe(Serving, second * 1000) is { } sample) samples.Add(sample);
+            }
+        }
+
+        Assert.Equal([0, 0, 100, 100, 0, 0], HistoryMerger.OfCluster(samples, Minute, knowsGaps: true).RefusedPerSecond);
+    }
+
+    [Fact]
     public void FirstStart_IsNoOutage() => Assert.Empty(Run("n1", 0, 64, Alone with { HasServed = false }));
 
     private static List<NodeSample> Run(

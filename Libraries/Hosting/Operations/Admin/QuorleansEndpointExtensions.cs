@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
 using Quorleans.Hosting;
 using Quorleans.Hosting.Browsing;
+using Quorleans.Hosting.Shedding;
 
 namespace Microsoft.AspNetCore.Builder;
 
@@ -29,7 +30,7 @@ public static class QuorleansEndpointExtensions
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(prefix);
         ApplicationObserver.RequireStore(endpoints.ServiceProvider, nameof(MapQuorleans));
-        RouteGroupBuilder page = endpoints.MapGroup(prefix);
+        RouteGroupBuilder page = endpoints.MapGroup(prefix).WithMetadata(HttpDoor.Exemption);
         IServiceProvider host = endpoints.ServiceProvider;
         PageJobs jobs = new(() => ApplicationObserver.HasJobs(host) ? host.GetService<IJobs>() : null, hidesUserText: true);
         page.MapStatus(ApplicationObserver.Of(host), ArchiveOf(host), jobs, PageLink.Find(host));
@@ -62,7 +63,7 @@ public static class QuorleansEndpointExtensions
             HasJobs = () => ApplicationObserver.HasJobs(host), Assess = () => ApplicationObserver.AssessAsync(host),
         };
         (PageLink mark, PageGuard guard) = (new(PageLink.Browser), ActivatorUtilities.CreateInstance<PageGuard>(host));
-        RouteGroupBuilder page = endpoints.MapGroup(prefix);
+        RouteGroupBuilder page = endpoints.MapGroup(prefix).WithMetadata(HttpDoor.Exemption);
         page.MapGet("/", guard.Protect(HostNames.Protect(browser.ServeAsync, host.GetRequiredService<IConfiguration>())))
             .WithMetadata(mark);
         guard.RequirePolicyAtStart(endpoints, mark);
@@ -78,7 +79,7 @@ public static class QuorleansEndpointExtensions
         ArgumentNullException.ThrowIfNull(dashboard);
         PageLink.AddTo(dashboard, PageLink.Find);
         DashboardLogStream.Adapt(dashboard);
-        return dashboard;
+        return dashboard.WithMetadata(HttpDoor.Exemption);
     }
 
     private static ArchiveAccess ArchiveOf(IServiceProvider host) =>

@@ -36,6 +36,7 @@ internal static class AlarmKinds
     public static AlarmKind MemorySpace { get; } = Add("memory-space", AlarmSource.Assessment, AlarmScope.Other);
     public static AlarmKind MemoryFull { get; } = Add("memory-full", AlarmSource.Assessment, AlarmScope.Other);
     public static AlarmKind CpuStarved { get; } = Add("cpu-starved", AlarmSource.Assessment, AlarmScope.Other);
+    public static AlarmKind Overloaded { get; } = Add("overloaded", AlarmSource.Assessment, AlarmScope.Other);
     public static AlarmKind FileLimit { get; } = Add("file-limit", AlarmSource.Assessment, AlarmScope.Other);
     public static AlarmKind Clock { get; } = Add("clock", AlarmSource.Assessment, AlarmScope.Other);
 

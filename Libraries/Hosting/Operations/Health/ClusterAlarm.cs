@@ -107,6 +107,7 @@ public sealed record ClusterAlarm(string Kind, bool IsSerious, string Text, stri
         if (details.SecondStoreRisk is { } risk)
             alarms.Add(new ClusterAlarm(AlarmKinds.SecondStore, false, risk, "Change the setting, and restart that process."));
         if (MemoryAlarm.Of(details) is { } memory) alarms.Add(memory);
+        if (OverloadAlarm.Of(details, overview) is { } overload) alarms.Add(overload);
         foreach (string finding in details.Findings)
             alarms.Add(new ClusterAlarm(AlarmKinds.ReplicasDiffer, true, finding,
                 "Keep the data directories for analysis. Then replace the replica that differs from the others: "

@@ -29,6 +29,9 @@ internal sealed record ClusterHistory
     /// <summary>The sum of the nodes' writes.</summary>
     public required double?[] WritesPerSecond { get; init; }
 
+    /// <summary>The sum of the requests and calls that the nodes' load shedding refused.</summary>
+    public double?[] RefusedPerSecond { get; init; } = [];
+
     /// <summary>The latency of the slowest node; null while there are no requests.</summary>
     public required long?[] LatencyP99Us { get; init; }
 

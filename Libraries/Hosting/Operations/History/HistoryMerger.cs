@@ -44,6 +44,7 @@ internal static class HistoryMerger
             State = states,
             ReadsPerSecond = Rates(static sample => sample.Reads),
             WritesPerSecond = Rates(static sample => sample.Writes),
+            RefusedPerSecond = Rates(static sample => sample.Refused),
             LatencyP99Us = Highest(static sample => sample.LatencyP99Us),
             SyncUs = Highest(static sample => sample.SyncUs),
             MemoryBytes = Highest(static sample => sample.MemoryBytes),

@@ -7,13 +7,13 @@ namespace Quorleans.Hosting;
 internal sealed record NodeCondition(string[] Served, string[] Leaderless, int NodesUp, bool MissesNode, bool HasServed);
 
 /// <summary>Sums a node's conditions up in one sample for each step. Not thread-safe.</summary>
-/// <param name="readGauges">Reads the node's figures, with the reads and writes since its start.</param>
+/// <param name="readGauges">Reads the node's figures, with the reads, writes and refusals since its start.</param>
 /// <param name="isRestart">Whether the node has samples of an earlier run.</param>
 internal sealed class NodeSampler(Func<NodeSample> readGauges, bool isRestart)
 {
     private readonly HashSet<string> _leaderless = [];
     private long? _stepMs;
-    private long _reads, _writes;
+    private long _reads, _writes, _refused;
     private bool _missedNode;
     private bool _isResumed = isRestart;
 
@@ -43,11 +43,12 @@ internal sealed class NodeSampler(Func<NodeSample> readGauges, bool isRestart)
         NodeSample sample = totals with
         {
             TimeMs = stepMs, Reads = totals.Reads - _reads, Writes = totals.Writes - _writes, NodesUp = condition.NodesUp,
-            MissedNode = _missedNode, Resumed = _isResumed, Leaderless = [.. _leaderless],
+            MissedNode = _missedNode, Resumed = _isResumed, Leaderless = [.. _leaderless], Refused = totals.Refused - _refused,
             Served = _isResumed ? [] : [.. condition.Served.Except(_leaderless)],
         };
         _reads = totals.Reads;
         _writes = totals.Writes;
+        _refused = totals.Refused;
         return sample;
     }
 }

@@ -3,6 +3,7 @@ const darkMode = matchMedia('(prefers-color-scheme: dark)');
 const chartKinds = {
   operations: { title: 'Operations per second', format: count, series: { readsPerSecond: 'reads', writesPerSecond: 'writes' } },
   latency: { title: 'Latency', format: micros, series: { latencyP99Us: '99th percentile', syncUs: 'disk sync' } },
+  refusals: { title: 'Refusals per second', format: count, series: { refusedPerSecond: 'load shedding' } },
   nodes: { title: 'Nodes up', format: count, series: { nodesUp: 'nodes' }, isStepped: true },
   memory: { title: 'Memory', format: bytes, series: { memoryBytes: 'process' }, steps: powersOfTwo() },
   disk: { title: 'Disk space', format: bytes, series: { diskFreeBytes: 'free' }, steps: powersOfTwo() },
@@ -25,8 +26,10 @@ function historyPath() {
 function chartsCard(names) {
   const past = feeds.history.data;
   const ranges = chartRanges.map(([minutes, label]) => choice(label, minutes === chartMinutes, () => chartMinutes = minutes));
+  // Most clusters never refuse anything, and an empty chart would only take room.
+  const shown = past?.refusedPerSecond?.some(Boolean) ? [...names, 'refusals'] : names;
   return card({ title: 'History', source: feeds.history, aside: h('div.choices', ranges) },
-    past ? h('div.charts', names.map(name => chartFigure(name, past))) : pending(feeds.history),
+    past ? h('div.charts', shown.map(name => chartFigure(name, past))) : pending(feeds.history),
     legend([['outage', 'outage'], ['degraded', 'a node was down'], ['mark', 'event']]),
     past?.missing.length > 0 && note(`Without the figures of ${sentenceList(past.missing)}.`));
 }
