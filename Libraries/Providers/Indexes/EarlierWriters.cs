@@ -7,7 +7,11 @@ namespace Quorleans.Providers.Indexes;
 /// <summary>The reason why an index must not be created.</summary>
 /// <param name="Reason">A sentence for people.</param>
 /// <param name="IsWriter">Whether a silo can write states without their entries, so that an existing index must be removed.</param>
-internal sealed record IndexObstacle(string Reason, bool IsWriter);
+internal sealed record IndexObstacle(string Reason, bool IsWriter)
+{
+    /// <summary>Whether it lasts until an upgrade. Otherwise it ends when a silo has started or stopped.</summary>
+    public bool NeedsUpgrade { get; init; } = IsWriter;
+}
 
 /// <summary>The cluster version of the store whose node is in this silo.</summary>
 /// <param name="Read">Returns it, or null without a node.</param>
@@ -72,7 +76,7 @@ internal sealed class EarlierWriters(IServiceProvider services, bool usesOwnStor
         // A node without replicas reports the first version.
         return _version?.Read() is > ClusterFormats.First and < ClusterFormats.Indexes and int version
             ? new($"The cluster is at version {version}, and indexes and expiry need {ClusterFormats.Indexes}. "
-                + "It rises a minute after all nodes are upgraded.", IsWriter: false)
+                + "It rises a minute after all nodes are upgraded.", IsWriter: false) { NeedsUpgrade = true }
             : null;
     }
 

@@ -46,4 +46,8 @@ internal static partial class IndexLog
 
     [LoggerMessage(320, LogLevel.Warning, "{Subject} covers no state. {Reason}")]
     public static partial void LogStaysEmpty(this ILogger logger, string subject, string reason);
+
+    [LoggerMessage(323, LogLevel.Warning, "The unique {Index} does not know the states that only the old provider '{Provider}' has. "
+        + "Another grain can take the value of such a state. Copy all states before you rely on the index; see docs/migrating.md.")]
+    public static partial void LogUncopiedValues(this ILogger logger, GrainIndex index, string provider);
 }

@@ -20,6 +20,9 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
 
     public TimeProvider Time => time;
 
+    /// <summary>Null for a writer that declares no unique index.</summary>
+    public UniqueGate? UniqueGate { get; set; }
+
     /// <summary>The section of a state that is written at this moment, in an index of write times.</summary>
     public IndexSection WrittenNow(StateKey key) =>
         new([IndexValue.Encode(IndexKeys.TypeOf(key)) + IndexKeys.ValueEnd + IndexValue.Encode(time.GetLatestNow())]);
@@ -59,10 +62,10 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
     public ValueTask<WritePlan> PlanAsync(
         StateKey key, RecordBasis basis, StateChange change, bool readsClaims, CancellationToken cancellationToken)
     {
-        if (basis is not { Version: > 0, Sections: null } || Catalogs.Current.Covering(key).Length > 0)
-            return new(PlanAsync(key, basis, SectionsAfter(key, basis, change), true, readsClaims, cancellationToken));
-        Catalogs.CountUnguardedWrite();
-        return new(new WritePlan(basis.Version, null, [], []));
+        bool hasUniqueIndex = UniqueGate is not null && change is { Exists: true, Values: not null };
+        return hasUniqueIndex
+            ? PlanUniqueAsync(key, basis, change, readsClaims, cancellationToken)
+            : PlanAdmittedAsync(key, basis, change, readsClaims, cancellationToken);
     }
 
     /// <summary>Plans any change of a record's entries.</summary>
@@ -142,6 +145,27 @@ internal sealed class IndexPlanner(IClerk clerk, TimeProvider time)
         string claim = IndexKeys.Claim(index.Id, value), duplicate = IndexKeys.Duplicate(index.Id, value);
         yield return after > 0 ? Do.Put(claim, after.ToString(CultureInfo.InvariantCulture)) : Do.Delete(claim);
         if ((before > 1) != (after > 1)) yield return after > 1 ? Do.Put(duplicate, "") : Do.Delete(duplicate);
+    }
+
+    // The plan's guard stands for the current catalog. If that is no longer the one that has admitted the write, a restore may have begun.
+    private async ValueTask<WritePlan> PlanUniqueAsync(
+        StateKey key, RecordBasis basis, StateChange change, bool readsClaims, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Catalog admitting = await UniqueGate!.AdmitAsync(key, basis, change, cancellationToken).ConfigureAwait(false);
+            WritePlan plan = await PlanAdmittedAsync(key, basis, change, readsClaims, cancellationToken).ConfigureAwait(false);
+            if (Catalogs.Current.Version == admitting.Version) return plan;
+        }
+    }
+
+    private ValueTask<WritePlan> PlanAdmittedAsync(
+        StateKey key, RecordBasis basis, StateChange change, bool readsClaims, CancellationToken cancellationToken)
+    {
+        if (basis is not { Version: > 0, Sections: null } || Catalogs.Current.Covering(key).Length > 0)
+            return new(PlanAsync(key, basis, SectionsAfter(key, basis, change), true, readsClaims, cancellationToken));
+        Catalogs.CountUnguardedWrite();
+        return new(new WritePlan(basis.Version, null, [], []));
     }
 
     private Func<CatalogIndex[], IndexSections> SectionsAfter(StateKey key, RecordBasis basis, StateChange change) => covering =>

@@ -13,6 +13,12 @@ namespace Quorleans.Providers.Indexes;
 /// </remarks>
 internal sealed class IndexQueries(StateIndexes indexes)
 {
+    public const string RestoreIsRunning =
+        "A backup is being restored. If the restore was interrupted, repeat it, or call RebuildIndexAsync.";
+
+    public static readonly string TooManyPending =
+        $"More than {MaxPending} states from an import or a silo without the index wait to be indexed.";
+
     private const int MaxPending = 1_000, MaxDuplicates = 100, MaxAttempts = 10, MaxPageItems = 10_000;
     private readonly ConditionalWeakTable<GrainIndex, IndexDefinition> _definitions = [];
 
@@ -104,6 +110,14 @@ internal sealed class IndexQueries(StateIndexes indexes)
         throw NotReady(index, "It is being built again and again.");
     }
 
+    /// <summary>Reads the marks of the pending states; returns null if there are too many.</summary>
+    public async Task<List<ScanItem>?> ListPendingAsync(CatalogIndex index, CancellationToken cancellationToken)
+    {
+        List<ScanItem> marks = await indexes.ScanAsync(IndexKeys.AllPending(index.Id), MaxPending + 1, cancellationToken)
+            .Take(MaxPending + 1).ToListAsync(cancellationToken).ConfigureAwait(false);
+        return marks.Count > MaxPending ? null : marks;
+    }
+
     /// <summary>Finds the index in a catalog, or else in the current one.</summary>
     /// <exception cref="IndexNotReadyException">It is not complete.</exception>
     private async ValueTask<CatalogIndex> RequireAsync(GrainIndex index, Catalog catalog, CancellationToken cancellationToken)
@@ -125,7 +139,7 @@ internal sealed class IndexQueries(StateIndexes indexes)
 
     private string ExplainAbsence(Catalog catalog, IndexDefinition definition, IndexObstacle? obstacle)
     {
-        if (catalog.IsRestoring) return "A backup is being restored. If the restore was interrupted, repeat it, or call RebuildIndexAsync.";
+        if (catalog.IsRestoring) return RestoreIsRunning;
         if (indexes.Functions.Declared.ContainsKey(definition)) return obstacle?.Reason ?? "Its build is about to begin.";
         if (!indexes.IsInClient) return "No silo has registered it with this provider. Call AddQuorleansIndex.";
         return $"No silo has registered it for the ServiceId '{indexes.Scope.ServiceId}' and the KeyPrefix '{indexes.Scope.KeyPrefix}'. "
@@ -138,10 +152,8 @@ internal sealed class IndexQueries(StateIndexes indexes)
         GrainIndex index, CatalogIndex found, CancellationToken cancellationToken)
     {
         if (found.Pending == PendingStates.None) return null;
-        List<ScanItem> marks = await indexes.ScanAsync(IndexKeys.AllPending(found.Id), MaxPending + 1, cancellationToken)
-            .Take(MaxPending + 1).ToListAsync(cancellationToken).ConfigureAwait(false);
-        if (marks.Count > MaxPending)
-            throw NotReady(index, $"More than {MaxPending} states from an import or a silo without the index wait to be indexed.");
+        List<ScanItem> marks =
+            await ListPendingAsync(found, cancellationToken).ConfigureAwait(false) ?? throw NotReady(index, TooManyPending);
         if (marks.Count > 0 && index is StoredIndex) throw NotReady(index, "Some states wait for a silo that declares the index.");
         ConcurrentDictionary<string, Evaluation?> pending = [];
         ParallelOptions options = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };

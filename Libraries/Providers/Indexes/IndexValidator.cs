@@ -33,6 +33,12 @@ internal sealed class IndexValidator(IServiceProvider services, ILogger<IndexVal
 
         IOptionsMonitor<QuorleansGrainStorageOptions> options =
             services.GetRequiredService<IOptionsMonitor<QuorleansGrainStorageOptions>>();
+        foreach ((string provider, GrainIndex index) in all.Where(static one => one.Index.IsUnique))
+        {
+            // No provider of Orleans can list its states, so nothing can tell whether the old one still has a value.
+            if (options.Get(provider).MigrateFrom is { } old) logger.LogUncopiedValues(index, old);
+        }
+
         foreach (string provider in providers)
         {
             foreach (string type in options.Get(provider).ExpireAfterByGrainType.Keys.Where(static type => type.Length > 0))

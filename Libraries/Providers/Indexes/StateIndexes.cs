@@ -24,6 +24,7 @@ internal sealed class StateIndexes
         Expiry = new ExpiryRules(options, Keys);
         Rewriter = new StateRewriter(clerk, store, Functions);
         Queries = new IndexQueries(this);
+        if (Functions.Declared.Keys.Any(static index => index.IsUnique)) store.Planner.UniqueGate = new UniqueGate(this);
     }
 
     /// <summary>The time after which another silo takes over the background work of one that has died.</summary>
