@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Core;
+using Quorleans.Providers.Moving;
 using Quorleans.Providers.Outbox.Persistent;
+using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Outbox;
 
@@ -82,8 +84,7 @@ internal sealed class OutboxStateFactory(IServiceProvider services)
         if (grain.ActivationServices.GetService<OutboxStateFactory>() is null)
             throw new NotSupportedException($"The state '{name}' has no outbox and no inbox. Call AddQuorleansStreams on this silo.");
         OutboxState<T> outbox = new(new StateMemory<T>(bridge, own, grain.GrainId, name), state);
-        grain.ObservableLifecycle.RemoveMigrationParticipant(bridge);
-        grain.ObservableLifecycle.AddMigrationParticipant(outbox);
+        MovingState.Replace(grain, bridge, outbox);
         return outbox;
     }
 

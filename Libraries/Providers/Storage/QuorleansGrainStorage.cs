@@ -31,6 +31,8 @@ internal sealed class QuorleansGrainStorage(
     /// <summary>The store.</summary>
     public IClerk Clerk => indexes.Clerk;
 
+    public IGrainStorageSerializer Serializer => serializer;
+
     private StateJsonSerializer? Own => serializer as StateJsonSerializer;
 
     /// <summary>The name under which a state is stored. Only that of a journal can differ from the requested one.</summary>

@@ -15,6 +15,7 @@ using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Migration;
+using Quorleans.Providers.Moving;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.States;
 using Quorleans.Providers.Storage;
@@ -80,6 +81,7 @@ public static class QuorleansGrainStorageExtensions
         SubscriptionWarmUp.AddTo(services);
         services.AddIndexServices(name);
         ShapeService.AddTo(services);
+        MovingState.AddTo(services);
         services.TryAddSingleton(provider => new CreatedProviders(provider, new SerializerChoice(provider, services)));
         services.TryAddKeyedSingleton(name, (provider, _) =>
             new RegisteredStorage(() => Create(provider, OptionsOf(provider, name), provider.GetRequiredKeyedService<StateIndexes>(name))));

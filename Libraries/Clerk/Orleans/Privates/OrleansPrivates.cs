@@ -21,12 +21,17 @@ internal static class OrleansPrivates
     /// <summary>The grain type and the state name of the subscriptions of a stream.</summary>
     public const string PubSubGrainType = "pubsubrendezvous", PubSubStateName = "PubSubRendezvousGrain";
 
+    /// <summary>The value of <see cref="CollectionAction"/> if <see cref="TryCollect"/> has begun a deactivation.</summary>
+    public const string CollectionHasStarted = "StartedDeactivation";
+
     private const string Core = ", Orleans.Core", Runtime = ", Orleans.Runtime", Streaming = ", Orleans.Streaming";
     private const string Agent = "Orleans.Streams.PersistentStreamPullingAgent" + Streaming;
     private const string Consumer = "Orleans.Streams.IStreamConsumerExtension" + Streaming;
     private const string Producer = "Orleans.Streams.IStreamProducerExtension" + Streaming;
     private const string PubSubState = "Orleans.Streams.PubSubGrainState" + Streaming;
     private const string Publisher = "Orleans.Streams.PubSubPublisherState" + Streaming;
+    private const string Activation = "Orleans.Runtime.ActivationData" + Runtime;
+    private const string Collectible = "Orleans.Runtime.ICollectibleGrainContext" + Runtime;
     private const string SharedOfBridge = "Orleans.Core.StateStorageBridgeShared`1" + Runtime;
 
     public static readonly PrivateMember
@@ -42,6 +47,15 @@ internal static class OrleansPrivates
         BridgeGrain = new("Orleans.Core.StateStorageBridge`1" + Runtime, "_grainContext", "IGrainContext"),
         BridgeStore = new(SharedOfBridge, "Store", "IGrainStorage"),
         BridgeName = new(SharedOfBridge, "Name", "String"),
+        MigrationParticipants = new(
+            "Orleans.Runtime.GrainLifecycle" + Runtime, "GetMigrationParticipants", "IEnumerable<IGrainMigrationParticipant> ()"),
+        RequestedMigration = new(Activation, "DehydrationContext", "* { get; }"),
+        Timers = new(Activation, "Timers", "HashSet<IGrainTimer> { get; }"),
+        IsKeptAlive = new(Collectible, "IsExemptFromCollection", "Boolean { get; }"),
+        TryCollect = new(
+            Collectible, "TryDeactivateForCollection",
+            "ActivationCollectionResult (DeactivationReason, DateTime, TimeSpan, Boolean, CancellationToken)"),
+        CollectionAction = new("Orleans.Runtime.ActivationCollectionResult" + Runtime, "Action", "ActivationCollectionAction { get; }"),
         PubSubOfRuntime = new("Orleans.Streams.IStreamProviderRuntime" + Streaming, "PubSub", "IStreamPubSub (StreamPubSubType)"),
         AddToAgent = new(Agent, "AddSubscriber_Impl", "Task (GuidId, QualifiedStreamId, GrainId, String, StreamSequenceToken)"),
         AgentPubSub = new(Agent, "pubSub", "IStreamPubSub"),
@@ -58,6 +72,12 @@ internal static class OrleansPrivates
         Fence = new("An evicted silo could write events and reminders.", isGuarantee: true, MessageOfCall, SendingSilo),
         Filters = new("A grain call filter could leave the store with one copy.", isGuarantee: true, OutgoingFilters, IncomingFilters),
         Outbox = new("Outbox and inbox would fail.", isGuarantee: true, BridgeShared, BridgeGrain, BridgeStore, BridgeName),
+        Migration = new(
+            "A migration of a grain could damage its state.", isGuarantee: true,
+            MigrationParticipants, BridgeShared, BridgeGrain, BridgeStore, BridgeName),
+        Retirement = new("A stopping silo may pass a grain's unsaved changes on.", isGuarantee: false, RequestedMigration),
+        Moves = new(
+            "Active grains do not follow the leader of their data.", isGuarantee: false, Timers, IsKeptAlive, TryCollect, CollectionAction),
         Streams = new(
             "Events of streams could be lost.", isGuarantee: true,
             PubSubOfRuntime, AddToAgent, AgentPubSub, AgentStreams, DisposeCursors, Producers, Consumers, ProducerStream, ProducerAgent,

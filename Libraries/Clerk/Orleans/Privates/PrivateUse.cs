@@ -16,6 +16,9 @@ internal sealed partial class PrivateUse(string consequence, bool isGuarantee, p
 
     public PrivateMember[] Members => members;
 
+    /// <summary>Whether Orleans has all members.</summary>
+    public bool IsPossible => Array.TrueForAll(members, static member => member.Found is not null);
+
     /// <summary>Lets a host check the members before it starts.</summary>
     public void AddTo(IServiceCollection services)
     {

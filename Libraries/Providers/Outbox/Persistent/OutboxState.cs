@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
 using Orleans.Storage;
 using Orleans.Streams;
+using Quorleans.Providers.Moving;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams.Delivery;
 
@@ -13,7 +14,7 @@ namespace Quorleans.Providers.Outbox.Persistent;
 /// itself, and passes them on one at a time. A write stores a snapshot of the content and the events, taken in one turn. If the two may no
 /// longer belong together, the state refuses writes until it is read again. Decision 0030 has the reasons.
 /// </remarks>
-internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
+internal sealed partial class OutboxState<T> : IStateWithOutbox<T>
 {
     private const string LostChanges = "a read, a clear or a failed event handler has replaced the object that was changed";
     private readonly OutboxStateFactory _factory;
@@ -56,6 +57,11 @@ internal sealed partial class OutboxState<T> : IGrainMigrationParticipant
     }
 
     public CallMailbox Mailbox => _mailbox;
+
+    /// <inheritdoc/>
+    public StateStorageBridge<T> Bridge => _memory.Bridge;
+
+    public bool HasUnsavedEvents => _mailbox.Count > 0;
 
     /// <summary>Records that a call gets the object.</summary>
     public void Accessed(StateUse use) => _handler?.Show(use);

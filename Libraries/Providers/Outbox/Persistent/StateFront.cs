@@ -1,12 +1,13 @@
 using Orleans.Core;
 using Orleans.Storage;
+using Quorleans.Providers.Moving;
 using Quorleans.Providers.Storage;
 
 namespace Quorleans.Providers.Outbox.Persistent;
 
 /// <summary>Passes everything to Orleans' own state, until the activation first uses that state's outbox or inbox.</summary>
 /// <remarks>The base class serves applications that cast their state. It shares the holder of Orleans' state.</remarks>
-internal sealed class StateFront<T> : StateStorageBridge<T>, IPersistentState<T>, ILifecycleObserver, IGrainMigrationParticipant
+internal sealed class StateFront<T> : StateStorageBridge<T>, IPersistentState<T>, ILifecycleObserver, IStateWithOutbox<T>
 {
     private readonly StateMemory<T> _memory;
     private OutboxState<T>? _outbox;
@@ -23,6 +24,11 @@ internal sealed class StateFront<T> : StateStorageBridge<T>, IPersistentState<T>
 
     /// <summary>Takes the state over from Orleans.</summary>
     public OutboxState<T> Outbox => _outbox ??= new(_memory, foreign: null);
+
+    /// <inheritdoc/>
+    public StateStorageBridge<T> Bridge => _memory.Bridge;
+
+    public bool HasUnsavedEvents => _outbox?.HasUnsavedEvents == true;
 
     T IStorage<T>.State
     {

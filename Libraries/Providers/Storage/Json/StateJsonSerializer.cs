@@ -27,6 +27,9 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
     private readonly JsonSerializerSettings _orleans;
     private readonly Lazy<ShapeRecorder?>? _recorder;
 
+    // The silo's serializer, from which that of a provider is made.
+    private readonly StateJsonSerializer? _shared;
+
     // The records with members of newer builds, by their states and their ETags. Null until there is one.
     private ConditionalWeakTable<object, RecordTree>? _records;
     private StateContracts _contracts;
@@ -47,8 +50,11 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
         _mayReadPlain = ReadingOf(_orleans) == ReadingOf(new JsonSerializerSettings { TypeNameHandling = TypeNameHandling.All });
     }
 
-    private StateJsonSerializer(StateJsonSerializer shared, Func<ShapeRecorder?> recorder) =>
+    private StateJsonSerializer(StateJsonSerializer shared, Func<ShapeRecorder?> recorder)
+    {
         (_orleans, _contracts, _mayReadPlain, _recorder) = (shared._orleans, shared._contracts, shared._mayReadPlain, new(recorder));
+        _shared = shared;
+    }
 
     /// <summary>The knowledge about the application's types.</summary>
     public StateContracts Contracts => _contracts.Current is var current && current == _contracts ? current : _contracts = current;
@@ -171,7 +177,13 @@ internal sealed partial class StateJsonSerializer : IGrainStorageSerializer
     }
 
     // A written object is never a key: it may be a static default that other grains write, too.
-    private void Remember(object owner, RecordTree record) => LazyInitializer.EnsureInitialized(ref _records).AddOrUpdate(owner, record);
+    private void Remember(object owner, RecordTree record)
+    {
+        LazyInitializer.EnsureInitialized(ref _records).AddOrUpdate(owner, record);
+
+        // A migration cannot see the provider behind a decorator, and asks the silo's serializer for the stored form.
+        _shared?.Remember(owner, record);
+    }
 
     private RecordTree? PreviousOf(object state, object? predecessor)
     {

@@ -5,9 +5,8 @@ using Orleans.Core;
 using Orleans.Storage;
 using Quorleans.Clerk;
 using Quorleans.Providers.Migration;
-using Quorleans.Providers.Storage;
 
-namespace Quorleans.Providers.Outbox.Persistent;
+namespace Quorleans.Providers.Storage;
 
 /// <summary>The parts of one of Orleans' states. Orleans keeps them private, and reveals them only in a write.</summary>
 internal static class StateBridge<T>
