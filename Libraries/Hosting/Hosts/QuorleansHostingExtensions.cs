@@ -146,8 +146,8 @@ public static class QuorleansHostingExtensions
     /// the store and no placement of its own. With a single group, as on three nodes, it changes nothing. Call it on all silos.
     /// </summary>
     /// <remarks>
-    /// Silos that lead nothing still get their share. Two minutes after a shard or a leader has moved, the grains that are in use follow by
-    /// Orleans' migration, unless their class is <c>[Immovable]</c>. See <c>docs/scaling.md</c>.
+    /// Silos that lead nothing still get their share. Two minutes after a shard or a leader has moved, the grains that are in use follow
+    /// between two calls, and read their states again. <c>docs/scaling.md</c> lists the grains that stay, such as those with a timer.
     /// </remarks>
     public static ISiloBuilder UseQuorleansPlacement(this ISiloBuilder silo)
     {

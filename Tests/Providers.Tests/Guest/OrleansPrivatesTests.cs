@@ -24,9 +24,10 @@ public sealed class OrleansPrivatesTests
     public void Silo_ChecksTheUsesOfItsFeatures()
     {
         // FilterGuard checks the lists of filters, and only if the application has a filter.
-        IEnumerable<PrivateUse> ofAllFeatures = UsesOf(static silo => silo.AddQuorleansStreams("shop").UseQuorleansFailureDetection());
+        IEnumerable<PrivateUse> ofAllFeatures =
+            UsesOf(static silo => silo.AddQuorleansStreams("shop").UseQuorleansFailureDetection().UseQuorleansPlacement());
         Assert.Equal([OrleansPrivates.Filters], All<PrivateUse>().Except(ofAllFeatures));
-        Assert.Equal([OrleansPrivates.Fence], UsesOf(static _ => { }).Where(static use => use.IsGuarantee));
+        Assert.Equal([OrleansPrivates.Fence, OrleansPrivates.Migration], UsesOf(static _ => { }).Where(static use => use.IsGuarantee));
 
         static IEnumerable<PrivateUse> UsesOf(Action<ISiloBuilder> configure) =>
             Host.CreateEmptyApplicationBuilder(null).UseOrleans(silo => configure(silo.UseQuorleans())).Services

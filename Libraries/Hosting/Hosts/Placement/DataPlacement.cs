@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Metadata;
 using Orleans.Runtime.Placement;
+using Quorleans.Clerk;
 using Quorleans.Providers;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.Storage;
@@ -21,7 +22,9 @@ internal sealed class DataPlacement : PlacementStrategy
         services.TryAddKeyedSingleton<IPlacementDirector, Director>(typeof(DataPlacement));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IGrainPropertiesProvider, Marker>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IPlacementStrategyResolver, Resolver>());
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, GrainMover>());
+        OrleansPrivates.Moves.AddTo(services);
+        if (OrleansPrivates.Moves.IsPossible)
+            services.TryAddEnumerable(ServiceDescriptor.Singleton<IActivationWorkingSetObserver, GrainMover>());
     }
 
     /// <summary>Whether a class has a state in the store, and no placement of its own.</summary>
