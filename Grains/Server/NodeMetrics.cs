@@ -52,6 +52,9 @@ internal sealed class NodeMetrics : IDisposable
         Size("quorleans.memory.allowed", "The part of the budget that the heap has room for.", static memory => memory.AllowedBytes);
         Count("quorleans.memory.refused", null, "Batches refused because memory was full.", static node => node._raft.Memory.Refused);
         Count("quorleans.raft.leader_changes", null, "Changes of role, term or leader seen here.", static node => Volatile.Read(ref node._leaderChanges));
+        s_meter.CreateObservableGauge(
+            "quorleans.raft.election_timeout", static () => Measure(static node => node._raft.CurrentElectionMs / 1000.0), "s",
+            "The least time for which the node currently waits for a silent leader. It grows after slow responses.");
         OfReplicas("quorleans.raft.has_leader", "1 if the replica works and knows its group's leader, else 0.",
             static state => state is { Leader: not null, Failure: null } || state.IsLeader ? 1 : 0);
         OfReplicas("quorleans.raft.is_leader", "1 if the replica leads its group, else 0.", static state => state.IsLeader ? 1 : 0);

@@ -51,6 +51,21 @@ public sealed class NodeMetricsTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task ElectionTimeout_OfACalmNode_IsTheConfiguredOneInSeconds()
+    {
+        double? seconds = null;
+        using MeterListener listener = new();
+        listener.InstrumentPublished = static (instrument, self) =>
+        {
+            if (instrument is { Name: "quorleans.raft.election_timeout", Unit: "s" }) self.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<double>((_, value, tags, _) => seconds = tags[0].Value is "calm" ? value : seconds);
+        listener.Start();
+        await using (await OpenAsync("calm")) listener.RecordObservableInstruments();
+        Assert.Equal(0.28, seconds);
+    }
+
     private Task<NodeService> OpenAsync(string name)
     {
         string data = Path.Combine(_folder.Path, name);

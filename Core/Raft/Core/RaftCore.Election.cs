@@ -234,8 +234,8 @@ public sealed partial class RaftCore
     private void ResetElectionTimer()
     {
         _electionElapsed = 0;
-        int leastTicks = Leader.IsNone ? ElectionTicks : SilenceTimeouts * _options.ElectionTicks;
-        _electionTimeout = leastTicks + _random.Next(ElectionTicks);
+        int leastTicks = Leader.IsNone ? CurrentElectionTicks : CurrentSilenceTicks;
+        _electionTimeout = leastTicks + _random.Next(CurrentElectionTicks);
     }
 
     private RaftMessage VoteReply(RaftMessage request, bool granted, Term term) => new()

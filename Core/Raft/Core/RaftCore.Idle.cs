@@ -32,7 +32,7 @@ public sealed partial class RaftCore
             foreach (Progress peer in _peers.Values)
             {
                 if (peer.PauseTicks > 0) idle = Math.Min(idle, peer.PauseTicks);
-                if (peer.InFlight != 0) idle = Math.Min(idle, (RetransmitTicks << peer.BackOff) - peer.InFlightTicks);
+                if (peer.InFlight != 0) idle = Math.Min(idle, (CurrentRetransmitTicks << peer.BackOff) - peer.InFlightTicks);
             }
 
             return Math.Max(1, idle);

@@ -50,7 +50,7 @@ public sealed partial class RaftCore
     internal void OnLeaderAlive(LogTime time)
     {
         if (time > _heardTime) _heardTime = time;
-        Patience?.OnSilenceEnded(_electionElapsed);
+        AdaptiveTimeout?.OnSilenceEnded(_electionElapsed);
         ResetElectionTimer();
     }
 }

@@ -25,7 +25,7 @@ public sealed partial class RaftCore
         _leaderTicks++;
         _leavingTicks = Membership.IsMember(Self) ? 0 : _leavingTicks + 1;
         // A transfer that takes longer than an election timeout has failed (dissertation §3.10).
-        if (!_transferTarget.IsNone && ++_transferTicks >= ElectionTicks) _transferTarget = MemberId.None;
+        if (!_transferTarget.IsNone && ++_transferTicks >= CurrentElectionTicks) _transferTarget = MemberId.None;
         if (_electionElapsed >= _options.ElectionTicks)
         {
             _electionElapsed = 0;
@@ -40,7 +40,7 @@ public sealed partial class RaftCore
         {
             if (peer.QuietTicks != Progress.NeverHeard) peer.QuietTicks++;
             if (peer.PauseTicks > 0) peer.PauseTicks--;
-            if (peer.InFlight != 0 && ++peer.InFlightTicks >= RetransmitTicks << peer.BackOff) peer.Unanswered();
+            if (peer.InFlight != 0 && ++peer.InFlightTicks >= CurrentRetransmitTicks << peer.BackOff) peer.Unanswered();
         }
 
         TickReads();
@@ -55,7 +55,8 @@ public sealed partial class RaftCore
         foreach (Progress peer in _peers.Values)
         {
             // The follower may never return, and its snapshot's file would be kept as long. If it returns, it gets the newest snapshot.
-            if (!peer.RecentlyActive && peer.QuietTicks >= ElectionTicks - _options.ElectionTicks) peer.EndSnapshot();
+            // This check runs once in each configured timeout, so a node with a lengthened timeout must skip the first ones.
+            if (!peer.RecentlyActive && peer.QuietTicks >= AddedElectionTicks) peer.EndSnapshot();
             peer.RecentlyActive = false;
         }
 

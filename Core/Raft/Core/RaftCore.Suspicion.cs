@@ -6,30 +6,36 @@ public sealed partial class RaftCore
     private Suspicion? _suspicion;
     private int _failedQuorumChecks;
 
-    /// <summary>The patience of this member's node; null for fixed timeouts.</summary>
-    internal Patience? Patience { get; init; }
+    /// <summary>The adaptive timeout of this member's node; null for fixed timeouts. Every <c>RaftNode</c> sets it.</summary>
+    internal AdaptiveTimeout? AdaptiveTimeout { get; init; }
 
-    private int Timeouts => Patience?.Timeouts ?? 1;
+    private int Multiplier => AdaptiveTimeout?.Multiplier ?? 1;
 
-    private int SilenceTimeouts => Patience?.SilenceTimeouts ?? 1;
+    private int SilenceMultiplier => AdaptiveTimeout?.SilenceMultiplier ?? 1;
 
-    private int ElectionTicks => Timeouts * _options.ElectionTicks;
+    // The values in _options are the configured ones. Loyalty and leases use those, and must not use the lengthened values below.
+    private int CurrentElectionTicks => Multiplier * _options.ElectionTicks;
 
-    private int RetransmitTicks => Timeouts * _options.RetransmitTicks;
+    private int CurrentSilenceTicks => SilenceMultiplier * _options.ElectionTicks;
+
+    private int CurrentRetransmitTicks => Multiplier * _options.RetransmitTicks;
+
+    /// <summary>The ticks by which the election timeout is currently longer than the configured one.</summary>
+    private int AddedElectionTicks => CurrentElectionTicks - _options.ElectionTicks;
 
     private void Suspect(int silentTicks)
     {
-        if (Patience is null || silentTicks < _options.ElectionTicks) return;
-        _suspicion = new Suspicion(Role, Term, Leader, Patience.Now - silentTicks);
+        if (AdaptiveTimeout is null || silentTicks < _options.ElectionTicks) return;
+        _suspicion = new Suspicion(Role, Term, Leader, AdaptiveTimeout.Now - silentTicks);
     }
 
     private void NoteSignOfLife(RaftMessage message)
     {
         if (message.From == Leader && message.Term == Term && message.Kind == MessageKind.AppendEntries)
-            Patience?.OnSilenceEnded(_electionElapsed);
+            AdaptiveTimeout?.OnSilenceEnded(_electionElapsed);
         if (_suspicion is not { } suspicion || !suspicion.IsRefutedBy(message)) return;
         _suspicion = null;
-        Patience!.OnSilenceEnded(Patience.Now - suspicion.SilentSince);
+        AdaptiveTimeout!.OnSilenceEnded(AdaptiveTimeout.Now - suspicion.SilentSince);
     }
 
     /// <summary>CheckQuorum (dissertation §6.2): without contact to a majority, another leader may exist already.</summary>
@@ -37,12 +43,12 @@ public sealed partial class RaftCore
     {
         if (HasActiveQuorum())
         {
-            Patience?.OnSilenceEnded(_failedQuorumChecks * _options.ElectionTicks);
+            AdaptiveTimeout?.OnSilenceEnded(_failedQuorumChecks * _options.ElectionTicks);
             _failedQuorumChecks = 0;
             return false;
         }
 
-        if (++_failedQuorumChecks < SilenceTimeouts) return false;
+        if (++_failedQuorumChecks < SilenceMultiplier) return false;
         Suspect(_failedQuorumChecks * _options.ElectionTicks);
         return true;
     }

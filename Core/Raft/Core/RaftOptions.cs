@@ -9,9 +9,14 @@ public sealed record RaftOptions
     public int TickMilliseconds { get; init; } = 10;
 
     /// <summary>
-    /// The election timeout in ticks. A follower campaigns after a random time between this and twice this without a leader (paper §5.2). It is also the time for which a voter is loyal to
-    /// an active leader, and for which a leader continues without a quorum. Default: 28.
+    /// The election timeout of a calm node, in ticks. A follower without a leader campaigns after a random time between this value and
+    /// twice this value (paper §5.2). A leader steps down if no majority has responded for this time. Default: 28.
     /// </summary>
+    /// <remarks>
+    /// A node lengthens both times when a member that it took for dead responds after all: up to 8 times, and up to 24 times for a silent
+    /// leader or majority if the node also lacks CPU time. It returns to this value after 72 timeouts without such a silence, or 216 if it
+    /// lacks CPU time. A voter's loyalty to an active leader, and leases, always use the configured value.
+    /// </remarks>
     public int ElectionTicks { get; init; } = 28;
 
     /// <summary>Ticks between a leader's heartbeats. Must be far below <see cref="ElectionTicks"/>. Default: 8, but at most a third of <see cref="ElectionTicks"/>.</summary>
@@ -25,6 +30,7 @@ public sealed record RaftOptions
     /// Ticks after which an unanswered AppendEntries or InstallSnapshot is sent again. The time is doubled up to three times while requests remain unanswered, because a follower with a hung disk
     /// keeps every copy in memory. Default: 25.
     /// </summary>
+    /// <remarks>A node lengthens this time by up to 8 times, together with <see cref="ElectionTicks"/>.</remarks>
     public int RetransmitTicks { get; init; } = 25;
 
     /// <summary>The maximum payload of one entry in bytes. Default: 8 MiB.</summary>

@@ -109,7 +109,7 @@ internal sealed partial class NodeLoop
 
     private void AddReplica(GroupId id, MemberId self, RaftRestore restore, LogGroup log, IStateMachine machine, string? snapshotFile = null, long snapshotBytes = 0)
     {
-        RaftCore core = new(Options.Raft, id, self, restore, Options.NextSeed()) { Patience = Clock.Patience };
+        RaftCore core = new(Options.Raft, id, self, restore, Options.NextSeed()) { AdaptiveTimeout = Clock.AdaptiveTimeout };
         Replica replica = new(this, core, log, machine, snapshotFile, snapshotBytes, _admission);
         if (!_ports.TryAdd(id.Name, replica)) throw new InvalidOperationException($"Group {id.Name} has a replica here already.");
         SetReplicas([.. _replicas, replica]);

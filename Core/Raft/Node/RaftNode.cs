@@ -22,7 +22,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     private readonly Action<string> _stop;
     private readonly Action _close;
     private readonly Task _ended;
-    private readonly Patience _patience;
+    private readonly AdaptiveTimeout _timeout;
     private ITimer? _timer;
     private uint _referrals;
     private int _disposed;
@@ -36,7 +36,7 @@ public sealed partial class RaftNode : IAsyncDisposable
         (Load, Traffic, Statistics) = (new LoadStatistics(admission), traffic, loop.Log.Statistics);
         (_stop, _close, _ended, Failed) = (loop.Stop, loop.Dispose, loop.Ended, loop.Failed);
         (Memory, _queryAtOnce) = (loop.Memory, loop.TryQueryAtOnce);
-        _patience = loop.Clock.Patience;
+        _timeout = loop.Clock.AdaptiveTimeout;
         _portsByName = ports.GetAlternateLookup<ReadOnlySpan<char>>();
         loop.RoleChanged = state => _roleChanged?.Invoke(state);
         loop.MembersChanged = state => MembersChanged?.Invoke(state);
@@ -70,9 +70,12 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// <inheritdoc cref="NodeLoop.CpuWaits"/>
     internal CpuWaits? CpuWaits { get; private set; }
 
-    /// <inheritdoc cref="Patience.IsStarved"/>
+    /// <inheritdoc cref="AdaptiveTimeout.IsStarved"/>
     /// <remarks>Only for reports, because the loop may change it meanwhile.</remarks>
-    internal bool IsStarved => _patience.IsStarved;
+    internal bool IsStarved => _timeout.IsStarved;
+
+    /// <summary>The least time for which this node's followers currently wait for a silent leader. Only for reports, too.</summary>
+    internal long CurrentElectionMs => (long)_timeout.SilenceMultiplier * Options.Raft.ElectionTicks * Options.Raft.TickMilliseconds;
 
     /// <summary>Called on the node's loop when a replica's role, term or leader has changed. Must be quick.</summary>
     public Action<ReplicaState>? RoleChanged

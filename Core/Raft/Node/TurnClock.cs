@@ -7,9 +7,9 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     internal static readonly TimeSpan TurnLimit = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The number of ticks since the start.</summary>
-    internal long Ticks => Patience.Now;
+    internal long Ticks => AdaptiveTimeout.Now;
 
-    internal Patience Patience { get; } = new(options.ElectionTicks);
+    internal AdaptiveTimeout AdaptiveTimeout { get; } = new(options.ElectionTicks);
 
     /// <summary>The timestamp at which this turn began.</summary>
     internal long TurnStarted { get; private set; }
@@ -17,13 +17,14 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     /// <summary>Whether this turn has used up its time. Each turn does at least one piece of work.</summary>
     internal bool IsTurnOver => time.GetElapsedTime(TurnStarted) >= TurnLimit;
 
+    /// <summary>The configured election timeout, which <see cref="AdaptiveTimeout"/> does not change.</summary>
     internal int ElectionTicks => options.ElectionTicks;
 
     internal int HeartbeatTicks => options.HeartbeatTicks;
 
     internal void BeginTurn() => TurnStarted = time.GetTimestamp();
 
-    internal void Advance(int ticks, bool lacksCpu = false) => Patience.Advance(ticks, lacksCpu);
+    internal void Advance(int ticks, bool lacksCpu = false) => AdaptiveTimeout.Advance(ticks, lacksCpu);
 
     internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);
 

@@ -6,11 +6,15 @@ internal sealed partial class CoreCluster
     private readonly int[] _drift = [10, 9, 12, 10, 8, 11]; // milliseconds between ticks: no two clocks agree
     private readonly long[] _pausedUntil;
 
+    /// <summary>The time of the last event that a fault had delayed beyond <see cref="Heal"/>, such as a duplicated message.</summary>
+    internal long LastDelayedEventAt { get; private set; }
+
     /// <summary>Ends all faults: all members run, all messages are delivered, disks are fast, and clients stop.</summary>
     internal void Heal()
     {
         _network.Heal();
         _clients = false;
+        LastDelayedEventAt = _queue.UnorderedItems.Max(static item => item.Element.Member is null ? 0 : item.Priority.At);
         Array.Clear(_pausedUntil);
         _profile = _profile with
         {

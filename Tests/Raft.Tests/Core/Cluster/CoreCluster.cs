@@ -34,12 +34,14 @@ internal sealed partial class CoreCluster : IMemberHost
 
     /// <summary>Builds and starts a cluster.</summary>
     /// <param name="seed">Decides everything.</param>
+    /// <param name="isAdaptive">Whether the members have the adaptive election timeout, as those of a real node do.</param>
     /// <param name="profile">How rough it is; drawn from the seed when null.</param>
     /// <param name="trace">Takes a line for each event, for a failing seed; null costs nothing.</param>
-    internal CoreCluster(ulong seed, RunProfile? profile = null, List<string>? trace = null)
+    internal CoreCluster(ulong seed, bool isAdaptive, RunProfile? profile = null, List<string>? trace = null)
     {
         (_random, _trace) = (new SplitMix64(seed), trace);
         _profile = profile ?? RunProfile.Draw(ref _random);
+        if (isAdaptive) _profile = _profile.WithAdaptiveTimeout(ref _random);
         _network = new FakeNetwork(MaximumId);
         _pausedUntil = new long[MaximumId + 1];
         _initial = Build(_profile);
@@ -61,6 +63,24 @@ internal sealed partial class CoreCluster : IMemberHost
 
     /// <summary>How many changes of configuration were begun.</summary>
     internal int Changes { get; private set; }
+
+    /// <summary>Whether AppendEntries is so small that a member that lags gets only one entry in each round trip.</summary>
+    internal bool HasSmallestMessages => _profile.Options.MaxAppendBytes == RunProfile.SmallestAppendBytes;
+
+    /// <summary>The largest <see cref="CoreMember.SilenceMultiplier"/> of the members that run.</summary>
+    internal int SilenceMultiplier
+    {
+        get
+        {
+            int largest = 1;
+            foreach (CoreMember member in _members)
+                if (member.Up) largest = Math.Max(largest, member.SilenceMultiplier);
+            return largest;
+        }
+    }
+
+    /// <summary>The largest <see cref="SilenceMultiplier"/> that the run has had.</summary>
+    internal int PeakMultiplier { get; private set; } = 1;
 
     /// <summary>Milliseconds for a request, the receiver's write and the answer, if nothing is lost.</summary>
     internal int LongestRoundTrip => 2 * _profile.MaxDelay + _profile.MaxDiskDelay;
@@ -101,6 +121,7 @@ internal sealed partial class CoreCluster : IMemberHost
         Run(next);
         if (next.Member is not { Up: true } touched) return;
         Checker.Check(touched);
+        PeakMultiplier = Math.Max(PeakMultiplier, touched.SilenceMultiplier);
         if (!touched.Core.IsRemoved) return;
         _trace?.Add($"{Now,6} retire {touched.Id}");
         Removed++;
@@ -170,7 +191,10 @@ internal sealed partial class CoreCluster : IMemberHost
 
     private void Join()
     {
-        CoreMember member = new(this, new MemberId(_members.Count + 1), _initial, _profile.Options, _profile.ChunkBytes);
+        CoreMember member = new(this, new MemberId(_members.Count + 1), _initial, _profile.Options, _profile.ChunkBytes)
+        {
+            Timeouts = _profile.Timeouts, LacksCpu = _profile.StarvedPercent > 0 && _random.Next(100) < _profile.StarvedPercent,
+        };
         _members.Add(member);
         Start(member);
     }

@@ -20,6 +20,14 @@ internal sealed class CoreMember(IMemberHost host, MemberId id, Membership initi
 
     internal DigestMachine Machine { get; private set; } = new();
 
+    internal TimeoutMode Timeouts { get; init; }
+
+    /// <summary>Whether its node reports a lack of CPU time to the adaptive timeout.</summary>
+    internal bool LacksCpu { get; set; }
+
+    /// <summary>The number of configured election timeouts for which it currently waits for a silent leader.</summary>
+    internal int SilenceMultiplier => Core.AdaptiveTimeout?.SilenceMultiplier ?? 1;
+
     internal bool Up { get; private set; }
 
     /// <summary>Its group has removed it and its driver has deleted all it had: it never runs again.</summary>
@@ -44,7 +52,9 @@ internal sealed class CoreMember(IMemberHost host, MemberId id, Membership initi
         {
             HardState = Disk.HardState, InitialMembership = initial, Snapshot = Disk.Snapshot, Entries = [.. Disk.Entries],
         };
-        Core = new RaftCore(options, Group, id, restore, seed);
+        AdaptiveTimeout? timeout = Timeouts == TimeoutMode.Fixed ? null : new AdaptiveTimeout(options.ElectionTicks);
+        if (Timeouts == TimeoutMode.Adaptive) timeout!.Advance(1000 * options.ElectionTicks, LacksCpu);
+        Core = new RaftCore(options, Group, id, restore, seed) { AdaptiveTimeout = timeout };
         Pump();
     }
 
@@ -59,6 +69,7 @@ internal sealed class CoreMember(IMemberHost host, MemberId id, Membership initi
 
     internal void Tick()
     {
+        Core.AdaptiveTimeout?.Advance(1, LacksCpu);
         Core.Tick();
         Pump();
     }

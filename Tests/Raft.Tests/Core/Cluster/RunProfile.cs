@@ -3,6 +3,8 @@ namespace Quorleans.Raft.Tests;
 /// <summary>How rough a random run is. Each seed draws its own (swarm testing), since a mix of everything at once hides what needs a quiet moment.</summary>
 internal sealed record RunProfile
 {
+    internal const int SmallestAppendBytes = 64;
+
     internal int Voters { get; init; }
 
     internal int Learners { get; init; }
@@ -47,6 +49,11 @@ internal sealed record RunProfile
 
     internal bool Changes { get; init; }
 
+    internal TimeoutMode Timeouts { get; init; }
+
+    /// <summary>The probability that a member lacks CPU time, by its own report.</summary>
+    internal int StarvedPercent { get; init; }
+
     internal static RunProfile Draw(ref SplitMix64 random) => new()
     {
         Voters = Pick(ref random, 1, 2, 3, 3, 3, 4, 5, 5),
@@ -54,7 +61,8 @@ internal sealed record RunProfile
         Options = new RaftOptions
         {
             ElectionTicks = 10, HeartbeatTicks = Pick(ref random, 2, 3), RetransmitTicks = Pick(ref random, 4, 10),
-            MaxAppendBytes = Pick(ref random, 64, 200, 4096), MaxEntryBytes = 256, MaxPendingBytes = Pick(ref random, 512, 1 << 16),
+            MaxAppendBytes = Pick(ref random, SmallestAppendBytes, 200, 4096), MaxEntryBytes = 256,
+            MaxPendingBytes = Pick(ref random, 512, 1 << 16),
             MaxReadRounds = Pick(ref random, 1, 2, 3), MaxPendingReads = 50,
         },
         ChunkBytes = Pick(ref random, 7, 32, 1000),
@@ -69,6 +77,11 @@ internal sealed record RunProfile
         DeferPercent = Pick(ref random, 0, 0, 30, 70),
         Crashes = random.Next(4) > 0, Partitions = random.Next(4) > 0, Pauses = random.Next(3) == 0,
         Snapshots = random.Next(3) > 0, Transfers = random.Next(3) == 0, Changes = random.Next(2) == 0,
+    };
+
+    internal RunProfile WithAdaptiveTimeout(ref SplitMix64 random) => this with
+    {
+        Timeouts = random.Next(4) == 0 ? TimeoutMode.NewNode : TimeoutMode.Adaptive, StarvedPercent = Pick(ref random, 0, 0, 50, 100),
     };
 
     private static int Pick(ref SplitMix64 random, params ReadOnlySpan<int> values) => values[random.Next(values.Length)];

@@ -12,7 +12,7 @@ internal sealed class TranscriptCluster : IMemberHost
     private readonly FakeNetwork _network;
     private readonly ClusterChecker _checker;
 
-    internal TranscriptCluster(int voters, int learners, int spares, RaftOptions options, List<string> lines)
+    internal TranscriptCluster(int voters, int learners, int spares, RaftOptions options, TimeoutMode timeouts, List<string> lines)
     {
         int count = voters + learners + spares;
         (_lines, _network) = (lines, new FakeNetwork(count));
@@ -23,7 +23,7 @@ internal sealed class TranscriptCluster : IMemberHost
         _checker = new ClusterChecker(_members, count, initial);
         for (int id = 1; id <= count; id++)
         {
-            _members.Add(new CoreMember(this, new MemberId(id), initial, options, chunkBytes: 16));
+            _members.Add(new CoreMember(this, new MemberId(id), initial, options, chunkBytes: 16) { Timeouts = timeouts });
             Start(id);
         }
 
@@ -193,6 +193,12 @@ internal sealed class TranscriptCluster : IMemberHost
     private static string Payload(in LogEntry entry) => entry.Kind == EntryKind.Configuration
         ? Describe(MembershipCodec.Decode(entry.Payload.Span))
         : Encoding.UTF8.GetString(entry.Payload.Span);
+
+    internal void Timeouts()
+    {
+        foreach (CoreMember member in _members)
+            _lines.Add($"{member.Id}: election x{member.Core.AdaptiveTimeout?.Multiplier ?? 1} silence x{member.SilenceMultiplier}");
+    }
 
     internal void Status()
     {

@@ -75,6 +75,8 @@ internal sealed class TranscriptRunner
             case "inflight": cluster.InFlight(); break;
             case "log": cluster.Log(Number(words, 1)); break;
             case "status": cluster.Status(); break;
+            case "timeouts": cluster.Timeouts(); break;
+            case "starve": cluster.Member(Number(words, 1)).LacksCpu = true; break;
             case "stabilize":
                 cluster.Stabilize(words.Length > 1
                     ? [.. words[1..].Select(word => int.Parse(word, CultureInfo.InvariantCulture))]
@@ -88,17 +90,19 @@ internal sealed class TranscriptRunner
     {
         RaftOptions options = new() { ElectionTicks = 10, HeartbeatTicks = 3, RetransmitTicks = 10 };
         (int learners, int spares) = (0, 0);
+        TimeoutMode timeouts = TimeoutMode.Fixed;
         foreach (string word in words.AsSpan(2))
         {
             string[] pair = word.Split('=');
             int value = int.Parse(pair[1], CultureInfo.InvariantCulture);
             if (pair[0] == "learners") learners = value;
             else if (pair[0] == "spares") spares = value;
+            else if (pair[0] == "adaptive") timeouts = value == 1 ? TimeoutMode.Adaptive : TimeoutMode.Fixed;
             else if (pair[0] == "max-append") options = options with { MaxAppendBytes = value };
             else throw new InvalidDataException($"Unknown setting '{pair[0]}'.");
         }
 
-        return new TranscriptCluster(Number(words, 1), learners, spares, options, _lines);
+        return new TranscriptCluster(Number(words, 1), learners, spares, options, timeouts, _lines);
     }
 
     private static MembershipChange ReadChange(TranscriptCluster cluster, string[] words)

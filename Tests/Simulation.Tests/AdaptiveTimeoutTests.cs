@@ -5,7 +5,7 @@ using Xunit;
 namespace Quorleans.Simulation.Tests;
 
 /// <summary>Slow is not dead (decision 0068). All times are virtual.</summary>
-public sealed class PatienceTests
+public sealed class AdaptiveTimeoutTests
 {
     [Theory]
     [InlineData(1ul, false)]
@@ -39,8 +39,10 @@ public sealed class PatienceTests
         Term term = TermOf(cluster);
         Starve(cluster, random, turns: 300);
         Assert.Equal(term, TermOf(cluster));
+        Assert.Contains(cluster.Nodes, static node => node.Raft!.CurrentElectionMs > 280);
 
         cluster.Run(25_000);
+        Assert.All(cluster.Nodes, static node => Assert.Equal(280, node.Raft!.CurrentElectionMs));
         SimulatedNode old = cluster.Leader;
         old.Crash(UnsyncedFate.Kept);
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, 0, 600);
@@ -81,6 +83,7 @@ public sealed class PatienceTests
         for (int i = 0; i < 4; i++) PauseLeader(cluster, pauseMs: 6_000, thenMs: 30_000);
         Assert.Equal(term, TermOf(cluster));
         Assert.All(cluster.Followers, static node => Assert.True(node.Raft!.IsStarved));
+        Assert.All(cluster.Followers, static node => Assert.Equal(24 * 280, node.Raft!.CurrentElectionMs));
 
         SimulatedNode old = cluster.Leader;
         old.Crash(UnsyncedFate.Kept);
