@@ -107,7 +107,7 @@ internal sealed class GatewayNodeAdmin(IClusterConnector connector, ConnectOptio
 
     private static async Task<IReadOnlyList<NodeReport>> ListAsync(ICluster cluster, CancellationToken cancellationToken) =>
     [
-        .. from node in (await SurveyAsync(cluster, cancellationToken)).Nodes.OrderBy(static node => node.Name, StringComparer.Ordinal)
+        .. from node in (await SurveyAsync(cluster, cancellationToken)).Nodes.OrderBy(static node => node.Name, NameOrder.Instance)
            let place = cluster.Layout?.Nodes.FirstOrDefault(one => one.Name == node.Name)
            select new NodeReport(
                node.Name, node.State == Running ? Running : "Down",

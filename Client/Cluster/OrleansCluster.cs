@@ -139,7 +139,7 @@ internal sealed class OrleansCluster(IHost host, ConnectOptions connection) : IC
 
     private async Task<IReadOnlyList<ReplicaReport>> GetReplicasAsync(string group, IReadOnlyList<string> nodes, CancellationToken cancellationToken)
     {
-        SortedDictionary<string, ReplicaReport> reports = new(StringComparer.Ordinal);
+        SortedDictionary<string, ReplicaReport> reports = new(NameOrder.Instance);
         await AskAsync(group, nodes, reports, cancellationToken);
         // The first group may have moved away from these nodes.
         if (reports.Values.All(static report => report.Status is not { Members.Count: > 0 })) await AskAsync(group, _options.Nodes.Where(node => !reports.ContainsKey(node)), reports, cancellationToken);

@@ -57,7 +57,7 @@ internal sealed class LocalNodeOptions(string description)
         ];
         return nodes is [var only] ? At(only, Path.Combine(data, only)) : throw ClientException.Usage(nodes.Length == 0
             ? $"'{data}' has no node's data; check the path, or name a new node with --node"
-            : $"'{data}' has the nodes {string.Join(", ", nodes.Order(StringComparer.Ordinal))}; name one with --node");
+            : $"'{data}' has the nodes {string.Join(", ", nodes.Order(NameOrder.Instance))}; name one with --node");
     }
 
     private static ConfiguredNode At(string name, string folder) =>

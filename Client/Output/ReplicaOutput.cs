@@ -106,7 +106,7 @@ internal static class ReplicaOutput
         int version = known.Max(static status => (int?)status.ClusterVersion) ?? 0;
         if (version == 0 || known.All(status => status.SpokenVersion <= version)) return;
         string[] older =
-            [.. known.Where(one => one.SpokenVersion <= version).Select(static one => one.Node).Distinct().Order(StringComparer.Ordinal)];
+            [.. known.Where(one => one.SpokenVersion <= version).Select(static one => one.Node).Distinct().Order(NameOrder.Instance)];
         string reason = older.Length == 0 ? "It rises soon." : $"It rises when {string.Join(", ", older)} runs the new program, too.";
         output.Ansi.MarkupLineInterpolated(CultureInfo.InvariantCulture, $"The cluster is at version {version}. {reason}");
     }

@@ -10,6 +10,17 @@ namespace Quorleans.HostingParts.Tests.Assessment;
 public sealed class ClusterAssessmentTests
 {
     [Fact]
+    public void NodesAndReplicas_AreSortedByTheirNumbers()
+    {
+        string[] expected = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9", "n10", "n11"];
+        ClusterOverview overview = ReportedCluster.Healthy(expected.Length).Assess();
+        Assert.Equal(expected, overview.Nodes.Select(static node => node.Name));
+        Assert.All(overview.Groups, group => Assert.Equal(expected, group.Replicas.Select(static replica => replica.Node)));
+        string[] mixed = ["east", "east2", "east10", "n", "n1", "n01", "shop-9", "shop-10"];
+        Assert.Equal(mixed, Enumerable.Reverse(mixed).Order(NameOrder.Instance));
+    }
+
+    [Fact]
     public void Cluster_HasNoFinding_WhenAllReplicasWork()
     {
         ClusterOverview overview = Healthy().Assess();

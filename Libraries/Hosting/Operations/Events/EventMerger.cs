@@ -56,7 +56,7 @@ internal static class EventMerger
         ClusterEvent first = same[0].Change;
         ClusterEvent best = same.Select(static record => record.Change)
             .FirstOrDefault(change => change.DurationMs is not null && change.TimeMs - first.TimeMs <= TimelyMs, first);
-        string[] observers = [.. same.Select(static record => record.Observer).Order(StringComparer.Ordinal)];
+        string[] observers = [.. same.Select(static record => record.Observer).Order(NameOrder.Instance)];
         string text = namesObservers ? $"{best.Text.TrimEnd('.')} (seen by {string.Join(", ", observers)})." : best.Text;
         return new ListedEvent(
             first.TimeMs, best.Kind, best.Level, text, best.Node, best.Group, best.Shard, best.Alarm, best.DurationMs, observers,

@@ -73,5 +73,6 @@ internal sealed class LayoutWatch
     };
 
     private static string Describe(Membership members) => string.Join(", ", members.All()
-        .Select(member => members.IsVoter(member.Id) ? member.Node : $"{member.Node} (learner)").Order(StringComparer.Ordinal));
+        .OrderBy(static member => member.Node, NameOrder.Instance)
+        .Select(member => members.IsVoter(member.Id) ? member.Node : $"{member.Node} (learner)"));
 }

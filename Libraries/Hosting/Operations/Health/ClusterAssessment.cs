@@ -31,7 +31,7 @@ internal static class ClusterAssessment
             Autopilot = autopilot,
             Node = reports.Node,
             ClockMs = reports.ClockMs,
-            Nodes = [.. nodes.OrderBy(static node => node.Name, StringComparer.Ordinal)],
+            Nodes = [.. nodes.OrderBy(static node => node.Name, NameOrder.Instance)],
             ShardMap = map is null ? [] : ShardOverview.Of(map, groups, reports.Nodes),
             Groups = groups,
             Shards = reports.Controller.Answers ? map?.Shards.Length ?? 0 : 0,
@@ -107,7 +107,7 @@ internal static class ClusterAssessment
         ILookup<string, MemberStatus> members = MembersOf(group, answers, map)
             .ToLookup(static member => member.Node, StringComparer.Ordinal);
         IEnumerable<string> nodes = members.Select(static node => node.Key).Union(current.Select(static replica => replica.Node));
-        ReplicaOverview[] replicas = [.. nodes.Order(StringComparer.Ordinal).Select(DescribeReplica)];
+        ReplicaOverview[] replicas = [.. nodes.Order(NameOrder.Instance).Select(DescribeReplica)];
         int shards = gid == 0 ? 0 : map?.Shards.Count(shard => shard.Owner == gid) ?? 0;
         return new GroupOverview(group, leads, current.Max(static replica => (long?)replica.Term) ?? 0, shards, replicas)
         {

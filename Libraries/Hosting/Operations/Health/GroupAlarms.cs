@@ -50,7 +50,7 @@ internal static class GroupAlarms
     }
 
     private static IEnumerable<ClusterAlarm> LostVotes(ClusterOverview overview) =>
-        from node in overview.Groups.SelectMany(static one => NamesOf(one.Replicas)).Distinct().Order(StringComparer.Ordinal)
+        from node in overview.Groups.SelectMany(static one => NamesOf(one.Replicas)).Distinct().Order(NameOrder.Instance)
         let lost = DescribeLostVotes(overview, node)
         where lost is not null
         select new ClusterAlarm(AlarmKinds.NoVote, false, $"Node {lost}.",
