@@ -7,6 +7,19 @@ namespace Quorleans.Architecture.Tests;
 /// <summary>The effect of the package's build files on an application's project.</summary>
 public sealed class PackageTargetsTests
 {
+    /// <summary>Otherwise <c>dotnet pack --no-build</c> fails with NETSDK1085, or misses the SQL engine's launchers.</summary>
+    [Theory]
+    [InlineData("Packages/MapReduce", "", "BuildProjectReferences")]
+    [InlineData("Libraries/Sql/Engine", "osx", "NoBuild")]
+    public async Task PackWithoutABuild_BuildsOnlyTheLaunchers(string project, string platform, string switchedOff)
+    {
+        string[] arguments =
+            ["msbuild", project, "-p:NoBuild=true", $"-p:RuntimeIdentifier={platform}", $"-getProperty:{switchedOff}", "-nodeReuse:false"];
+        ProcessStartInfo start = new("dotnet", arguments) { RedirectStandardOutput = true, WorkingDirectory = DocumentTests.Root };
+        using Process evaluation = Process.Start(start)!;
+        Assert.Equal("false", (await evaluation.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken)).Trim());
+    }
+
     /// <summary>Otherwise a deployment would start with the identity of the developer's node, whose log is not published.</summary>
     [Fact]
     public async Task DataOfADevelopersNode_IsNeitherPublishedNorWatched()
