@@ -80,7 +80,8 @@ internal sealed partial class Round
     private Risk RiskAfterMove(GroupView group, string from, string to) =>
         _placement.RiskOf(VoterNodesOf(group).Where(node => node != from).Append(to));
 
-    // No replica of a busy node may suit an idle one. A node between the two then passes one on, and takes one of the busy node.
+    // A busy node may have no replica that can move to an idle node. A node with medium load then gives the idle node one of its own,
+    // and takes one from the busy node.
     private bool CouldRelieveAnother(string node) => _loads.Values.Max() > LoadOf(node) && TakesLoad(_nodes[node]) &&
         (from one in DataGroups
          where !one.IsOn(node) && !one.Learners.Any() && !IsOnFlappingNode(one) && _disks.Fits(node, _disks.BytesOf(one), DiskBudget.Roomy)

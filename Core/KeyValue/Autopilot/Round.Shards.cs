@@ -8,8 +8,9 @@ internal sealed partial class Round
 
     private IEnumerable<GroupView> DataGroups => _view.Groups.Where(static group => group.HoldsData);
 
-    // With as many groups as nodes, each node holds a like share of the data and leads one group. Several groups on the same nodes are
-    // slower than one, so a cluster without spare nodes keeps its single group, unless that would put all grains on one silo.
+    // With as many groups as nodes, each node holds a like share of the data. About a third of the nodes lead these groups, or all nodes
+    // if grains run beside their leaders (ChooseLeadingNodes). Several groups on the same nodes are slower than one, so a cluster without
+    // spare nodes keeps its single group, unless that would put all grains on one silo.
     private IEnumerable<Step> PlanGroups()
     {
         if (_view.Shards is not { } shards || Record.Has(MarkKind.Shards)) return [];
@@ -25,7 +26,8 @@ internal sealed partial class Round
         return [];
     }
 
-    // With fewer than three new nodes, each new group needs a full one. That only gets shards that it has already, and loses others.
+    // With fewer than three new nodes, each new group must include a nearly full node. That node only receives shards that it already
+    // stores, and gives up others.
     private bool TakesShards(NodeView node) => TakesLoad(node)
         || (TakesLoad(node with { HasRoom = true }) && _disks.MissingOn(node.Name) > 0
             && !_view.Groups.SelectMany(static group => group.Members).Any(member => member.Node == node.Name && member.IsFull));
