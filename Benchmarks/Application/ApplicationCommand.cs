@@ -85,6 +85,7 @@ internal sealed class ApplicationCommand : Command
         await RunAsync(carts.MeasureLeasesAsync, Group.Leases);
         await RunAsync(new GrowthRows(setup, turns, cancellationToken).MeasureAsync, Group.Growth, Group.Cache, Group.Protected);
         await RunAsync(new SettingRows(setup, turns, cancellationToken).MeasureAsync, Group.Settings);
+        await RunAsync(targets.MeasureSheddingAsync, Group.Shedding);
         await RunAsync(new ListRows(setup, turns, cancellationToken).MeasureAsync, Group.Lists);
 
         Task RunAsync(Func<Task> measure, params string[] groups) =>

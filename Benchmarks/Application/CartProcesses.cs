@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Net.Http.Json;
 using System.Security.Cryptography;
 using Quorleans.Benchmarks.Carts;
@@ -12,6 +13,9 @@ namespace Quorleans.Benchmarks.Application;
 /// <param name="count">Their number. A single process has no secret and no list of nodes, as in the README.</param>
 internal sealed class CartProcesses(int count = 3) : IPeerServers
 {
+    /// <summary>The feature with which the processes speak only HTTP/2, without TLS.</summary>
+    public const string Http2 = "--Kestrel:EndpointDefaults:Protocols=Http2";
+
     private const int Silo = 0, Gateway = 1, Web = 2, Peer = 3, PortsOfOne = 4, ShownCharacters = 4000;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20), Timeout = TimeSpan.FromMinutes(4);
     private readonly int _firstPort = Ports.FindRun(count * PortsOfOne);
@@ -49,6 +53,8 @@ internal sealed class CartProcesses(int count = 3) : IPeerServers
         string program, DirectoryInfo folder, string? database, string[] features, CancellationToken cancellationToken)
     {
         _startAgain = token => StartAsync(program, folder, database, features, token);
+        if (features.Contains(Http2))
+            (_http.DefaultRequestVersion, _http.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
 
         // These are .NET's defaults, which QuickStart has changed.
         Dictionary<string, string> environment = new(Variables)

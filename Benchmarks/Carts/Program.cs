@@ -46,6 +46,9 @@ builder.UseOrleans(silo =>
 #if !BEFORE_0_10
         if (settings.GetValue("BesideData", defaultValue: true)) silo.UseQuorleansPlacement();
 #endif
+#if !BEFORE_0_11
+        if (settings.GetValue("LoadShedding", defaultValue: true)) silo.UseQuorleansLoadShedding();
+#endif
     }
 
     long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
@@ -59,6 +62,8 @@ builder.UseOrleans(silo =>
 });
 builder.Services.AddSingleton<Events>().AddSingleton<Callers>();
 if (isScale) builder.Services.AddAuthorization();
+// The open loop stands for many users, so one connection must not limit it.
+builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.Http2.MaxStreamsPerConnection = 100_000);
 
 WebApplication app = builder.Build();
 #if !BEFORE_0_9
@@ -66,6 +71,12 @@ app.MapDeadlines();
 if (isScale) app.MapScale();
 #endif
 app.MapGet("/silos", static async (IGrainFactory grains) => (await grains.GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count);
-app.MapPost("/load", static (Load load, Callers callers) => callers.RunAsync(load));
+app.MapPost("/load", static (Load load, Callers callers) =>
+{
+    // The calls of an admitted request pass load shedding. These stand for many requests, so each must meet it.
+    using (ExecutionContext.SuppressFlow()) return Task.Run(() => callers.RunAsync(load));
+});
+app.MapPost("/orders", static (IGrainFactory grains) =>
+    grains.GetGrain<ICartGrain>(GrainId.Create("localcart", Guid.NewGuid().ToString("N"))).RunAsync(Work.WriteAndLeave, lines: 5));
 app.MapGet("/delivered", static (Events events) => events.Delivered);
 await app.RunAsync();

@@ -38,6 +38,7 @@ internal sealed class OverloadCommand : Command
         {
             if (result.GetValueOrDefault<int>() is < 0 or > 1000) result.AddError("--added-sync must be 0 to 1000.");
         });
+        Add(new HttpCommand());
         SetAction(RunAsync);
     }
 

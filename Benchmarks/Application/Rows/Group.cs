@@ -8,7 +8,7 @@ internal static class Group
     public const string Cluster = "cluster", Cold = "cold", Single = "single", Leases = "leases", Streams = "streams";
     public const string Start = "start", Reads = "reads", Idle = "idle", Ordinary = "ordinary", Defaults = "defaults";
     public const string Growth = "growth", Cache = "cache", Settings = "settings", Lists = "lists", Writes = "writes";
-    public const string Protected = "protected";
+    public const string Protected = "protected", Shedding = "shedding";
 
     /// <summary>Stands for the groups <see cref="OfTargets"/>.</summary>
     public const string Targets = "targets";
@@ -23,7 +23,7 @@ internal static class Group
     public static string[] All =>
     [
         .. Standard, Cluster, Cold, Single, Leases, Streams, Lists, Deadlines, Growth, Cache, Settings, Targets, Writes, Readme, Protected,
-        .. OfTargets.Except(Standard),
+        Shedding, .. OfTargets.Except(Standard),
     ];
 
     public static string[] Expand(string name) => name switch

@@ -40,6 +40,19 @@ internal sealed class TargetRows(Setup setup, Turns turns, CancellationToken can
         if (setup.Wants(Group.Defaults)) await MeasureDefaultsAsync(all[0], new Figure($"{first.Name} with .NET's defaults"));
     }
 
+    /// <summary>The cost of <c>UseQuorleansLoadShedding</c> for calls that it admits at once.</summary>
+    public async Task MeasureSheddingAsync()
+    {
+        const string peer = "no load shedding";
+        await using Stage stage = new(setup, cancellationToken);
+        Deployment with = await stage.StartAsync(Store.Quorleans);
+        await turns.WarmAsync(with.With(Work.Write));
+        Deployment without = await stage.StartAsync(peer, ["--LoadShedding=false"]);
+        await turns.WarmAsync(without.With(Work.Write));
+        await turns.CompareAsync(new Figure("small writes, 64 callers", 0.97, peer), with.With(Work.Write), without.With(Work.Write));
+        await turns.CompareAsync(new Figure("reads, 64 callers", 0.97, peer), with.With(Work.Read), without.With(Work.Read));
+    }
+
     private async Task MeasureOrdinaryAsync(List<Deployment> all)
     {
         await turns.CompareAsync(new Figure("writes of 40 kB, ordinary classes", 2.5), all.Select(static one => one.With(Ordinary)));
