@@ -32,9 +32,9 @@ internal sealed class LoadSensor(IServiceProvider silo) : ILoadSensor
             if (calls >= FewCalls) _others.Ask();
             return new LoadSample(Math.Max(lateMs, ReadPoolWaitMs()), _others.LongestWaitMs, ReadStoreWaitMs(), IsHeapFull());
         }
-        catch (ObjectDisposedException)
+        catch (InvalidOperationException)
         {
-            // The silo has stopped, and its last calls are failing.
+            // The silo has not started, or its services are disposed. An exception in the limiter's timer would end the process.
             return default;
         }
     }
