@@ -6,6 +6,7 @@ using Orleans.Storage;
 using Orleans.TestingHost;
 using Quorleans.Hosting;
 using Quorleans.Providers.Indexes;
+using Quorleans.Providers.Moving;
 using Quorleans.Providers.Tests.Guest;
 using Quorleans.Tests.Shared;
 
@@ -69,15 +70,41 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
     }
 
     [Fact]
+    public async Task Migration_ToAndFromASiloBefore011_ReadsTheStore()
+    {
+        ITravellingGrain grain = await CreateAsync("traveller");
+        IPlainTravellerGrain plain = Services.GetRequiredService<IGrainFactory>().GetGrain<IPlainTravellerGrain>($"{Guid.NewGuid():N}");
+        await plain.Count(null, saves: true);
+        await grain.Change(null, withoutId: "kept");
+        await grain.Save();
+        await grain.Change("unsaved");
+        InProcessSiloHandle earlier = await application.StartEarlierSiloAsync();
+
+        await MigrateToNewSiloAsync(grain, earlier);
+        Assert.Equal("saved/kept/", (await grain.Look()).Members);
+        await grain.Change("unsaved");
+        Assert.Equal("saved/kept/", await MigrateAsync(grain));
+
+        // A Grain<T> also has a mark that says whether its state has arrived.
+        int stored = 0;
+        await Eventually.Holds("the grain is on the earlier silo", async () =>
+        {
+            await plain.Count(earlier.SiloAddress, saves: true);
+            (SiloAddress silo, stored) = await plain.Count(null, saves: true);
+            return silo.Equals(earlier.SiloAddress);
+        });
+        SiloAddress other = OtherThan(earlier.SiloAddress);
+        await plain.Count(other, saves: false);
+        Assert.Equal((other, stored + 1), await plain.Count(null, saves: true));
+        await application.Cluster.StopSiloAsync(earlier);
+    }
+
+    [Fact]
     public async Task StoppingSilo_PassesNoDroppedChangeOn()
     {
         InProcessSiloHandle leaving = await application.Cluster.StartAdditionalSiloAsync();
         ITravellingGrain grain = await CreateAsync("traveller");
-        await Eventually.Holds("the grain is on the new silo", async () =>
-        {
-            await grain.MigrateTo(leaving.SiloAddress);
-            return (await grain.Look()).Silo.Equals(leaving.SiloAddress);
-        });
+        await MigrateToNewSiloAsync(grain, leaving);
         IGrainContext activation = _travellers.Active[grain.GetGrainId()];
         Task declined = grain.ChangeInVain();
         await _travellers.Waiting.Task;
@@ -172,6 +199,14 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
             ImmutableDictionary.Create<string, string>(StringComparer.Ordinal, StringComparer.Ordinal).Add(key, value);
     }
 
+    // The other silos ignore the hint until they know the new silo's classes.
+    private static Task<TimeSpan> MigrateToNewSiloAsync(ITravellingGrain grain, InProcessSiloHandle silo) =>
+        Eventually.Holds("the grain is on the new silo", async () =>
+        {
+            await grain.MigrateTo(silo.SiloAddress);
+            return (await grain.Look()).Silo.Equals(silo.SiloAddress);
+        });
+
     private async Task<ITravellingGrain> CreateAsync(string type)
     {
         GrainId id = GrainId.Create(type, $"{Guid.NewGuid():N}");
@@ -218,6 +253,7 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
     public sealed class Application : IAsyncLifetime
     {
         private readonly Travellers _travellers = new();
+        private bool _startsEarlierSilo;
 
         public InProcessTestCluster Cluster { get; private set; } = null!;
 
@@ -228,14 +264,27 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
             return _travellers;
         }
 
+        /// <summary>Adds a silo that leaves migrations to Orleans, as those before version 0.11 do.</summary>
+        public async Task<InProcessSiloHandle> StartEarlierSiloAsync()
+        {
+            _startsEarlierSilo = true;
+            InProcessSiloHandle silo = await Cluster.StartAdditionalSiloAsync();
+            _startsEarlierSilo = false;
+            return silo;
+        }
+
         public async ValueTask InitializeAsync() => Cluster = await TestSilos.StartAsync(2, silo =>
         {
             silo.UseQuorleans().UseQuorleansStrictClasses().AddQuorleansStreams("shop").AddMemoryGrainStorage("memory");
             silo.Services.AddSingleton(_travellers).AddSingleton<PlacementStrategy, RandomPlacement>().AddKeyedSingleton<IGrainStorage>(
                 "decorated", static (services, _) => new Decorator(services.GetRequiredService<IGrainStorage>()));
+            if (_startsEarlierSilo) silo.Services.Remove(silo.Services.Single(IsProtection));
         });
 
         public ValueTask DisposeAsync() => Cluster.DisposeAsync();
+
+        private static bool IsProtection(ServiceDescriptor service) =>
+            !service.IsKeyedService && service.ImplementationType?.DeclaringType == typeof(MovingState);
     }
 
     private sealed class Decorator(IGrainStorage next) : IGrainStorage
