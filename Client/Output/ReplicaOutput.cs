@@ -72,6 +72,7 @@ internal static class ReplicaOutput
 
         table.Write(output);
         WriteVersions(output, reports.Replicas);
+        if (reports.Replicas.Count > 0) WriteMoves(output, overview);
         // The alarm about a lost vote has the remedy for all groups of the node.
         WriteDetails(output, replicas.Where(static one => one.Fault != ReplicaFault.LostVote).Select(static one => one.Report),
             overview.Alarms);
@@ -98,6 +99,13 @@ internal static class ReplicaOutput
         }
 
         static bool Mentions(ClusterAlarm alarm, string text) => alarm.TextWithUserData.Contains(text, StringComparison.Ordinal);
+    }
+
+    private static void WriteMoves(ClientOutput output, ClusterOverview overview)
+    {
+        int begun = overview.Moves.Count(static move => move.Begun), waiting = overview.Moves.Count - begun;
+        if (overview.AreMovesUnknown) output.Ansi.WriteLine("Shard moves: unknown, because the shard controller does not answer.");
+        else if (overview.Moves.Count > 0) output.Ansi.WriteLine($"Shard moves: {Number(begun)} running, {Number(waiting)} waiting.");
     }
 
     // Only during an upgrade: then some node supports a newer version than the cluster has.

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Quorleans.Clerk;
 using Quorleans.Client.Tests.Fakes;
+using Quorleans.Hosting;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Client.Tests;
 
@@ -186,6 +188,20 @@ public sealed class CommandTests : IDisposable
         Assert.Contains("Leader", _client.Out, StringComparison.Ordinal);
         Assert.Contains("Unreachable", _client.Out, StringComparison.Ordinal);
         Assert.Contains("no answer within 1 s", _client.Out, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, false, null)]
+    [InlineData(true, true, "Shard moves: 1 running, 2 waiting.")]
+    [InlineData(false, true, "Shard moves: unknown, because the shard controller does not answer.")]
+    public async Task Status_TellsNoMovesFromUnknownMoves(bool controllerAnswers, bool hasMoves, string? expected)
+    {
+        ShardPlace stays = new(Owner: 1, Epoch: 1, Target: 1, Move: 0, MoveTo: 0), waits = stays with { Target = 2 };
+        ShardMap map = new(1, 1, hasMoves ? [stays, waits, waits, waits with { Move = 1, MoveTo = 2 }] : [stays], [], [], []);
+        _client.Cluster.SurveyedController = new ControllerReport(map, controllerAnswers);
+        _client.Cluster.Replicas.Add(FakeCluster.Replica("n1", "Leader"));
+        await _client.RunAsync("status");
+        Assert.Equal(expected, _client.Out.Split('\n').SingleOrDefault(static line => line.Contains("moves", StringComparison.Ordinal)));
     }
 
     [Fact]

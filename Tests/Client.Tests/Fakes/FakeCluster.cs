@@ -92,6 +92,7 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
     public Task<ClusterReports> SurveyAsync(CancellationToken cancellationToken) => Task.FromResult(new ClusterReports
     {
         Node = "n1",
+        Controller = SurveyedController,
         Nodes = [.. Replicas.Select(static one => one.Node).Distinct()
             .Select(node => new NodeOverview(
                 node, "Running", null, null, Surveyed is null ? null : new NodeDetails { Node = node, Autopilot = Surveyed }))],
@@ -99,6 +100,8 @@ internal sealed class FakeCluster : ICluster, IClusterConnector
         Failures = [.. Replicas.Where(static one => one.Problem is not null)
             .Select(static one => new FailedCall(one.Node, one.Group, one.Problem!))],
     });
+
+    public ControllerReport SurveyedController { get; set; }
 
     private ReplicaStatus WithMembers(ReplicaStatus status) => status.Members.Count > 0 ? status : status with
     {

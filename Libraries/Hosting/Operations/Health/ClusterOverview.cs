@@ -28,8 +28,12 @@ public sealed record ClusterOverview
     /// <summary>The number of shards; 0 if the shard controller does not answer.</summary>
     public int Shards { get; init; }
 
-    /// <summary>The shards that are moving or will move.</summary>
+    /// <summary>The shards that are moving or will move. The list is empty while the shard controller does not answer.</summary>
     public IReadOnlyList<MoveOverview> Moves { get; init; } = [];
+
+    /// <summary>Whether <see cref="Moves"/> is empty only because the shard controller does not answer.</summary>
+    [JsonInclude]
+    internal bool AreMovesUnknown => Shards == 0;
 
     /// <summary>The newest MapReduce jobs; null when their coordinator does not answer.</summary>
     public IReadOnlyList<JobView>? Jobs { get; init; }

@@ -30,7 +30,8 @@ function shardRow(cluster, name, largest) {
 }
 
 function shardSummary({ shards, moves, shardMap }) {
-  if (shards === 0) return 'The shard controller does not answer.' + (shardMap.length ? ' This is its last known map.' : '');
+  const staleMap = shardMap.length ? ' This is its last known map.' : '';
+  if (shards === 0) return 'The shard controller does not answer, so it is unknown which shards are moving.' + staleMap;
   return `${plural(shards, 'shard')}, ${moves.length || 'none'} on ${moves.length > 1 ? 'their' : 'its'} way to another group`;
 }
 
