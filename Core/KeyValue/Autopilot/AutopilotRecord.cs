@@ -29,7 +29,7 @@ internal enum MarkKind
     /// <summary>The planner removes the node's damaged replica of the group, and owes it a new one.</summary>
     Rebuild,
 
-    /// <summary>The node is dead and hosts nothing. Nobody waits for it, and it may return.</summary>
+    /// <summary>The node hosts nothing, and is dead or has left on purpose. Nobody waits for it, and it may return.</summary>
     Departed,
 
     /// <summary>The node's process waits to stop. The field of the group has the id of its request.</summary>

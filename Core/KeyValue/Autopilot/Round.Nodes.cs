@@ -21,7 +21,7 @@ internal sealed partial class Round
         foreach (NodeView node in _view.Nodes.Where(node => !_view.Groups.Any(group => group.IsChanging || group.IsOn(node.Name))))
         {
             if (node.Health == NodeHealth.Damaged) Take(new ClearNode(node));
-            else if (node.Health == NodeHealth.Silent && IsDead(node.Name)) Depart(node.Name);
+            else if (node.Health == NodeHealth.Silent && (IsDead(node.Name) || HasLeftOnPurpose(node.Name))) Depart(node.Name);
         }
 
         Mark[] obsolete = [.. Record.Marks.Where(IsObsolete)];
@@ -30,12 +30,17 @@ internal sealed partial class Round
         Take(new ChangeRecord([], obsolete, $"Drop the marks {marks}", "they do not apply any more"));
     }
 
+    // The time until dead protects replicas from a needless move, and a drained node or an empty one with a granted stop has no replicas.
+    // A further departure could remove the oldest departed node for good, so at that limit, the usual time applies.
+    private bool HasLeftOnPurpose(string node) =>
+        (IsAvoided(node) || _granted.Contains(node)) && IsAbsent(node) && Record.Departed.Count() < PlannerSettings.MostDeparted;
+
     private void Depart(string node)
     {
         if (!Record.Has(MarkKind.Departed, node: node))
         {
             Take(new ChangeRecord([new Mark(MarkKind.Departed, Node: node)], [], $"Stop waiting for {node}",
-                "it is dead and hosts nothing"));
+                IsDead(node) ? "it is dead and hosts nothing" : "it has left on purpose and hosts nothing"));
         }
         else if (_view.Shards!.Nodes.Any(known => known.Node == node))
         {

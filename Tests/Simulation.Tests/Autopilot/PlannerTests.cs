@@ -80,6 +80,32 @@ public sealed class PlannerTests
         Assert.Empty(cluster.Record.Departed);
     }
 
+    [Theory]
+    [InlineData("drained", "n4", true)]
+    [InlineData("granted", "n4", true)]
+    [InlineData("crashed", "n4", false)]
+    [InlineData("granted", "n3", false)]
+    [InlineData("drained", "n3", false)]
+    public void SilentNode_DepartsWithinSeconds_OnlyIfItLeftOnPurpose_AndHostsNothing(string how, string node, bool departs)
+    {
+        // Only n4 hosts nothing, and these marks keep it so.
+        ModelCluster cluster = new(nodes: 4);
+        cluster.Mark(MarkKind.Shards);
+        cluster.Mark(MarkKind.Keep);
+        if (how == "drained") cluster.Mark(MarkKind.Avoid, "g1", node);
+        if (how == "granted") cluster.AskToStop(node);
+        cluster.Run(10 * Second);
+        Assert.Equal(how == "granted", cluster.Granted.Contains(node));
+        cluster.Stop(node);
+        cluster.Run(3 * Second);
+        Assert.Empty(cluster.Record.Departed);
+        cluster.Run(7 * Second);
+        Assert.Equal(departs, cluster.Record.Departed.Contains(node));
+        cluster.Start(node);
+        cluster.Run(Second);
+        Assert.Empty(cluster.Record.Departed);
+    }
+
     [Fact]
     public void DeadVoter_Stays_WithoutASpareNode()
     {
