@@ -27,17 +27,12 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
     /// <inheritdoc cref="StateContracts.IsStrict"/>
     public bool IsStrict => contracts.IsStrict;
 
+    /// <summary>The declared renames and retirements.</summary>
+    public FormerMembers Former { get; } = new();
+
     /// <summary>A class after its base classes, by <see cref="MemberShape.Level"/>.</summary>
     public static Type[] LevelsOf(Type type) =>
         [.. MemberReflection.Hierarchy(type).Where(static level => level != typeof(object) && level != typeof(ValueType))];
-
-    /// <summary>The members that a class and its base classes retire.</summary>
-    public static RetiredShape[] RetiredOf(Type type) =>
-    [
-        .. LevelsOf(type).SelectMany(static (owner, level) => owner.GetCustomAttributes<RetiredMemberAttribute>()
-            .Select(one => new RetiredShape(one.Name?.TrimStart('#') ?? "", one.Id, level)))
-            .OrderBy(static one => one.Name, StringComparer.Ordinal),
-    ];
 
     /// <summary>The shape of an enum or of an application's class; null for other types.</summary>
     public ClassShape? Of(Type type) => _shapes.GetOrAdd(type, static (type, self) => self.Describe(type), this);
@@ -158,15 +153,15 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
         return plan.Form != JsonForm.Members || plan.IsOpen || StateModel.IsFramework(type) ? null : shape with
         {
             // The order of the source must not make a new version.
-            Members = [.. StoredOf(type).Select(Describe).OrderBy(static member => member.Name, StringComparer.Ordinal)],
+            Members = [.. StoredOf(type).Select(member => Describe(type, member)).OrderBy(static one => one.Name, StringComparer.Ordinal)],
             Computed = Sorted(contracts.Model.MembersOf(type).Except(StoredOf(type)).Select(static member => member.JsonName)),
-            Retired = RetiredOf(type) is [_, ..] retired ? retired : null,
+            Retired = Former.RetiredOf(type) is [_, ..] retired ? retired : null,
             Bases = LevelsOf(type) is [.. var bases, _] && bases.Length > 0 ? [.. bases.Select(AliasOf)] : null,
             Conversions = StoredConversions.Of((JsonObjectContract)contracts.Model.ResolveContract(type)),
         };
     }
 
-    private MemberShape Describe(StateMember member)
+    private MemberShape Describe(Type type, StateMember member)
     {
         Type owner = member.Info.DeclaringType!;
         Attribute[] attributes = member.FindAttributes();
@@ -176,7 +171,7 @@ internal sealed class BuildShapes(StateContracts contracts, TypeManifestOptions 
             Source = member.HiddenNames is [[_, .. var source], ..] && source != name ? source : null,
             Id = attributes.OfType<IdAttribute>().FirstOrDefault()?.Id,
             Level = LevelsOf(owner).Length - 1,
-            Former = Sorted(attributes.OfType<FormerNameAttribute>().Select(static former => former.Name.TrimStart('#'))),
+            Former = Sorted(Former.NamesOf(type, name, attributes)),
             IsNew = attributes.OfType<NewMemberAttribute>().Any(),
         };
     }

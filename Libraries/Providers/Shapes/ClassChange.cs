@@ -17,6 +17,15 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
     public static string Retirement(string stored, uint? id = null) =>
         FormattableString.Invariant($"[RetiredMember(\"{stored.TrimStart('#')}\"{(id is null ? "" : ", ")}{id})]");
 
+    /// <summary>The way out for a class of a library. It follows the advice for an own class.</summary>
+    /// <param name="type">The class.</param>
+    /// <param name="stored">The name that it has lost.</param>
+    /// <param name="member">The member that may have had this name, or null.</param>
+    public static string FromOutside(Type type, string stored, string? member) =>
+        "If you cannot edit the class, as in a library, give the silo's project [assembly: FormerMember("
+        + $"\"{FormerMembers.ClassNameOf(type)}\", \"{stored.TrimStart('#')}\", renamedTo: \"{member ?? "NEW_NAME"}\")], or erase the "
+        + "value with 'renamedTo: null'.";
+
     /// <summary>The warning about a private field of a class without ids.</summary>
     public static string UnstoredField(Type type, string name) => $"{NameOf(type)}.{name} is not stored, so a write fails if a read would "
         + "not restore its value. If it is a cache or a flag, give it [Newtonsoft.Json.JsonIgnore]. To store it, give the class "
@@ -29,7 +38,8 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
         Of(type, null, $"The stored {NameOf(type, stored)} is read as {member}.");
 
     public static ClassChange Inferred(Type type, string stored, string member) => Of(type, ClassProblemKind.Inferred,
-        $"The stored {NameOf(type, stored)} is read as {member}. Only their id and type suggest a rename. {Choice(stored, member)}");
+        $"The stored {NameOf(type, stored)} is read as {member}. Only their id and type suggest a rename. "
+        + Choice(type, stored, member));
 
     public static ClassChange Carried(Type type, string stored, uint? id) => Of(type, ClassProblemKind.Carried,
         $"This build does not know the stored {NameOf(type, stored)}, and keeps it for other builds. That is expected during a deployment "
@@ -77,7 +87,7 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
     public static ClassChange Dropped(Type type, string stored) => Of(type, ClassProblemKind.LosesMember,
         $"This build does not read the stored {NameOf(type, stored)}, so the next write of a state erases it. If it was renamed, give the "
         + $"new member [FormerName(\"{stored.TrimStart('#')}\")], and a name that no other member has had. Otherwise give the class "
-        + $"{Retirement(stored)}.");
+        + $"{Retirement(stored)}. {FromOutside(type, stored, member: null)}");
 
     public static ClassChange Moved(Type type, MemberShape before, MemberShape now) => Of(type, ClassProblemKind.LosesMember,
         FormattableString.Invariant($"The name {NameOf(type, now.Name)} has moved from the id {before.Id} to {now.Id}, and its stored ")
@@ -93,7 +103,8 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
         + "it was renamed, and otherwise an unused id.");
 
     public static ClassChange Unclear(Type type, string stored, string member) => Of(type, ClassProblemKind.Unreadable,
-        $"The stored {NameOf(type, stored)} may be {member} under another name, but neither has [FormerName]. {Choice(stored, member)}");
+        $"The stored {NameOf(type, stored)} may be {member} under another name, but neither has [FormerName]. "
+        + Choice(type, stored, member));
 
     public static ClassChange Narrowed(Type type, MemberShape before, MemberShape now) => Of(type, ClassProblemKind.Unreadable,
         $"{NameOf(type, now.Name)} has changed from {before.Type} to {now.Type}. A state whose value does not fit cannot be read, unless "
@@ -136,9 +147,9 @@ internal sealed record ClassChange(ClassProblemKind? Kind, string Text)
     public static ClassChange SwitchedJournal(Type grain, string stored, string own) => new(ClassProblemKind.Unreadable,
         $"The journals of {grain.Name} were written by {stored}, which {own} cannot read. Restore its log-consistency provider.");
 
-    private static string Choice(string stored, string member) =>
+    private static string Choice(Type type, string stored, string member) =>
         $"If they are one member, give {member} [FormerName(\"{stored.TrimStart('#')}\")]. Otherwise give it [NewMember], or erase the "
-        + $"stored value with {Retirement(stored)} on the class.";
+        + $"stored value with {Retirement(stored)} on the class. {FromOutside(type, stored, member)}";
 
     private static ClassChange Of(ClassShape shape, string text) => new(ClassProblemKind.Unreadable, text) { Source = shape.Name };
 

@@ -75,11 +75,10 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
             : new FileLine("transaction", Escape($"{state.Provider}/{state.Name}"), Meet(state.Class))),
     ]);
 
-    private FileLine DescribeMember(string slot, string name, Type type, IEnumerable<Attribute> attributes) =>
+    private FileLine DescribeMember(Type owner, string slot, string name, Type type, IEnumerable<Attribute> attributes) =>
         new(slot, Escape(name), Meet(type))
         {
-            Former = [.. attributes.OfType<FormerNameAttribute>().Select(static one => Escape(one.Name.TrimStart('#')))
-                .Distinct().Order(StringComparer.Ordinal)],
+            Former = [.. contracts.Shapes.Former.NamesOf(owner, name, attributes).Select(Escape).Distinct().Order(StringComparer.Ordinal)],
         };
 
     // A class without a shape, such as a generic definition, has no contract of Json.NET that could be asked.
@@ -88,7 +87,8 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
         Type type = (member as FieldInfo)?.FieldType ?? ((PropertyInfo)member).PropertyType;
         MemberInfo declared = MemberReflection.OwnerOf(member);
         bool isIgnored = hasShape ? contracts.Model.IsExcluded(declared) : declared.IsDefined(typeof(Newtonsoft.Json.JsonIgnoreAttribute));
-        FileLine line = DescribeMember(SlotOf(owner, member), MemberReflection.NameOf(member), type, StateMember.AttributesOf(member));
+        FileLine line =
+            DescribeMember(owner, SlotOf(owner, member), MemberReflection.NameOf(member), type, StateMember.AttributesOf(member));
         return line with { IsIgnored = isIgnored };
     }
 
@@ -119,10 +119,10 @@ internal sealed class BuildBlocks(StateContracts contracts, GrainTypeResolver gr
 
         // The block of a generic class's definition has all members with ids.
         if (type.IsConstructedGenericType && !members.Exists(static member => member.Slot == FileLine.WithoutId)) return null;
-        lines.AddRange(members.Select(member => DescribeMember(member.Slot, member.Name, member.Type, member.Attributes)));
+        lines.AddRange(members.Select(member => DescribeMember(type, member.Slot, member.Name, member.Type, member.Attributes)));
         lines.AddRange(kept.Select(member => DescribeById(type, member, hasShape: shape is not null)));
         lines.AddRange(contracts.Shapes.UnstoredFieldsOf(type).Select(static name => new FileLine("field", name) { IsIgnored = true }));
-        lines.AddRange(BuildShapes.RetiredOf(type).DistinctBy(static one => one.Name).Select(one => new FileLine(
+        lines.AddRange(contracts.Shapes.Former.RetiredOf(type).DistinctBy(static one => one.Name).Select(one => new FileLine(
             one.Id is { } id ? SlotOf(type, one.Level, "id", id) : FileLine.WithoutId, Escape(one.Name), FileLine.Retired)));
         lines.AddRange(StoredConversions.MethodsOf(type)
             .Select(static one => new FileLine("convert", one.Key, one.Value.ToString(CultureInfo.InvariantCulture))));

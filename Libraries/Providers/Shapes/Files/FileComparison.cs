@@ -135,12 +135,12 @@ internal sealed partial class FileComparison
         FileLine[] heirs = [.. now.Lines.Where(one => one.IsMember && one.Names.Append(one.Name.Split(':')[^1]).Contains(line.Name))];
         if ((Array.Find(heirs, one => one.Slot == line.Slot) ?? heirs.FirstOrDefault()) is not { } heir)
         {
-            string renamed = now.Lines.Find(one => one.Slot == line.Slot && !old.Lines.Exists(known => known.Name == one.Name))?.Name
-                ?? "the new member", retirement = ClassChange.Retirement(line.Name, line.Id);
+            string? renamed = now.Lines.Find(one => one.Slot == line.Slot && !old.Lines.Exists(known => known.Name == one.Name))?.Name;
+            string retirement = ClassChange.Retirement(line.Name, line.Id);
             Errors.Add(line.IsRetired
                 ? $"{member} is retired, and stored states may still have it. Keep {retirement} on {owner}."
-                : $"{member} is gone. If it was renamed, give {renamed} [FormerName(\"{line.Name}\")]. To erase its values, give {owner} "
-                    + $"{retirement}.");
+                : $"{member} is gone. If it was renamed, give {renamed ?? "the new member"} [FormerName(\"{line.Name}\")]. To erase its "
+                    + $"values, give {owner} {retirement}. {ClassChange.FromOutside(now.Type!, line.Name, renamed)}");
             return;
         }
 
