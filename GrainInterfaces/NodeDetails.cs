@@ -112,6 +112,9 @@ public sealed record NodeDetails
     /// <summary>The settings that all nodes should share, each as "name: value"; null from earlier programs.</summary>
     [Id(91), JsonInclude] internal string[]? SharedSettings { get; init; }
 
+    /// <summary>The remedies for its silo's providers in memory, by their problems; null from earlier programs.</summary>
+    [Id(92), JsonInclude] internal Dictionary<string, string>? MemoryProviders { get; init; }
+
     /// <summary>The id of its data directory; empty from earlier programs.</summary>
     [Id(42)] internal Guid DiskId { get; init; }
 

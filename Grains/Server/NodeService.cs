@@ -163,8 +163,8 @@ public sealed class NodeService : IAsyncDisposable
     /// <summary>See <see cref="NodeDetails.SecondStoreRisk"/>.</summary>
     internal string? SecondStoreRisk { get; set; }
 
-    /// <summary>See <see cref="NodeDetails.UnmetItems"/> and <see cref="NodeDetails.SharedSettings"/>.</summary>
-    internal (string[] Unmet, string[] Settings)? Checklist { get; set; }
+    /// <summary>The results of the production checklist, for <see cref="NodeDetails.UnmetItems"/> and the two members after it.</summary>
+    internal (string[] Unmet, string[] Settings, Dictionary<string, string>? InMemory)? Checklist { get; set; }
 
     /// <summary>Whether the cluster has the group <c>members</c>.</summary>
     internal bool HasMembersGroup => _cluster.Members.Count > 0;
@@ -329,6 +329,7 @@ public sealed class NodeService : IAsyncDisposable
             SecondStoreRisk = SecondStoreRisk, StalledLoops = DescribeLoops(), Recent = DescribeRecent(),
             Overload = DescribeRefusals().Cause,
             UnmetItems = Checklist?.Unmet, SharedSettings = Checklist?.Settings, Archive = DescribeArchive(), ServesArchive = true,
+            MemoryProviders = Checklist?.InMemory,
             StrandedProviders = FindStrandedProviders(),
         };
 

@@ -80,6 +80,7 @@ public static class QuorleansHostingExtensions
         services.AddSingleton<IConfigurationValidator, MembershipTableValidator>();
         services.AddSingleton<IConfigurationValidator, SectionValidator>();
         UnreadSettings.Add(services);
+        MemoryProviders.Add(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SplitStoreWarning>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeListReader>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GracefulStop>();

@@ -47,6 +47,7 @@ public static class QuorleansReminderExtensions
         configure(services.AddOptions<QuorleansReminderOptions>());
         services.AddTransient<IConfigurationValidator, ReminderValidator>();
         UnreadSettings.Add(services);
+        MemoryProviders.Add(services);
         services.ConfigureFormatter<QuorleansReminderOptions>();
         services.AddSingleton<IReminderTable>(static provider =>
         {

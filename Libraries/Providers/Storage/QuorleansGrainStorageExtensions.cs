@@ -76,6 +76,7 @@ public static class QuorleansGrainStorageExtensions
         AddReadServices(services, name);
         services.TryAddSingleton<IAttributeToFactoryMapper<AtomicStateAttribute>>(provider => AtomicStateMapper.For(provider, services));
         UnreadSettings.Add(services);
+        MemoryProviders.Add(services);
         services.ConfigureNamedOptionForLogging<QuorleansGrainStorageOptions>(name);
         services.AddSingleton(provider => new StateWriter(name, provider));
         SubscriptionWarmUp.AddTo(services);

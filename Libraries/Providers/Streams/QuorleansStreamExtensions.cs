@@ -79,6 +79,7 @@ public static class QuorleansStreamExtensions
         services.TryAddSingleton<EventReader>();
         services.ConfigureNamedOptionForLogging<QuorleansStreamOptions>(name);
         UnreadSettings.Add(services);
+        MemoryProviders.Add(services);
         return true;
     }
 

@@ -75,6 +75,7 @@ internal static class AlarmKinds
     public static AlarmKind OpenBrowser { get; } = Add("open-browser", AlarmSource.Doctor, AlarmScope.Other);
     public static AlarmKind SlowDetection { get; } = Add("slow-detection", AlarmSource.Doctor, AlarmScope.Other);
     public static AlarmKind InferredClasses { get; } = Add("inferred-classes", AlarmSource.Advice, AlarmScope.Other);
+    public static AlarmKind InMemory { get; } = Add("in-memory", AlarmSource.Advice, AlarmScope.Other);
 
     /// <summary>All rows.</summary>
     public static IReadOnlyList<AlarmKind> All => Rows;

@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Quorleans.Archive;
 using Quorleans.GrainInterfaces;
 using Quorleans.Providers;
+using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Shapes;
 using Quorleans.Providers.Storage.Json;
@@ -56,7 +57,7 @@ internal static class ProductionChecklist
             "To deliver them, add the provider again. To delete them, use 'streams drop'.");
 
     /// <summary>Checks a node's own set-up, for its report.</summary>
-    public static (string[] Unmet, string[] Settings) Inspect(NodeHost host, IServiceProvider silo)
+    public static (string[] Unmet, string[] Settings, Dictionary<string, string>? InMemory) Inspect(NodeHost host, IServiceProvider silo)
     {
         Setup node = new(host, silo);
         (AutopilotOptions autopilot, BackupOptions? backup) = (host.Plan.Autopilot, host.Plan.Backup);
@@ -67,7 +68,8 @@ internal static class ProductionChecklist
             $"Archive: {host.Plan.Archive}", $"ArchiveRetention: {host.Plan.Archive?.Retention}",
             $"The id of ArchiveKey: {(host.Plan.Archive?.Key is { } key ? Convert.ToHexString(new ArchiveKeys(key).CurrentId) : "")}",
         ];
-        return ([.. from item in Items where item.IsUnmet(node) select item.Kind.Name], [.. settings.Select(FormattableString.Invariant)]);
+        string[] unmet = [.. from item in Items where item.IsUnmet(node) select item.Kind.Name];
+        return (unmet, [.. settings.Select(FormattableString.Invariant)], silo.GetService<MemoryProviders>()?.Findings);
     }
 
     /// <summary>Finds the unmet items in the reports of the nodes that answer.</summary>
@@ -90,6 +92,13 @@ internal static class ProductionChecklist
             if (Names(nodes.Where(node => node.UnmetItems?.Contains(kind.Name) == true)) is { Length: > 0 } names)
                 yield return new(kind, false, $"On {names}, {problem}.", action);
         }
+
+        IEnumerable<ClusterAlarm> inMemory =
+            from node in nodes
+            from finding in node.MemoryProviders ?? []
+            group node by (Problem: finding.Key, Remedy: finding.Value) into same
+            select new ClusterAlarm(AlarmKinds.InMemory, false, $"On {Names(same)}, {same.Key.Problem}.", same.Key.Remedy);
+        foreach (ClusterAlarm finding in inMemory) yield return finding;
 
         IEnumerable<string> differences =
             from node in nodes
