@@ -59,4 +59,46 @@ public sealed class PlannedRestoreTests : IDisposable
         (await copy.RunAsync("leave 101")).Expect(0, "");
         await copy.PrintsAsync("shards --verify", "Status = 0");
     }
+
+    [Fact]
+    public async Task TwoMissingShares_AreNamedByDoctor_AndItsRemedyBringsAllKeysBack()
+    {
+        await using ArchivedApplication shop = new(1, _folder.Path, "shop");
+        await using ArchivedApplication copy = new(Nodes, _folder.Path, "copy") { Configure = static node => node.MayCreateStore = false };
+        await shop.StartAsync();
+        await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => shop.Clerk.PutAsync($"k/{i}", $"{i}", Cancel)));
+        (await shop.RunAsync($"backup {shop.Data}.qbackup")).Expect(0, "");
+        await shop.StopAsync();
+
+        string restore = $"restore {shop.Data}.qbackup --plan {Path.Combine(_folder.Path, "plan.json")}";
+        (await copy.RunAsync($"{restore} --nodes n1,n2,n3,n4")).Expect(0, "");
+        Directory.CreateDirectory(copy.Data);
+        await RestoreAsync("n1");
+        await RestoreAsync("n2");
+        await copy.StartAsync();
+
+        // The autopilot first gives both nodes their votes in the groups that have a majority. The remedy must still work then.
+        await copy.PrintsAsync("doctor", "Node n3 has an empty disk, and so no vote in g102, g103.");
+        await copy.PrintsAsync("doctor", "Node n4 has an empty disk, and so no vote in g102, g103.");
+        Printed doctor = (await copy.RunAsync("doctor")).Expect(1, "If n3 or n4 has never had its share of a restore");
+        Assert.DoesNotContain("The autopilot repairs this", doctor.Output, StringComparison.Ordinal);
+
+        foreach (int silo in (int[])[2, 3])
+        {
+            await copy.Silos.StopAsync(silo);
+            Directory.Move(Path.Combine(copy.Data, $"n{silo + 1}"), Path.Combine(_folder.Path, $"empty{silo}"));
+            await RestoreAsync($"n{silo + 1}");
+            await copy.StartAsync(silo);
+        }
+
+        Assert.Equal(Keys, await copy.Clerk.ScanAllAsync(new ScanRequest { Prefix = "k/"u8.ToArray() }, Cancel).CountAsync(Cancel));
+        await copy.PrintsAsync("doctor", "every group has all of its votes");
+
+        async Task RestoreAsync(string node)
+        {
+            string disk = Path.Combine(_folder.Path, node);
+            (await copy.RunAsync($"{restore} --node {node} --to {disk}")).Expect(0, "ok, ");
+            Directory.Move(Path.Combine(disk, node), Path.Combine(copy.Data, node));
+        }
+    }
 }

@@ -68,6 +68,34 @@ public sealed class ClusterAssessmentTests
         Assert.Empty(votes.Assess().Alarms);
     }
 
+    [Theory]
+    [InlineData("empty", "empty", "If n2 or n3 has never had its share")]
+    [InlineData("empty", "down", "Bring n3 up.")]
+    [InlineData("empty", "failed", "If n2 has never had its share")]
+    [InlineData("failed", "down", "Bring n3 up.")]
+    [InlineData("failed", "failed", "Lost majority")]
+    public void Remedy_IsNoRepair_WhileTheGroupHasNoMajority(string second, string third, string remedy)
+    {
+        ClusterReports broken = Break(Break(Healthy(), "n2", second), "n3", third).LoseMajority();
+        foreach (string state in (string[])[AutopilotStatus.On, AutopilotStatus.Off])
+        {
+            ClusterOverview overview = broken.Piloted(new AutopilotStatus { State = state, Exposed = ["g1"] }).Assess();
+            ClusterAlarm[] alarms = [.. overview.OfKind("no-vote"), .. overview.OfKind("replica-failed")];
+            Assert.NotEmpty(alarms);
+            Assert.All(
+                [.. alarms, .. overview.OfKind("scale-down")], alarm => Assert.Contains(remedy, alarm.Action, StringComparison.Ordinal));
+            IEnumerable<string> advice = overview.Alarms.Select(static alarm => alarm.Action).Concat(Readiness.Of(overview, "n2").Bad);
+            Assert.All(advice, static text => Assert.DoesNotMatch("autopilot|node replace|remove-replica", text));
+        }
+
+        static ClusterReports Break(ClusterReports reports, string node, string fault) => fault switch
+        {
+            "empty" => reports.EmptyDisk(node),
+            "down" => reports.Stop(node),
+            _ => reports.Change(node, static one => one with { State = "Failed" }),
+        };
+    }
+
     [Fact]
     public void OtherNodes_StayReady_WhileOneIsDown()
     {

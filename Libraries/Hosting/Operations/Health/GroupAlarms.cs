@@ -1,5 +1,6 @@
 using System.Globalization;
 using Quorleans.GrainInterfaces;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
@@ -29,6 +30,33 @@ internal static class GroupAlarms
         return groups.Length == 0 ? null : $"{node} has an empty disk, and so no vote in {string.Join(", ", groups)}";
     }
 
+    /// <summary>The first group whose lack of a majority keeps a node from getting all its votes back, or null.</summary>
+    public static GroupOverview? FindObstacleToVotes(ClusterOverview overview, string node) =>
+        FindObstacle(overview, group => group.Find(node) is { HasLostVote: true });
+
+    // Each repair changes a group's members, which needs its majority. The autopilot also runs on the leader of the group `members`.
+    private static GroupOverview? FindObstacle(ClusterOverview overview, Func<GroupOverview, bool> needsRepair) => overview.Groups
+        .Where(static group => group.Leader is null && group.WorkingVoters.Count() < group.Majority)
+        .FirstOrDefault(group => needsRepair(group) || (overview.IsPiloted && group.Name == GroupNames.Members));
+
+    private static string DescribeObstacle(GroupOverview group) =>
+        $"No repair can end this while {group.Name} has no majority. {WayToMajority(group)}";
+
+    private static string WayToMajority(GroupOverview group)
+    {
+        const string lost = "\"Lost majority\" in docs/operations.md.";
+        int lacking = group.Majority - group.WorkingVoters.Count();
+        string[] down = NamesOf(group.Voters.Where(static voter => voter.Fault == ReplicaFault.Unreachable));
+        if (down.Length >= lacking) return $"Bring {(down.Length == lacking ? "" : Say($"{lacking} of "))}{string.Join(", ", down)} up.";
+
+        // A node that has started without its share of a restore looks like one that has lost its disk. Only the operator knows which.
+        string[] empty = NamesOf(group.Voters.Where(static voter => voter.Fault == ReplicaFault.LostVote));
+        return down.Length + empty.Length < lacking
+            ? $"Too few of its replicas are left. See {lost}"
+            : $"Too few of its replicas are left. If {string.Join(" or ", empty)} has never had its share of a restore by a plan, stop "
+                + $"that node, move its folder away, restore its share, and start it; one node at a time. Otherwise see {lost}";
+    }
+
     private static ClusterAlarm NoLeader(GroupOverview group)
     {
         string shards = group.Shards > 0 ? Say($", so its {group.Shards} shards are not served") : "";
@@ -40,30 +68,27 @@ internal static class GroupAlarms
                 "A majority of its nodes is up. If no election follows within seconds, look at the network between them.");
         }
 
-        string[] down = NamesOf(group.Voters.Where(static voter => voter.Fault == ReplicaFault.Unreachable));
-        string some = working + down.Length == group.Majority ? "" : Say($"{group.Majority - working} of ");
-        string action = working + down.Length < group.Majority
-            ? "Too few of its replicas are left. See \"Lost majority\" in docs/operations.md."
-            : $"Bring {some}{string.Join(", ", down)} up.";
         string votes = Say($"It needs {group.Majority} of its {group.Voters.Count()} votes, and has {working}.");
-        return new ClusterAlarm(AlarmKinds.NoLeader, true, $"{text} {votes}", action);
+        return new ClusterAlarm(AlarmKinds.NoLeader, true, $"{text} {votes}", WayToMajority(group));
     }
 
     private static IEnumerable<ClusterAlarm> LostVotes(ClusterOverview overview) =>
         from node in overview.Groups.SelectMany(static one => NamesOf(one.Replicas)).Distinct().Order(NameOrder.Instance)
         let lost = DescribeLostVotes(overview, node)
         where lost is not null
-        select new ClusterAlarm(AlarmKinds.NoVote, false, $"Node {lost}.",
-            $"{(overview.IsPiloted ? Piloted : $"Run node replace {node}.")} Stop no other node before that.") { Node = node };
+        let remedy = FindObstacleToVotes(overview, node) is { } obstacle
+            ? DescribeObstacle(obstacle)
+            : $"{(overview.IsPiloted ? Piloted : $"Run node replace {node}.")} Stop no other node before that."
+        select new ClusterAlarm(AlarmKinds.NoVote, false, $"Node {lost}.", remedy) { Node = node };
 
     private static IEnumerable<ClusterAlarm> OfReplicas(ClusterOverview overview) =>
         from one in overview.Groups
         from replica in one.Replicas
-        let alarm = OfReplica(one, replica, overview.IsPiloted)
+        let alarm = OfReplica(one, replica, overview)
         where alarm is not null
         select alarm with { Node = replica.Node, Group = one.Name };
 
-    private static ClusterAlarm? OfReplica(GroupOverview group, ReplicaOverview replica, bool isPiloted)
+    private static ClusterAlarm? OfReplica(GroupOverview group, ReplicaOverview replica, ClusterOverview overview)
     {
         string name = $"The replica of {group.Name} on node {replica.Node}";
         const string look = "Look at the node's disk and network.";
@@ -73,9 +98,7 @@ internal static class GroupAlarms
                 $"The disk of node {replica.Node} is full; group {group.Name} refuses large writes there.",
                 "Delete keys or other files, or give the node a larger disk."),
             ReplicaFault.Failed => new ClusterAlarm(AlarmKinds.ReplicaFailed, true, $"{name} does not work.",
-                group.Replicas.Count == 1 ? "Look at the node's log, and restart the node. If its files are damaged, restore a backup."
-                    : isPiloted ? $"Look at the node's log. {Piloted}"
-                    : $"remove-replica {group.Name} {replica.Node}, then add-replica {group.Name} {replica.Node}")
+                RepairOf(group, replica.Node, overview))
             {
                 UserData = replica.Detail ?? replica.State,
             },
@@ -96,6 +119,16 @@ internal static class GroupAlarms
         };
     }
 
+    private static string RepairOf(GroupOverview group, string node, ClusterOverview overview)
+    {
+        if (group.Replicas.Count == 1) return "Look at the node's log, and restart the node. If its files are damaged, restore a backup.";
+        if (FindObstacle(overview, one => one.Name == group.Name) is { } obstacle)
+            return $"Look at the node's log, and restart the node if its disk works. {DescribeObstacle(obstacle)}";
+        return overview.IsPiloted
+            ? $"Look at the node's log. {Piloted}"
+            : $"remove-replica {group.Name} {node}, then add-replica {group.Name} {node}";
+    }
+
     // Groups on the same nodes share one alarm. Two voters are a problem only if a third node could have a vote.
     private static IEnumerable<ClusterAlarm> NoSpareVotes(ClusterOverview overview) =>
         from one in overview.Groups
@@ -114,7 +147,11 @@ internal static class GroupAlarms
     private static IEnumerable<ClusterAlarm> ExposedGroups(ClusterOverview overview)
     {
         if (overview.Autopilot is not { Exposed: [_, ..] groups }) yield break;
-        string remedy = overview.IsPiloted ? Piloted : "`autopilot resume` moves a replica.";
+
+        // The autopilot balances only while every group has a leader.
+        string remedy = FindObstacle(overview, static _ => true) is { } obstacle ? DescribeObstacle(obstacle)
+            : overview.IsPiloted ? Piloted
+            : "`autopilot resume` moves a replica.";
         yield return new ClusterAlarm(AlarmKinds.ScaleDown, false, $"The last two nodes hold the majority of {string.Join(", ", groups)}.",
             $"{remedy} Do not stop both before that.");
     }

@@ -53,7 +53,13 @@ internal sealed record Readiness(IReadOnlyList<string> Good, IReadOnlyList<strin
     private static IEnumerable<string> MissingVotesOf(ClusterOverview overview, string node)
     {
         if (GroupAlarms.DescribeLostVotes(overview, node) is { } lost)
-            yield return overview.IsPiloted ? $"{lost}; the autopilot gives its votes back" : $"{lost}; run node replace {node}";
+        {
+            GroupOverview? obstacle = GroupAlarms.FindObstacleToVotes(overview, node);
+            yield return obstacle is not null ? $"{lost}; {obstacle.Name} has no majority; run doctor"
+                : overview.IsPiloted ? $"{lost}; the autopilot gives its votes back"
+                : $"{lost}; run node replace {node}";
+        }
+
         if (overview.Groups.Any(group => group.Find(node) is { Fault: ReplicaFault.HungDisk })) yield return $"the disk of {node} hangs";
         foreach (GroupOverview group in overview.Groups.Where(overview.Needs))
         {
