@@ -23,6 +23,18 @@ internal static class OrleansInternals
     /// <summary>Whether a call is one of Orleans' stream runtime.</summary>
     public static bool Declares(IGrainCallContext call) => call.InterfaceMethod.DeclaringType?.Assembly == Streaming;
 
+    /// <summary>Creates the result by which a subscriber names its position.</summary>
+    public static object ToHandshake(StreamSequenceToken position)
+    {
+        object handshake = Activator.CreateInstance((Type)DeliveryToken.Found!)!;
+        HandshakePosition.Property.SetValue(handshake, position);
+        return handshake;
+    }
+
+    /// <summary>The position in the result of a delivery; null if it has none.</summary>
+    public static StreamSequenceToken? PositionIn(object? handshake) =>
+        handshake is null ? null : (StreamSequenceToken?)HandshakePosition.Property.GetValue(handshake);
+
     /// <summary>Orleans' own registry of subscriptions.</summary>
     public static IStreamPubSub GetPubSub(IServiceProvider services, StreamPubSubType type) =>
         (IStreamPubSub)PubSubOfRuntime.Method.Invoke(services.GetRequiredService(PubSubOfRuntime.Method.DeclaringType!), [type])!;

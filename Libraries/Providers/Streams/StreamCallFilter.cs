@@ -49,9 +49,24 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         string provider = ((QualifiedStreamId)context.Request.GetArgument(1)!).ProviderName;
         if (deliveries[0].Queues > 0 && services.GetKeyedService<IQueueAdapterFactory>(provider) is StreamAdapter adapter)
             adapter.Queues.Adopt(deliveries[0].Queues);
-        return DeadLetters.For(context.TargetContext, deliveries) is { } letters
-            ? letters.DeliverAsync(context, deliveries, OutboxStateFactory.InvokeAsync)
-            : OutboxStateFactory.InvokeAsync(context);
+        DeadLetters? letters = DeadLetters.For(context.TargetContext, deliveries);
+        if (deliveries[0].AsksForUntaken) return ReceiveTimedAsync(context, deliveries, letters);
+        return letters?.DeliverAsync(context, deliveries, OutboxStateFactory.InvokeAsync) ?? OutboxStateFactory.InvokeAsync(context);
+    }
+
+    // Orleans reports a success for an event that no handler has got, for its type or because the subscription has ended. Only the
+    // queue's reader knows whether another subscriber takes such an event, so it decides about the dead letter.
+    private static async Task ReceiveTimedAsync(IIncomingGrainCallContext context, StreamDelivery[] deliveries, DeadLetters? letters)
+    {
+        int reads = deliveries[0].Reads;
+        bool hasKept = false;
+        if (letters is null) await OutboxStateFactory.InvokeAsync(context);
+        else hasKept = await letters.DeliverAsync(context, deliveries, OutboxStateFactory.InvokeAsync);
+        if (hasKept || context.Result is not null) return;
+        bool hasHandler = deliveries[0].Reads != reads;
+        long[] untaken =
+            [.. deliveries.Where(one => one.IsTimed && (!hasHandler || one.Skipped.Count > 0)).Select(static one => one.First.Sequence)];
+        if (untaken.Length > 0) context.Result = ToHandshake(new UntakenToken { Records = untaken });
     }
 
     private static Task Skip(IGrainCallContext context)
@@ -78,6 +93,7 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
         QueueReceiver receiver =
             QueueReceiver.Of(context.SourceContext) ?? throw new SiloUnavailableException("The queue's reader has stopped.");
         deliveries[0].Queues = receiver.Queues;
+        deliveries[0].AsksForUntaken = Array.Exists(deliveries, static one => one.IsTimed);
         GrainType type = context.TargetId.Type;
         long start = Stopwatch.GetTimestamp();
         await receiver.Windows.EnterAsync(context.TargetId);
@@ -122,9 +138,11 @@ internal sealed class StreamCallFilter(IServiceProvider services) : IOutgoingGra
     private static async Task CallSubscriberAsync(IOutgoingGrainCallContext context, StreamDelivery[] deliveries, QueueCache cache)
     {
         await context.Invoke();
+        long[] untaken = (PositionIn(context.Result) as UntakenToken)?.Records ?? [];
+        if (untaken.Length > 0) context.Result = null;
         if (context.Result is not null) return;
         foreach (StreamDelivery delivery in deliveries)
-            if (delivery.IsTimed) cache.NoteTaken(delivery.First.Sequence);
+            if (delivery.IsTimed && !untaken.Contains(delivery.First.Sequence)) cache.NoteTaken(delivery.First.Sequence);
     }
 
     private static async Task ShakeHandsAsync(IOutgoingGrainCallContext context, QueueReceiver receiver)

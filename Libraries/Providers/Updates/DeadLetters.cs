@@ -61,7 +61,8 @@ internal sealed partial class DeadLetters(IGrainContext grain)
     }
 
     /// <summary>Runs a delivery, and sets its events aside if they have reached no handler.</summary>
-    public async Task DeliverAsync(
+    /// <returns>Whether it has taken care of such events. Otherwise the subscriber has none, or drops them.</returns>
+    public async Task<bool> DeliverAsync(
         IIncomingGrainCallContext call, StreamDelivery[] deliveries, Func<IIncomingGrainCallContext, Task> invoke)
     {
         Guid id = ((GuidId)call.Request.GetArgument(0)!).Guid;
@@ -75,7 +76,7 @@ internal sealed partial class DeadLetters(IGrainContext grain)
         {
             bool needsNone = followed.Latest is { } latest ? latest.Id == id : followed.HasHandler;
             if (!needsNone) await KeepUnhandledAsync(id, stream, followed, deliveries);
-            return;
+            return !needsNone;
         }
 
         followed.HasHandler = true;
@@ -93,6 +94,8 @@ internal sealed partial class DeadLetters(IGrainContext grain)
         {
             if (followed.Writing == writing) followed.Writing = Task.CompletedTask;
         }
+
+        return needsAll;
     }
 
     /// <summary>Sets consecutive events aside. It outlasts an outage, because a repeated delivery would skip them.</summary>

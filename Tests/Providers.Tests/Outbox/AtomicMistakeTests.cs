@@ -1,6 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Streams;
+using Quorleans.Providers.Streams;
+using Quorleans.Providers.Streams.Delivery;
 using Quorleans.Providers.Streams.Queues;
 using Quorleans.Providers.Updates;
 using Quorleans.Tests.Shared;
@@ -186,6 +189,52 @@ public sealed class AtomicMistakeTests(MailCluster cluster)
             await grain.Purse.ResumeAsync((await grain.Stream.GetAllSubscriptionHandles())[0], HandleAsync, ignoreOtherTypes));
     }
 
+    [Theory]
+    [InlineData("filter", "no subscriber")]
+    [InlineData("plain", "no subscriber")]
+    [InlineData("batch", "no subscriber")]
+    [InlineData("inbox", "the handler takes System.Int32")]
+    public async Task TimedEvent_ThatItsOnlySubscriberSkips_IsOneDeadLetter(string kind, string reason)
+    {
+        await RunAsync(grain => kind switch
+        {
+            "filter" => SubscribeWithFilterAsync(grain),
+            "plain" => grain.Stream.SubscribeAsync((int coin, StreamSequenceToken? _) => AddAsync(grain.Purse, coin)),
+            "batch" => grain.Stream.SubscribeAsync((IList<SequentialItem<int>> coins) => AddAsync(grain.Purse, coins[0].Item)),
+            _ => SubscribeAsync(grain),
+        });
+        await ScheduleAsync(Guid.Empty);
+        await ScheduleAsync(1);
+        await HasAsync(1);
+        await DeliveredAsync();
+        SetAsideRecord letter = Assert.Single(await LettersAsync());
+        Assert.Contains(reason, letter.Error);
+        await cluster.Outbox.Log.DiscardAsync(letter, default);
+    }
+
+    [Fact]
+    public async Task TimedEvent_ThatOneSubscriberIgnores_IsNoDeadLetter_IfAnotherTakesIt()
+    {
+        TaskCompletionSource<char> taken = new();
+        await RunAsync(SubscribeWithFilterAsync);
+        await RunAsync("other", grain => StreamOf<char>(grain).SubscribeAsync((char letter, StreamSequenceToken? _) =>
+            Task.FromResult(taken.TrySetResult(letter))));
+        await ScheduleAsync('a');
+        await ScheduleAsync(1);
+        await HasAsync(1);
+        Assert.Equal('a', await taken.Task.WaitAsync(Eventually.Timeout));
+        await DeliveredAsync();
+        Assert.Empty(await LettersAsync());
+    }
+
+    [Fact]
+    public void ListOfUntakenEvents_SurvivesTheCallFromAnotherSilo()
+    {
+        Serializer serializer = cluster.Services.GetRequiredService<Serializer>();
+        byte[] sent = serializer.SerializeToArray(OrleansInternals.ToHandshake(new UntakenToken { Records = [3, 5] }));
+        Assert.Equal([3, 5], Assert.IsType<UntakenToken>(OrleansInternals.PositionIn(serializer.Deserialize<object>(sent))).Records);
+    }
+
     [Fact]
     public async Task EventWithoutAHandler_IsADeadLetter_AndCanBeResent()
     {
@@ -221,6 +270,18 @@ public sealed class AtomicMistakeTests(MailCluster cluster)
 
     private static Task SubscribeAsync(CarelessGrain grain) =>
         grain.Purse.SubscribeAsync(grain.Stream, static (coin, inbox) => AddAsync(inbox, coin));
+
+    private static Task SubscribeWithFilterAsync(CarelessGrain grain) =>
+        grain.Purse.SubscribeAsync(grain.Stream, static (coin, inbox) => AddAsync(inbox, coin), ignoreOtherTypes: true);
+
+    private IAsyncStream<T> StreamOf<T>(CarelessGrain grain) => grain.GetStreamProvider(MailCluster.Streams).GetStream<T>("mail", _name);
+
+    // An activation may use a stream with only one type, so each type has its own sender.
+    private Task ScheduleAsync<T>(T item) => RunAsync(typeof(T).Name, grain =>
+        grain.Purse.UpdateAsync((_, outbox) => outbox.Add(StreamOf<T>(grain), item, at: DateTimeOffset.UtcNow)));
+
+    private Task RunAsync(string neighbour, Func<CarelessGrain, Task> script) =>
+        CarelessGrain.RunAsync(cluster.Services.GetRequiredService<IGrainFactory>(), _name + neighbour, script);
 
     private async Task<IAtomicState<Purse>> OpenCheckedAsync(CarelessGrain grain)
     {

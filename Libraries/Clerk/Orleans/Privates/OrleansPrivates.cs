@@ -32,6 +32,7 @@ internal static class OrleansPrivates
     private const string Publisher = "Orleans.Streams.PubSubPublisherState" + Streaming;
     private const string Activation = "Orleans.Runtime.ActivationData" + Runtime;
     private const string Collectible = "Orleans.Runtime.ICollectibleGrainContext" + Runtime;
+    private const string Handshake = "Orleans.Streams.StreamHandshakeToken" + Streaming;
     private const string SharedOfBridge = "Orleans.Core.StateStorageBridgeShared`1" + Runtime;
 
     public static readonly PrivateMember
@@ -61,6 +62,8 @@ internal static class OrleansPrivates
         AgentPubSub = new(Agent, "pubSub", "IStreamPubSub"),
         AgentStreams = new(Agent, "pubSubCache", "*Dictionary<QualifiedStreamId, StreamConsumerCollection>"),
         DisposeCursors = new("Orleans.Streams.StreamConsumerCollection" + Streaming, "DisposeAll", "Void (ILogger)"),
+        DeliveryToken = new("Orleans.Streams.DeliveryToken" + Streaming),
+        HandshakePosition = new(Handshake, "Token", "StreamSequenceToken { get; }"),
         Producers = new(PubSubState, "Producers", "*<PubSubPublisherState> { get; }"),
         Consumers = new(PubSubState, "Consumers", "*<PubSubSubscriptionState> { get; }"),
         SinceLastMessage = new(
@@ -81,6 +84,7 @@ internal static class OrleansPrivates
         Streams = new(
             "Events of streams could be lost.", isGuarantee: true,
             PubSubOfRuntime, AddToAgent, AgentPubSub, AgentStreams, DisposeCursors, Producers, Consumers, ProducerStream, ProducerAgent,
+            DeliveryToken, HandshakePosition,
             // StreamCallFilter observes these calls.
             new(Consumer, "DeliverBatch", "* (GuidId, QualifiedStreamId, IBatchContainer*)"),
             new(Consumer, "GetSequenceToken", "* (GuidId*)"),

@@ -12,8 +12,8 @@ internal sealed partial class AbandonedDeadlines(
     string provider, IClerk clerk, QueueOutbox outbox, QueueCache cache, TimeProvider time, ILogger logger)
 {
     private const int MostAtOnce = 128;
-    private const string Reason =
-        "The timed event was due, but its stream had no subscriber, or a filter has refused it. Correct that, and resend the event.";
+    private const string Reason = "The timed event was due, but its stream had no subscriber for its type, or a filter has refused it. "
+        + "Correct that, and resend the event.";
     private readonly RepeatedProblem _problem = new(leastGap: TimeSpan.FromMinutes(1), time);
 
     /// <summary>The queue's end when this reader began. An earlier one may have delivered the records up to it.</summary>
@@ -63,6 +63,6 @@ internal sealed partial class AbandonedDeadlines(
     }
 
     [LoggerMessage(9105, LogLevel.Error, "Timed events of '{Provider}' in the namespace '{Namespace}' are set aside, because their streams "
-        + "have no subscriber. Deploy a class that subscribes to it, and run 'quorleans streams resend'.")]
+        + "have no subscriber for their type. Deploy a class that subscribes to it, and run 'quorleans streams resend'.")]
     private static partial void LogKept(ILogger logger, string provider, string? @namespace);
 }

@@ -62,6 +62,13 @@ internal sealed class StreamDelivery : IBatchContainer
     [Id(5)]
     public int Queues { get; set; }
 
+    /// <summary>
+    /// Whether the subscriber may respond with an <see cref="UntakenToken"/>. A queue's reader before version 0.11 would take that
+    /// response for the subscriber's position.
+    /// </summary>
+    [Id(6)]
+    public bool AsksForUntaken { get; set; }
+
     /// <inheritdoc/>
     public StreamId StreamId => _stream;
 
