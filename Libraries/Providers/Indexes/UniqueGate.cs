@@ -30,8 +30,10 @@ internal sealed class UniqueGate(StateIndexes indexes)
         {
             if (!definition.IsUnique || values.Length == 0) continue;
             CatalogIndex? index = catalog.Find(definition);
-            string[] stored = await ReadValuesAsync(key, basis, definition, index, cancellationToken).ConfigureAwait(false);
-            if (values.Except(stored).Any() && !IsPostponed(definition)) needed.Add(definition);
+            string[]? stored = await ReadValuesAsync(key, basis, definition, index, cancellationToken).ConfigureAwait(false);
+
+            // A stored state that cannot be indexed keeps its index incomplete, so the write that corrects it must pass.
+            if (stored is not null && values.Except(stored).Any() && !IsPostponed(definition)) needed.Add(definition);
         }
 
         // Even a complete index needs a read of the catalog. The writer of a pending state changes only the guard of its own shard.
@@ -42,7 +44,8 @@ internal sealed class UniqueGate(StateIndexes indexes)
     private bool IsPostponed(IndexDefinition definition) =>
         indexes.FindObstacle(indexes.Functions.Declared[definition].GrainType) is { NeedsUpgrade: true };
 
-    private async ValueTask<string[]> ReadValuesAsync(
+    /// <returns>The values of the stored state; null if it cannot be indexed.</returns>
+    private async ValueTask<string[]?> ReadValuesAsync(
         StateKey key, RecordBasis basis, IndexDefinition definition, CatalogIndex? index, CancellationToken cancellationToken)
     {
         if (basis.Version == 0) return [];
@@ -50,7 +53,7 @@ internal sealed class UniqueGate(StateIndexes indexes)
         if (section is { IsPending: false }) return section.Values;
         GrainIndex function = indexes.Functions.Declared[definition];
         Evaluation? stored = await indexes.Rewriter.EvaluateAsync(function, key.ToString(), cancellationToken).ConfigureAwait(false);
-        return stored?.Values ?? [];
+        return stored is null ? [] : stored.Values;
     }
 
     private async Task<Catalog> WaitAsync(List<IndexDefinition> needed, CancellationToken cancellationToken)
@@ -99,16 +102,23 @@ internal sealed class UniqueGate(StateIndexes indexes)
         return new(catalog, problems);
     }
 
-    // A state that remains pending cannot be indexed, and so has no value that a write could take.
+    /// <returns>Null if the index has the values of all states that were pending; otherwise the reason.</returns>
     private async Task<string?> IndexPendingAsync(CatalogIndex index)
     {
         if (await indexes.Queries.ListPendingAsync(index, CancellationToken.None).ConfigureAwait(false) is not { } marks)
             return IndexQueries.TooManyPending;
-        IEnumerable<string> records = marks.Select(mark => IndexKeys.RecordOf(index.Definition, IndexKeys.Text(mark.Key)));
-        ParallelOptions options = new() { MaxDegreeOfParallelism = 16 };
-        await Parallel.ForEachAsync(records, options, (record, token) => new ValueTask(indexes.Rewriter.ReindexAsync(record, null, token)))
-            .ConfigureAwait(false);
-        return null;
+        GrainIndex function = indexes.Functions.Declared[index.Definition];
+        string? problem = null;
+        await Parallel.ForEachAsync(marks, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (mark, token) =>
+        {
+            string record = IndexKeys.RecordOf(index.Definition, IndexKeys.Text(mark.Key));
+            await indexes.Rewriter.ReindexAsync(record, null, token).ConfigureAwait(false);
+
+            // A state that this build cannot read may have any value.
+            if (await indexes.Rewriter.EvaluateAsync(function, record, token).ConfigureAwait(false) is { Values: null } failed)
+                problem = $"The state {failed.Key} cannot be indexed. {failed.Failure} Correct or delete that state.";
+        }).ConfigureAwait(false);
+        return problem;
     }
 
     /// <param name="Problems">For each incomplete index, the reason as sentences.</param>

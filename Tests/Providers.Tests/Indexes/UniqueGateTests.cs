@@ -93,6 +93,19 @@ public sealed class UniqueGateTests(OneNode node)
     }
 
     [Fact]
+    public async Task NewValue_IsRefusedAsBusy_WhileAStateCannotBeIndexed_ButThatStateCanBeCorrected()
+    {
+        GrainIndex<User, string> ofAdults =
+            new("adult", "user", State, static user => user.Age < 0 ? throw new FormatException() : [user.Mail]) { IsUnique = true };
+        await _application.Start().PutAsync("ann", new() { Mail = "a@x", Age = -1 });
+        Silo silo = await _application.ReadyAsync(ofAdults);
+        silo.Indexes.Store.Planner.UniqueGate!.LongestWait = TimeSpan.Zero;
+        await AssertBusyAsync(silo, "bob", "a@x", "/ann}/user cannot be indexed");
+        await silo.PutAsync("ann", new() { Mail = "a@x" });
+        await AssertTakenAsync(silo, "a@x", owner: "ann");
+    }
+
+    [Fact]
     public async Task NewValue_IsWritten_BesideAVersionWithoutIndexes()
     {
         Silo silo = _application.Start(ByMail);
