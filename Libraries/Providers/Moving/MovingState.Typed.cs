@@ -5,6 +5,7 @@ using Orleans.Serialization;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Quorleans.Providers.Migration;
+using Quorleans.Providers.Outbox;
 using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 using Quorleans.Providers.Storage.Json.Changes;
@@ -63,7 +64,7 @@ internal sealed class MovingState<T>(IGrainContext grain, IGrainMigrationPartici
         try
         {
             byte[] content = source.Serialize(state.State, predecessor ?? state.ETag);
-            Message message = (state.ETag, state.RecordExists, content, TrySerializeBinary(state.State), values.Others);
+            Message message = (state.ETag, state.RecordExists, content, TrySerializeBinary(source, state.State, content), values.Others);
             dehydrationContext.TryAddValue(source.Key, message);
         }
         catch (Exception e)
@@ -89,7 +90,7 @@ internal sealed class MovingState<T>(IGrainContext grain, IGrainMigrationPartici
         }
         else if (source.Own is null)
         {
-            Report(source, $"Its binary form differs from its stored form, and {source.Provider.GetType().Name} hides the serializer.");
+            Report(source, $"Its binary form may lack a stored member, and {source.Provider.GetType().Name} hides the serializer.");
         }
         else
         {
@@ -116,11 +117,15 @@ internal sealed class MovingState<T>(IGrainContext grain, IGrainMigrationPartici
         }
     }
 
-    private byte[]? TrySerializeBinary(T? state)
+    private byte[]? TrySerializeBinary(Source source, T? state, byte[] content)
     {
         try
         {
-            return Binary.SerializeToArray(state);
+            byte[] binary = Binary.SerializeToArray(state);
+
+            // A hidden serializer may store any field, also one that the default serializer leaves out.
+            bool isComplete = source.Own is not null || new StateImage(state, content).Shows(Binary.Deserialize<T>(binary));
+            return isComplete ? binary : null;
         }
         catch (Exception)
         {
@@ -162,10 +167,15 @@ internal sealed class MovingState<T>(IGrainContext grain, IGrainMigrationPartici
             : (Grain, GrainStorageHelpers.GetGrainStorage(Grain.GrainInstance!.GetType(), Services), null, "state");
         QuorleansGrainStorage? own = provider as QuorleansGrainStorage ?? (provider as MigratingGrainStorage)?.Own;
 
-        // Two providers may have states of the same name in one grain.
-        string identity = own is null ? $"{provider.GetType().Name}/{name}" : $"{own.ClerkKey}/{own.KeyOf(Grain.GrainId, name)}";
+        // Two providers may have states of the same name in one grain. If the record's key is hidden, only the state's position tells
+        // them apart, and only within one build.
+        string identity = own is null
+            ? $"{BuildOf(Grain.GrainInstance!.GetType())}/{BuildOf(typeof(T))}/{Position}/{name}"
+            : $"{own.ClerkKey}/{own.KeyOf(Grain.GrainId, name)}";
         IGrainStorageSerializer serializer = own?.Serializer ?? Services.GetRequiredService<StateJsonSerializer>();
         return new(provider, own, name, $"quorleans.state.{identity}", serializer);
+
+        static Guid BuildOf(Type type) => type.Module.ModuleVersionId;
     }
 
     /// <summary>Where the state is stored.</summary>

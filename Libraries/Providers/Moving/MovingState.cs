@@ -31,6 +31,9 @@ internal abstract partial class MovingState : IGrainMigrationParticipant, ILifec
     /// <summary>Orleans' own state, or the class that gives it an outbox.</summary>
     protected IGrainMigrationParticipant Participant { get; private set; }
 
+    /// <summary>Its place among the grain's participants.</summary>
+    protected int Position => Array.IndexOf(ParticipantsOf(Grain.ObservableLifecycle), this);
+
     /// <summary>Protects the states of all grains of a silo.</summary>
     public static void AddTo(IServiceCollection services)
     {

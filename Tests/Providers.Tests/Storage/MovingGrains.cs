@@ -157,3 +157,39 @@ public sealed class PlainTravellerGrain : Grain<PlainLuggage>, IPlainTravellerGr
         return (ServiceProvider.GetRequiredService<ILocalSiloDetails>().SiloAddress, State.Count);
     }
 }
+
+#pragma warning disable ORLEANS0004 // The field without an id is the subject of a test.
+[GenerateSerializer, Alias("test.HiddenLuggage")]
+#pragma warning restore ORLEANS0004
+public sealed class HiddenLuggage
+{
+    [Id(0)]
+    public int Shown { get; set; }
+
+    [System.Text.Json.Serialization.JsonInclude]
+    internal int Hidden;
+}
+
+public interface ITwinGrain : IGrainWithStringKey
+{
+    Task FillAndMigrateTo(SiloAddress silo);
+
+    Task<(SiloAddress Silo, string Members)> Look();
+}
+
+public sealed class TwinGrain(
+    [PersistentState("state", "decorated")] IPersistentState<Luggage> first,
+    [PersistentState("state", "decorated-own")] IPersistentState<Luggage> second,
+    [PersistentState("hidden", "decorated-own")] IPersistentState<HiddenLuggage> third) : Grain, ITwinGrain
+{
+    public async Task FillAndMigrateTo(SiloAddress silo)
+    {
+        (first.State.Text, second.State.Text, third.State.Hidden) = ("first", "second", 7);
+        await third.WriteStateAsync();
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, silo);
+        MigrateOnIdle();
+    }
+
+    public Task<(SiloAddress Silo, string Members)> Look() =>
+        Task.FromResult((GrainContext.Address.SiloAddress!, $"{first.State.Text} {second.State.Text} {third.State.Hidden}"));
+}

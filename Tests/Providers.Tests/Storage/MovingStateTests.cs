@@ -32,6 +32,15 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
         await grain.Save();
     }
 
+    [Fact]
+    public async Task OwnMigration_BehindDecorators_KeepsStatesOfOneNameApart_AndLosesNoFieldOfAnotherSerializer()
+    {
+        ITwinGrain grain = Services.GetRequiredService<IGrainFactory>().GetGrain<ITwinGrain>($"{Guid.NewGuid():N}");
+        SiloAddress other = OtherThan((await grain.Look()).Silo);
+        await grain.FillAndMigrateTo(other);
+        Assert.Equal((other, "first second 7"), await grain.Look());
+    }
+
     [Theory]
     [InlineData("traveller", "unsaved/kept/")]
     [InlineData("decoratedtraveller", "saved/kept/")]
@@ -122,6 +131,7 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
     [Theory]
     [InlineData("traveller")]
     [InlineData("decoratedtraveller")]
+    [InlineData("memorytraveller")]
     public async Task IdleGrain_Moves_AndReadsTheStore(string type)
     {
         ITravellingGrain grain = await CreateAsync(type);
@@ -278,6 +288,10 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
             silo.UseQuorleans().UseQuorleansStrictClasses().AddQuorleansStreams("shop").AddMemoryGrainStorage("memory");
             silo.Services.AddSingleton(_travellers).AddSingleton<PlacementStrategy, RandomPlacement>().AddKeyedSingleton<IGrainStorage>(
                 "decorated", static (services, _) => new Decorator(services.GetRequiredService<IGrainStorage>()));
+            silo.AddQuorleansGrainStorage(
+                "own", static options => (options.KeyPrefix, options.GrainStorageSerializer) = ("own", new SystemTextSerializer()));
+            silo.Services.AddKeyedSingleton<IGrainStorage>(
+                "decorated-own", static (services, _) => new Decorator(services.GetRequiredKeyedService<IGrainStorage>("own")));
             if (_startsEarlierSilo) silo.Services.Remove(silo.Services.Single(IsProtection));
         });
 
@@ -285,6 +299,13 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
 
         private static bool IsProtection(ServiceDescriptor service) =>
             !service.IsKeyedService && service.ImplementationType?.DeclaringType == typeof(MovingState);
+    }
+
+    private sealed class SystemTextSerializer : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) => BinaryData.FromObjectAsJson(input);
+
+        public T? Deserialize<T>(BinaryData input) => input.ToObjectFromJson<T>();
     }
 
     private sealed class Decorator(IGrainStorage next) : IGrainStorage
