@@ -34,9 +34,13 @@ public sealed partial class ClerkCore
         return attempt;
     }
 
-    // A lost call must not block its lane until its timeout while the leader is alive.
-    private long FreesSlotAtMs(ClerkAttempt attempt) =>
-        attempt.Group.Locator.HeardMs > attempt.SentMs ? attempt.SentMs + (2L * _suspectAfterMs) : long.MaxValue;
+    // A lost call must not block its lane until its timeout while the leader is alive. But if the leader's answers take half of that
+    // timeout, further batches would only wait at the leader, time out, and be sent twice.
+    private long FreesSlotAtMs(ClerkAttempt attempt)
+    {
+        bool mayBeLost = attempt.Group.Locator.HeardMs > attempt.SentMs && 2 * attempt.Group.LatencyMs < _attemptTimeoutMs;
+        return mayBeLost ? attempt.SentMs + (2L * _suspectAfterMs) : long.MaxValue;
+    }
 
     /// <summary>
     /// Resends one attempt of a lane before its timeout. Its answer may be lost although the leader is alive, for example because a gateway died or the client left it. Only one attempt is

@@ -151,8 +151,9 @@ public sealed partial class ClerkCore
         ParkUntil(operation, shard.NotBeforeMs);
     }
 
-    private void FailByDeadline(ClerkOperation operation)
+    private void FailByDeadline(ClerkOperation operation, long nowMs)
     {
+        bool isOverloaded = NoteExpiry(operation, nowMs);
         GroupState group = _noGroup;
         if (operation.Run is { } run)
         {
@@ -174,9 +175,11 @@ public sealed partial class ClerkCore
             (operation.LastRefusal, operation.LastProblem) = (part.LastRefusal, part.LastProblem ?? operation.LastProblem);
         }
 
-        ClerkError error = operation.LastRefusal == ClerkError.Busy && !MayHaveHappened(operation) ? ClerkError.Busy : ClerkError.DeadlineExceeded;
+        bool isBusy = isOverloaded || operation.LastRefusal == ClerkError.Busy;
+        ClerkError error = isBusy && !MayHaveHappened(operation) ? ClerkError.Busy : ClerkError.DeadlineExceeded;
         string outcome = operation.IsRead ? "" : !MayHaveHappened(operation) ? " It did not happen." : " Whether it happened is not known.";
         string cause = Describe(group);
+        if (isOverloaded) cause = $"this Clerk gets more operations than {group.Name} answers; {cause}";
         if (operation.LastProblem is { } last && !cause.Contains(last, StringComparison.Ordinal)) cause += $", last: {last}";
         string attempts = operation.Attempts > 1 ? $" and {operation.Attempts} attempts" : "";
         Fail(operation, error, $"{operation.Kind} did not end within {_timeoutMs} ms{attempts}; {cause}.{outcome}");

@@ -174,6 +174,9 @@ public sealed partial class ClerkCore
         {
             lane.Failures = 0;
             lane.NotBeforeMs = lane.BusyUntilMs;
+            long weight = 0;
+            foreach (ClerkOperation operation in attempt.Operations) weight += Backlog.WeightOf(operation);
+            lane.Backlog.OnAnswered(weight, attempt.SentMs, nowMs);
             GiveUpOvertaken(attempt, nowMs);
         }
 

@@ -16,7 +16,11 @@ public sealed partial class ClerkCore
     private static int GidOf(string group) =>
         GroupNames.TryParse(group, out int gid) ? gid : -1;
 
-    private GroupState NewGroup(int gid, string name, IReadOnlyList<string> nodes) => new(gid, name, NewLocator(name, nodes));
+    private GroupState NewGroup(int gid, string name, IReadOnlyList<string> nodes) =>
+        new(gid, name, NewLocator(name, nodes), NewLane(AttemptKind.Write), NewLane(AttemptKind.Read));
+
+    private Lane NewLane(AttemptKind kind) =>
+        new(kind, new Backlog(_timeoutMs, (long)_options.MaxBatchesInFlight * _options.MaxBatchBytes));
 
     private LeaderLocator NewLocator(string group, IReadOnlyList<string> nodes) =>
         new(group, nodes, _minBackOffMs, _maxBackOffMs, (int)(_random.Next() >> 40));

@@ -156,6 +156,8 @@ public sealed partial class ClerkCore
         ArgumentNullException.ThrowIfNull(operation);
         if (operation.State != OperationState.New) throw new ArgumentException("An operation is submitted once.", nameof(operation));
         if (!Accept(operation)) return;
+        ShardState shard = FirstShardOf(operation);
+        if (!AcceptLoad(operation, shard, nowMs)) return;
         Outstanding++;
         OutstandingBytes += operation.Bytes;
         operation.DeadlineMs = nowMs + (operation.Kind == OperationKind.Fence ? FenceTimeoutMs : _timeoutMs);
@@ -167,7 +169,7 @@ public sealed partial class ClerkCore
         }
 
         if (operation.IsShared || _transactions.CanEnqueue(operation, nowMs)) _transactions.Begin(operation, nowMs);
-        else Route(operation, _shards[_options.Shards.Of(operation.Key.Span).Value], nowMs);
+        else Route(operation, shard, nowMs);
     }
 
     private void Route(ClerkOperation operation, ShardState shard, long nowMs)
@@ -227,6 +229,12 @@ public sealed partial class ClerkCore
         _described = null;
         Expire(nowMs);
         Unpark(nowMs);
+        foreach (GroupState group in _groups)
+        {
+            RefuseLate(group, group.Writes, nowMs);
+            RefuseLate(group, group.Reads, nowMs);
+        }
+
         _transactions.Advance(nowMs);
         foreach (GroupState group in _groups)
         {
@@ -266,7 +274,7 @@ public sealed partial class ClerkCore
 
     private void Expire(long nowMs)
     {
-        while (_deadlines.NextMs <= nowMs) FailByDeadline(_deadlines.Peek());
+        while (_deadlines.NextMs <= nowMs) FailByDeadline(_deadlines.Peek(), nowMs);
     }
 
     private void Unpark(long nowMs)

@@ -28,7 +28,7 @@ public enum ClerkError
     /// <summary>The request is malformed, for example because of an invalid continuation token.</summary>
     Invalid,
 
-    /// <summary>Too many operations are outstanding in this Clerk, or the cluster refused for the whole deadline.</summary>
+    /// <summary>This Clerk gets more operations than the cluster answers, or the cluster refused for the whole deadline.</summary>
     Busy,
 
     /// <summary>The leader's disk has no space left.</summary>

@@ -137,6 +137,9 @@ public class ClerkOperation
     internal OperationStatus ResultStatus;
     internal int Bytes;
 
+    // It belongs to a write whose first operation has ended, so an overload does not refuse it.
+    internal bool ContinuesWrite;
+
     // For a scan that continues: the last key of the previous page.
     internal ReadOnlyMemory<byte> ScanAfter;
 

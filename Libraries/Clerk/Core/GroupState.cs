@@ -1,13 +1,16 @@
 namespace Quorleans.Clerk;
 
 /// <summary>Operations of one kind for one group. They are sent at once if no batch is in flight, and otherwise wait for the next one.</summary>
-internal sealed class Lane(AttemptKind kind)
+internal sealed class Lane(AttemptKind kind, Backlog backlog)
 {
     /// <summary>Whether it contains writes or reads.</summary>
     public AttemptKind Kind { get; } = kind;
 
     /// <summary>The operations that wait for the next batch.</summary>
     public OperationQueue Queue { get; } = new();
+
+    /// <summary>Limits the queue in an overload.</summary>
+    public Backlog Backlog { get; } = backlog;
 
     /// <summary>The number of unanswered batches that delay further ones.</summary>
     public int InFlight { get; set; }
@@ -29,7 +32,7 @@ internal sealed class Lane(AttemptKind kind)
 }
 
 /// <summary>The Clerk's knowledge of one replica group.</summary>
-internal sealed class GroupState(int gid, string name, LeaderLocator locator)
+internal sealed class GroupState(int gid, string name, LeaderLocator locator, Lane writes, Lane reads)
 {
     // Added to a deadline in log time, which must not be too early. The estimated log time lags by a transmission time.
     private const int LogDeadlineSlackMs = 500;
@@ -57,10 +60,10 @@ internal sealed class GroupState(int gid, string name, LeaderLocator locator)
     public bool LostShards { get; set; }
 
     /// <summary>The writes.</summary>
-    public Lane Writes { get; } = new(AttemptKind.Write);
+    public Lane Writes { get; } = writes;
 
     /// <summary>The reads.</summary>
-    public Lane Reads { get; } = new(AttemptKind.Read);
+    public Lane Reads { get; } = reads;
 
     /// <summary>The earliest attempt that has not been answered, without probes.</summary>
     public ClerkAttempt? Oldest { get; private set; }

@@ -11,6 +11,9 @@ internal sealed class OperationQueue
     /// <summary>The number of operations.</summary>
     public int Count { get; private set; }
 
+    /// <summary>The sum of their <see cref="Backlog.WeightOf"/>.</summary>
+    public long Weight { get; private set; }
+
     /// <summary>Adds at the end.</summary>
     public void Enqueue(ClerkOperation operation)
     {
@@ -20,6 +23,7 @@ internal sealed class OperationQueue
         else _tail.QueueNext = operation;
         _tail = operation;
         Count++;
+        Weight += Backlog.WeightOf(operation);
     }
 
     /// <summary>Adds an operation at the front, because it was sent before and is older than the others.</summary>
@@ -31,6 +35,7 @@ internal sealed class OperationQueue
         else Head.QueuePrevious = operation;
         Head = operation;
         Count++;
+        Weight += Backlog.WeightOf(operation);
     }
 
     /// <summary>Removes an operation.</summary>
@@ -42,5 +47,6 @@ internal sealed class OperationQueue
         else operation.QueueNext.QueuePrevious = operation.QueuePrevious;
         operation.QueueNext = operation.QueuePrevious = null;
         Count--;
+        Weight -= Backlog.WeightOf(operation);
     }
 }
