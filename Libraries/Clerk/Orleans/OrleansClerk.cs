@@ -264,6 +264,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     {
         if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<T>(cancellationToken);
         operation.CancelBy(this, cancellationToken);
+        operation.ContinuesWrite = StartedWrite.IsCurrent;
         bool flush = false;
         ClerkEffects? effects = null;
         lock (_lock)

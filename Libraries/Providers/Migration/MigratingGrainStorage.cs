@@ -118,6 +118,7 @@ internal sealed partial class MigratingGrainStorage(
         bool isRedirected = StateLink.Find(state)?.Redirect is not null;
         await change(name, grain, state, cancellationToken);
         if (isRedirected) return;
+        StartedWrite.Continue();
         if (needsMark) await MarkAsync(name, grain, mark, cancellationToken);
         if (!mirrors) return;
         try

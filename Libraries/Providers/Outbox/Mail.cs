@@ -23,6 +23,9 @@ internal sealed class Mail(IClerk clerk, KeyValueLimits limits, OutboxOrder orde
     /// <summary>Whether the outcome is unknown. Another write could then repeat the events, or lack them.</summary>
     public bool IsInDoubt { get; set; }
 
+    /// <summary>Whether the events did not fit into the write's transaction, and wait under an <see cref="OutboxHold"/>.</summary>
+    public bool IsStoredAhead => _hold is not null;
+
     /// <summary>Gives the events their keys. <see cref="End"/> must follow, also after an error.</summary>
     /// <exception cref="ClerkException">The store failed, or too many events of the grain wait.</exception>
     public async Task PrepareAsync(CancellationToken cancellationToken)

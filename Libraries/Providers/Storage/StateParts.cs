@@ -73,6 +73,7 @@ internal sealed class StateParts
         try
         {
             await _clerk.AppendAsync(key.PartList, Entry(write, parts.Length), cancellationToken).ConfigureAwait(false);
+            StartedWrite.Continue();
             foreach (int[] numbers in (int[][])[[.. byCheck[true]], [.. byCheck[false]]])
                 await ForEachAsync(numbers.Length, i => PutAsync(numbers[i]), cancellationToken).ConfigureAwait(false);
         }
@@ -162,6 +163,7 @@ internal sealed class StateParts
     public async Task<bool> CleanAsync(
         StateKey key, TransactionCompare[] unchanged, WriteId? keep, int bytes, CancellationToken cancellationToken)
     {
+        StartedWrite.Continue();
         try
         {
             GetResult list = await _clerk.GetAsync(key.PartList, cancellationToken).ConfigureAwait(false);

@@ -32,6 +32,7 @@ internal sealed partial class StateStore
                 {
                     WritePlan plan = await Planner.PlanAsync(key, basis, change, attempts.IsRetry, cancellationToken).ConfigureAwait(false);
                     if (change.Mail is not null) plan = await AddMailAsync(key, change, plan, cancellationToken).ConfigureAwait(false);
+                    if (change.Mail is { IsStoredAhead: true }) StartedWrite.Continue();
                     if (await SendAsync(key, change, flags, plan, cancellationToken).ConfigureAwait(false) is { } version)
                     {
                         isAcknowledged = true;
@@ -47,6 +48,7 @@ internal sealed partial class StateStore
                     attempts.OnViolation(e);
                 }
 
+                StartedWrite.Continue();
                 GetResult now = await Clerk.GetAsync(key.Record, cancellationToken).ConfigureAwait(false);
                 StateRecord record = now.Found ? StateRecord.Decode(key, now.Value) : default;
                 switch (await JudgeAsync(key, change, basis, attempts, now, record.Write, cancellationToken).ConfigureAwait(false))
