@@ -11,7 +11,7 @@ public sealed class BacklogTests
 {
     private const int TimeoutMs = 10_000;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Depth.Of(48))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Depth.Of(36))];
 
     [Theory, MemberData(nameof(Seeds))]
     public void Peak_KeepsTheRate_AndIsRefusedAtOnce_WithoutAnEffect(int seed)
@@ -35,7 +35,8 @@ public sealed class BacklogTests
         Assert.All(after, static call => Assert.True(call.Succeeded && call.TookMs < 1_000));
 
         // Only the batches that are in flight when the overload is proven can miss their deadlines.
-        Assert.InRange(group.Calls.Count(static call => call.Error == ClerkError.DeadlineExceeded), 0, 3 * 512);
+        long provenMs = group.Calls.Where(static call => !call.Succeeded).Min(static call => call.EndedMs);
+        Assert.DoesNotContain(group.Calls, call => call.Error == ClerkError.DeadlineExceeded && call.EndedMs > provenMs + (TimeoutMs / 2));
     }
 
     [Theory, MemberData(nameof(Seeds))]

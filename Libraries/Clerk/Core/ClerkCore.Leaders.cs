@@ -34,12 +34,13 @@ public sealed partial class ClerkCore
         return attempt;
     }
 
-    // A lost call must not block its lane until its timeout while the leader is alive. But if the leader's answers take half of that
-    // timeout, further batches would only wait at the leader, time out, and be sent twice.
+    // A lost call must not block its lane until its timeout while the leader is alive. But in an overload, or if the leader's answers take
+    // half of that timeout, further batches would only wait at the leader, time out, and be sent twice.
     private long FreesSlotAtMs(ClerkAttempt attempt)
     {
-        bool mayBeLost = attempt.Group.Locator.HeardMs > attempt.SentMs && 2 * attempt.Group.LatencyMs < _attemptTimeoutMs;
-        return mayBeLost ? attempt.SentMs + (2L * _suspectAfterMs) : long.MaxValue;
+        GroupState group = attempt.Group;
+        bool isSaturated = group.LaneOf(attempt.Kind)!.Backlog.IsOverloaded || 2 * group.LatencyMs >= _attemptTimeoutMs;
+        return group.Locator.HeardMs > attempt.SentMs && !isSaturated ? attempt.SentMs + (2L * _suspectAfterMs) : long.MaxValue;
     }
 
     /// <summary>
