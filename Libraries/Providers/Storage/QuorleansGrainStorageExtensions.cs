@@ -138,7 +138,7 @@ public static class QuorleansGrainStorageExtensions
             ClerkKey = options.ClerkKey, CopiesMarks = () => earlier.Value.MayNeedMarks(),
         };
         if (options.MigrateFrom is not { } old) return own;
-        ILogger logger = services.GetRequiredService<ILogger<MigratingGrainStorage>>();
+        BoundedLogger logger = new(services.GetRequiredService<ILogger<MigratingGrainStorage>>(), indexes.Store.Planner.Time);
         return new MigratingGrainStorage(
             own, indexes, new(old, services, options.GrainStorageSerializer, logger), options.MirrorWrites, logger);
     }

@@ -44,7 +44,7 @@ internal sealed partial class StreamAdapter : IQueueAdapterFactory, IQueueAdapte
         _maxValueBytes = services.GetLimits(_options.ClerkKey).MaxValueBytes;
         _inboxes = new InboxSweeper(services.GetClerk(_options.ClerkKey), Store.Time);
         _serializer = services.GetRequiredService<Serializer>();
-        _logger = services.GetRequiredService<ILogger<StreamAdapter>>();
+        _logger = new BoundedLogger(services.GetRequiredService<ILogger<StreamAdapter>>(), TimeProvider.System);
     }
 
     /// <inheritdoc/>
