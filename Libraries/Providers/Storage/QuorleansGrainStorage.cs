@@ -28,6 +28,9 @@ internal sealed class QuorleansGrainStorage(
     /// <summary>See <see cref="EarlierWriters.MayNeedMarks"/>.</summary>
     public Func<bool> CopiesMarks { get; set; } = static () => true;
 
+    /// <summary>Returns the limit for the memory of writes; null for none.</summary>
+    public Func<WriteLimiter?> Limiter { get; set; } = static () => WriteLimiter.OfProcess;
+
     /// <summary>The store.</summary>
     public IClerk Clerk => indexes.Clerk;
 
@@ -100,13 +103,29 @@ internal sealed class QuorleansGrainStorage(
         stateName = StoredName<T>(grainId, stateName);
         StateKey key = keys.Of(grainId, stateName);
         object holder = link?.Owner ?? grainState;
-        PreparedWrite write = link?.Write ?? Prepare(key, grainState.State, grainState.ETag);
+        using WriteTurn? turn = Limiter() is { } limiter ? new WriteTurn(limiter) : null;
+        PreparedWrite? write = link?.Write;
+
+        // A state with a link has events that belong to its present content. Outside a grain, another thread could change the state.
+        if (turn is not null && link is null && GrainScheduler.IsCurrent)
+        {
+            while ((write = TryPrepare(turn, key, grainState)) is null)
+            {
+                await turn.WaitToSerializeAsync(key, cancellationToken).ConfigureAwait(true);
+                if (StateLink.Find(grainState)?.Redirect is not { } lateRedirect) continue;
+
+                // Another call has added the state's first event meanwhile. Its change may only be stored together with that event.
+                turn.Dispose();
+                await lateRedirect(StateOperation.Write, cancellationToken).ConfigureAwait(false);
+                return;
+            }
+        }
+
+        write ??= Prepare(key, grainState.State, grainState.ETag);
         try
         {
             write.Error?.Throw();
-            using IDisposable? turn = WriteLimiter.OfProcess is { } limiter
-                ? await limiter.EnterAsync(key, write.Content.Length, cancellationToken).ConfigureAwait(false)
-                : null;
+            if (turn is not null) await turn.WaitToSendAsync(key, write.Content.Length, cancellationToken).ConfigureAwait(false);
             if (Own?.Recorder is { } shapes)
                 await shapes.BeforeWriteAsync(grainId.Type, typeof(T), cancellationToken).ConfigureAwait(false);
             StateETag etag;
@@ -209,6 +228,9 @@ internal sealed class QuorleansGrainStorage(
     /// <exception cref="QuorleansStorageException">It would not be read back.</exception>
     public ReadOnlyMemory<byte> Serialize<T>(StateKey key, T? state, object? predecessor = null) =>
         Serialize(key, state, predecessor, out _);
+
+    private PreparedWrite? TryPrepare<T>(WriteTurn turn, StateKey key, IGrainState<T> holder) => turn.TryPrepare(
+        (Storage: this, Key: key, Holder: holder), static one => one.Storage.Prepare(one.Key, one.Holder.State, one.Holder.ETag));
 
     // Only the read knows a name that the grain chooses itself, or one with generic arguments.
     private async Task LogOtherJournalsAsync(GrainId grain, string name, CancellationToken cancellationToken)

@@ -6,7 +6,10 @@ using Newtonsoft.Json;
 namespace Quorleans.Providers.Storage.Json;
 
 /// <summary>Collects the JSON of one state as UTF-8, and stops its writer at a limit.</summary>
-/// <remarks>A large state is written twice: the first time only to count its bytes, and then into an array of that size.</remarks>
+/// <remarks>
+/// A large state is written twice: the first time only to count its bytes, and then into an array of that size.
+/// So is a state for whose buffer its <see cref="WriteTurn"/> has no room.
+/// </remarks>
 /// <param name="mostBytes">The limit.</param>
 internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.InvariantCulture)
 {
@@ -14,6 +17,9 @@ internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.Invari
     public const int LargeBytes = 4 << 20;
 
     private const int BufferLength = 16 << 10;
+
+    // The shared pool keeps an array of each size for every thread: over 100 MB after a burst on thirty threads.
+    private static readonly ArrayPool<byte> LargeArrays = ArrayPool<byte>.Create(LargeBytes, Math.Clamp(Environment.ProcessorCount, 2, 8));
 
     // An instance takes the thread's buffer, because a getter or a proof may begin another one.
     [ThreadStatic] private static char[]? _spare;
@@ -81,11 +87,17 @@ internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.Invari
 
     /// <summary>Ends the writing.</summary>
     /// <returns>False if the state was only counted, and must be written again.</returns>
-    /// <exception cref="StateTooLargeException">The JSON exceeds the limit.</exception>
+    /// <exception cref="StateTooLargeException">The JSON exceeds the limit, or its write must wait.</exception>
     public bool TryFinish()
     {
         Spill(isLast: true);
         if (_bytes is not null) return true;
+        if (WriteTurn.Serializing is { } turn && !turn.TryGrow(_length))
+        {
+            turn.Defer(_length);
+            throw new StateTooLargeException();
+        }
+
         (_bytes, _length, IsCounted) = (GC.AllocateUninitializedArray<byte>(_length + BufferLength), 0, true);
         return false;
     }
@@ -115,16 +127,27 @@ internal sealed class JsonOutput(long mostBytes) : TextWriter(CultureInfo.Invari
         if (end > LargeBytes && !IsCounted) MoveTo(null, isRented: false);
         else if (isLast && (_isRented || end > _bytes?.Length)) MoveTo(GC.AllocateUninitializedArray<byte>((int)end), isRented: false);
         else if (end > _bytes?.Length && IsCounted) MoveTo(new byte[Math.Min(2 * end, Array.MaxLength)], isRented: false);
-        else if (end > _bytes?.Length) MoveTo(ArrayPool<byte>.Shared.Rent((int)Math.Min(4 * end, LargeBytes)), isRented: true);
+        else if (end > _bytes?.Length) Grow(end);
         if (_bytes is not null) Encoding.UTF8.GetBytes(text, _bytes.AsSpan(_length));
         (_buffer[0], _used, _length) = (_buffer[^1], _used - text.Length, (int)end);
+    }
+
+    private static ArrayPool<byte> PoolOf(int length) => length > WriteTurn.SmallBytes ? LargeArrays : ArrayPool<byte>.Shared;
+
+    private void Grow(long end)
+    {
+        // A write that has waited knows its size.
+        WriteTurn? turn = WriteTurn.Serializing;
+        int length = (int)Math.Min(turn?.NeededBytes >= end ? turn.NeededBytes : 4 * end, LargeBytes);
+        if (turn?.TryGrow(length) == false) MoveTo(null, isRented: false);
+        else MoveTo(PoolOf(length).Rent(length), isRented: true);
     }
 
     // The JSON grows in rented arrays, so a state allocates only one of its own size.
     private void MoveTo(byte[]? bytes, bool isRented)
     {
         if (bytes is not null) _bytes.AsSpan(0, _length).CopyTo(bytes);
-        if (_isRented) ArrayPool<byte>.Shared.Return(_bytes!);
+        if (_isRented) PoolOf(_bytes!.Length).Return(_bytes);
         (_bytes, _isRented) = (bytes, isRented);
     }
 }
