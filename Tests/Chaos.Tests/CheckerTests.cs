@@ -110,6 +110,16 @@ public sealed class CheckerTests
     public void Deadlines_TakeEffectOnce_AndNeverEarly(long[] scheduled, long[] rung, string? problem) =>
         AssertFinds(problem, Deadlines.Check([1], scheduled, rung));
 
+    [Theory]
+    [InlineData(new long[] { 1 }, null)]
+    [InlineData(new long[] { 3, 1 }, null)]
+    [InlineData(new long[] { 3 }, "1 was acknowledged for seat 5")]
+    [InlineData(new long[] { 1, 2 }, "2 was refused for seat 5")]
+    [InlineData(new long[] { 1, 3, 3 }, "has 3 more than once")]
+    [InlineData(new long[] { 1, 4 }, "has 4, which was not sent")]
+    public void Peaks_StoreEachAcknowledgedBooking_AndNoRefusedOne(long[] stored, string? problem) =>
+        AssertFinds(problem, Peaks.Check([new(5, 1, true), new(5, 2, false), new(5, 3, null)], new() { ["5"] = stored }));
+
     private static void AssertFinds(string? problem, IEnumerable<string> found)
     {
         if (problem is null) Assert.Empty(found);

@@ -45,6 +45,13 @@ internal sealed class ChaosCommand : RootCommand
         Description = "With --application: add three processes after a quarter of the time, and let the autopilot spread the data.",
     };
 
+    private readonly Option<bool> _peaks = new("--peaks")
+    {
+        Description = "With --application: add peaks of several thousand calls a second, from clients that retry.",
+    };
+
+    private readonly Option<bool> _shedding = new("--shedding") { Description = "With --application: call UseQuorleansLoadShedding." };
+
     private readonly Option<int> _data = new("--data")
     {
         Description = "Load this much cold data first, use it during the faults, and verify all of it at the end.", HelpName = "MB",
@@ -59,11 +66,12 @@ internal sealed class ChaosCommand : RootCommand
         : base("Lets silo processes of a real cluster die, hang, lose their network and their disk space under a workload, and checks what clients saw. Exit status 1: a violation; its history and logs are kept.")
     {
         foreach (Option option in (Option[])[_minutes, _seed, _nodes, _clients, _without, _keep, _tls, _data, _heap]) Add(option);
-        foreach (Option option in (Option[])[_application, _rate, _plant, _fastDetection, _archive, _grow]) Add(option);
+        Option[] ofApplication = [_rate, _plant, _fastDetection, _archive, _grow, _peaks, _shedding];
+        foreach (Option option in (Option[])[_application, .. ofApplication]) Add(option);
         Validators.Add(result =>
         {
             bool isApplication = result.GetResult(_application) is { Implicit: false };
-            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : [_rate, _plant, _fastDetection, _archive, _grow])
+            foreach (Option option in isApplication ? (Option[])[_nodes, _data, _tls] : ofApplication)
             {
                 if (result.GetResult(option) is { Implicit: false })
                     result.AddError($"{option.Name} {(isApplication ? "cannot be used with" : "needs")} {_application.Name}.");
@@ -98,6 +106,8 @@ internal sealed class ChaosCommand : RootCommand
             Plants = parsed.GetValue(_plant),
             DetectsFast = parsed.GetValue(_fastDetection),
             HasArchive = parsed.GetValue(_archive),
+            HasPeaks = parsed.GetValue(_peaks),
+            Sheds = parsed.GetValue(_shedding),
             Clients = parsed.GetRequiredValue(_clients),
             Without = [.. (parsed.GetValue(_without) ?? []).Select(static name => Enum.Parse<FaultKind>(name, ignoreCase: true))],
             DataMegabytes = parsed.GetValue(_data),

@@ -35,6 +35,12 @@ internal sealed record ChaosOptions
     /// <summary>Whether the application begins with three of its nodes, and places its grains beside their data.</summary>
     public bool Grows { get; init; }
 
+    /// <summary>Whether the application gets peaks of traffic.</summary>
+    public bool HasPeaks { get; init; }
+
+    /// <summary>Whether the application calls <c>UseQuorleansLoadShedding</c>.</summary>
+    public bool Sheds { get; init; }
+
     /// <summary>Faults that are left out.</summary>
     public IReadOnlyList<FaultKind> Without { get; init; } = [];
 
@@ -65,6 +71,8 @@ internal sealed record ChaosOptions
                 + (DetectsFast ? " --fast-detection" : "")
                 + (HasArchive ? " --archive" : "")
                 + (Grows ? " --grow" : "")
+                + (HasPeaks ? " --peaks" : "")
+                + (Sheds ? " --shedding" : "")
                 + (HasTls ? " --tls" : "");
         }
     }

@@ -243,6 +243,7 @@ internal sealed class ChaosRun(ChaosOptions options, Log log)
             Without((FaultKind.ClockJump, 1), (FaultKind.DiskHang, 1))),
         new("archive", options.Seed, TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60),
             _archive is null ? [] : Without((FaultKind.Archive, 1))),
+        new("peaks", options.Seed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(40), options.HasPeaks ? Without((FaultKind.Peak, 1)) : []),
     ];
 
     private List<Lane> ServerLanes()

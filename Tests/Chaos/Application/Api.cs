@@ -37,6 +37,17 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
     /// <returns>The response; null if the outcome is unknown.</returns>
     public async Task<T?> TryAsync<T>(string path, object? body = null) => Parse<T>(await SendAsync(path, body, Timeout));
 
+    /// <summary>Sends a request of a peak once. These are too many for <see cref="Requests"/>.</summary>
+    /// <returns>Whether load shedding has refused it; otherwise the response, which is null if the outcome is unknown.</returns>
+    public async Task<(bool IsShed, T? Response)> OfferAsync<T>(string path, object body)
+    {
+        Uri uri = new(Hosts[Random.Shared.Next(Hosts.Count)], path);
+        (HttpStatusCode? status, string text, bool hasRetryAfter) = await ExchangeAsync(uri, body, Timeout);
+        if (status == HttpStatusCode.OK) return (false, Parse<T>(text));
+        if (status is null or HttpStatusCode.ServiceUnavailable) return (hasRetryAfter, default);
+        throw new InvalidOperationException($"{path}: {status} {text}");
+    }
+
     /// <summary>Repeats a request until it gets a response.</summary>
     /// <exception cref="TimeoutException">The application has not recovered.</exception>
     public async Task<T> AskAsync<T>(string path, object? body = null)
@@ -71,7 +82,7 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
     {
         int host = Random.Shared.Next(Hosts.Count);
         Request sent = Requests.GetOrAdd(path, new Request(NowMs, null));
-        (HttpStatusCode? status, string text) = await ExchangeAsync(new Uri(Hosts[host], path), body, timeout);
+        (HttpStatusCode? status, string text, _) = await ExchangeAsync(new Uri(Hosts[host], path), body, timeout);
         if (status == HttpStatusCode.OK) Requests[path] = sent with { AcknowledgedMs = NowMs };
         if (status == HttpStatusCode.OK) return text;
         if (status is not (null or HttpStatusCode.ServiceUnavailable)) throw new InvalidOperationException($"{path}: {status} {text}");
@@ -82,18 +93,18 @@ internal sealed class Api(IReadOnlyList<Uri> hosts, TimeSpan recovery, Log log) 
         return null;
     }
 
-    private async Task<(HttpStatusCode? Status, string Text)> ExchangeAsync(Uri uri, object? body, TimeSpan timeout)
+    private async Task<(HttpStatusCode? Status, string Text, bool HasRetryAfter)> ExchangeAsync(Uri uri, object? body, TimeSpan timeout)
     {
         using CancellationTokenSource limit = new(timeout);
         try
         {
             // Every request has a body, because HttpClient repeats one without a body if the connection ends.
             using HttpResponseMessage response = await _http.PostAsJsonAsync(uri, body, limit.Token);
-            return (response.StatusCode, await response.Content.ReadAsStringAsync(limit.Token));
+            return (response.StatusCode, await response.Content.ReadAsStringAsync(limit.Token), response.Headers.RetryAfter is not null);
         }
         catch (Exception e) when (e is HttpRequestException or SocketException || limit.IsCancellationRequested)
         {
-            return (null, $"no response: {e.Message}");
+            return (null, $"no response: {e.Message}", false);
         }
     }
 

@@ -11,12 +11,13 @@ internal sealed class ApplicationLoad : IAsyncDisposable
     /// <summary>Starts the clients.</summary>
     public ApplicationLoad(Api api, ChaosOptions options, Log log)
     {
-        (Api, Drafts, _log) = (api, new Drafts(api, log), log);
+        (Api, Drafts, Peaks, _log) = (api, new Drafts(api, log), new Peaks(api, log), log);
         int clients = options.Clients;
         _workloads =
         [
             new States(api, log), new Indexes(api, clients, log), new Reminders(api, clients, log), new Events(api, clients, log),
             new Transfers(api, clients, log), new Deadlines(api, log), Drafts, new Evictions(api, log),
+            .. options.HasPeaks ? (Workload[])[Peaks] : [],
         ];
         Workload[] paced = [.. _workloads.Where(static workload => workload.HasClients)];
         TimeSpan period = TimeSpan.FromSeconds((double)paced.Length * clients / options.Rate);
@@ -29,6 +30,9 @@ internal sealed class ApplicationLoad : IAsyncDisposable
 
     /// <summary>The workload of a graceful stop of all.</summary>
     public Drafts Drafts { get; }
+
+    /// <summary>The workload of a peak.</summary>
+    public Peaks Peaks { get; }
 
     /// <summary>The numbers of acknowledged writes.</summary>
     public string Progress =>

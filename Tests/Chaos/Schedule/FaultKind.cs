@@ -50,4 +50,7 @@ internal enum FaultKind
 
     /// <summary>The S3 server of the archive is paused, or killed and started again.</summary>
     Archive,
+
+    /// <summary>The application gets more calls than it can handle, from clients that retry.</summary>
+    Peak,
 }

@@ -39,10 +39,17 @@ internal sealed class Nemesis(ChaosWorld world, Administration admin, Log log, A
         FaultKind.LostDisk => LoseDiskAsync(step, stop),
         FaultKind.ClockJump => OnAMachineAsync(step, JumpAsync, stop),
         FaultKind.DiskHang => OnAMachineAsync(step, HangAsync, stop),
+        FaultKind.Peak => PeakAsync(step, stop),
         FaultKind.Cut => CutAsync(step, both: true, fault, stop),
         FaultKind.CutOneWay => CutAsync(step, both: false, fault, stop),
         _ => throw new ArgumentOutOfRangeException(nameof(step)),
     };
+
+    private async Task<bool> PeakAsync(Step step, CancellationToken stop)
+    {
+        await application!.Peaks.RunAsync(step, stop);
+        return true;
+    }
 
     private async Task<bool> OnANodeAsync(Step step, Func<ChaosNode, Step, CancellationToken, Task> act, CancellationToken stop)
     {

@@ -214,6 +214,7 @@ internal sealed class ChaosWorld : IAsyncDisposable
         cluster.UseSecret();
         environment["Orleans__Quorleans__Secret"] = File.ReadAllText(Path.Combine(folder, "cluster.secret"));
         if (options.Grows) environment["BesideData"] = "true";
+        if (options.Sheds) environment["Shedding"] = "true";
         // The secret does not cover the application's own pages.
         cluster.HasTls = false;
         return cluster;
