@@ -30,6 +30,6 @@ public sealed class CongestedPoolTests : IDisposable
         await File.WriteAllTextAsync(flood, "", TestContext.Current.CancellationToken);
 
         await Eventually.Holds("each process has reported", () => reports.All(File.Exists));
-        Assert.All(reports, static report => Assert.Equal("all succeeded", File.ReadAllText(report)));
+        Assert.All(reports, static report => Assert.Equal("succeeded", File.ReadAllText(report)));
     }
 }
