@@ -28,12 +28,11 @@ public sealed class DamagedMessageTests : IDisposable
     {
         string secret = ClusterSecret.Create();
         await using ApplicationSilos silos = new(3);
-        await silos.StartAllAsync(options => options.Secret = secret, silo =>
-            CongestedPoolTests.IgnoreCongestion(silo).Configure<SiloConnectionOptions>(connections =>
-            {
-                connections.ConfigureSiloInboundConnection(AddFaults);
-                connections.ConfigureSiloOutboundConnection(AddFaults);
-            }));
+        await silos.StartAllAsync(options => options.Secret = secret, silo => silo.Configure<SiloConnectionOptions>(connections =>
+        {
+            connections.ConfigureSiloInboundConnection(AddFaults);
+            connections.ConfigureSiloOutboundConnection(AddFaults);
+        }));
         string value = new('v', ValueBytes);
         IGrainFactory grains = silos.ServicesOf(0).GetRequiredService<IGrainFactory>();
 

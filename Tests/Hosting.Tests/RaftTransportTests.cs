@@ -88,7 +88,7 @@ public sealed class RaftTransportTests
         Assert.Equal(grains, string.Join(' ', _calls.Keys));
     }
 
-    private void Count(ISiloBuilder silo) => CongestedPoolTests.IgnoreCongestion(silo).AddIncomingGrainCallFilter(_calls);
+    private void Count(ISiloBuilder silo) => silo.AddIncomingGrainCallFilter(_calls);
 
     private sealed class AppendCalls : IIncomingGrainCallFilter
     {

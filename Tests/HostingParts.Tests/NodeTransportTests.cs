@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Time.Testing;
 using Quorleans.Clerk;
 using Quorleans.HostingParts.Tests.World;
 using Quorleans.Hosting;
@@ -167,34 +166,6 @@ public sealed class NodeTransportTests
             Assert.False(link.IsOpen);
             Assert.Empty(await link.SendAsync([1]));
         }
-    }
-
-    [Fact]
-    public async Task SilentConnection_GivesUpItsRequests_AndALateResponseRevivesIt()
-    {
-        using TcpListener peer = new(IPAddress.Loopback, 0);
-        peer.Start();
-        (FakeTimeProvider time, byte[] greeting) = (new(), DirectProtocol.Introduce(Guid.NewGuid(), "n1"));
-        Task<OutgoingConnection?> connecting = Dialer.ConnectAsync(
-            new("n1", ClusterOf(((IPEndPoint)peer.LocalEndpoint).Port).Nodes[0].PeerUri), greeting,
-            channel => new OutgoingConnection(channel, time, TimeSpan.FromSeconds(1), deliver: null, maximumBytes: 100), default);
-        using Socket accepted = await peer.AcceptSocketAsync();
-        accepted.Send(greeting);
-        OutgoingConnection link = (await connecting.WaitAsync(Eventually.Timeout))!;
-        Task<byte[]> first = link.SendAsync([1]);
-        time.Advance(TimeSpan.FromSeconds(2));
-        Assert.Empty(await link.SendAsync([2]));
-        Assert.Empty(await first);
-        Assert.False(link.IsOpen);
-
-        accepted.Send(Response(number: 1));
-        await Eventually.Holds("the connection is usable", () => link.IsOpen);
-        Task<byte[]> next = link.SendAsync([3]);
-        accepted.Send(Response(number: 2));
-        Assert.Equal([2], await next.WaitAsync(Eventually.Timeout));
-        link.Close();
-
-        static byte[] Response(byte number) => [1, 0, 0, 0, 1, 0, 0, 0, number, 0, 0, 0, 0, 0, 0, 0, number];
     }
 
     private static async Task AllFollowLeadersAsync(TableCluster cluster)

@@ -34,8 +34,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     private ClerkEffects? _spare = new();
     private long _wakesAtMs = long.MaxValue, _wakesAt;
     private readonly bool _hasLinks;
-    private readonly IHomeNode? _home;
-    private bool _flushQueued, _flushAvoidsPool;
+    private bool _flushQueued;
     private bool _disposed;
 
     /// <summary>Creates a Clerk with a new client id.</summary>
@@ -66,7 +65,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         Unrestricted = new AllKeys(this);
         _core = new ClerkCore(options, ClientId.Read(random), BitConverter.ToUInt64(random[ClientId.Size..]));
         _wakeUps = WakeUps.Of(_time);
-        (_hasLinks, _home) = (links is not null, home);
+        _hasLinks = links is not null;
         // A client's own connections are for the time when the routes to single nodes are silent.
         Route own = new(node: null, grains, connections, home, gateways is null ? links : null);
         _routes = new Routes(own, gateways, links) { Opened = Watch };
@@ -89,8 +88,6 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
     /// <summary>Queues flushes and effects on the thread pool. Tests replace it to know when the Clerk is idle.</summary>
     internal Action<IThreadPoolWorkItem> Queue { private get; init; } = static flush => ThreadPool.UnsafeQueueUserWorkItem(flush, preferLocal: false);
-
-    private bool AvoidsPool => _home?.IsPoolCongested == true;
 
     /// <inheritdoc/>
     public Task<GetResult> GetAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default) =>
@@ -196,7 +193,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         ClerkEffects? effects;
         lock (_lock)
         {
-            _flushQueued = _flushAvoidsPool = false;
+            _flushQueued = false;
             effects = Advance();
         }
 
@@ -222,7 +219,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
             _flushQueued = true;
         }
 
-        Schedule(this);
+        Queue(this);
     }
 
     /// <summary>The node that led the group of a key at its last response; null if none is known.</summary>
@@ -251,28 +248,10 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         {
             _core.Cancel(operation);
             // A cancelled transaction over several shards unlocks its keys.
-            if (operation.Transaction is not null && !_disposed) flush = RequestFlush();
+            if (operation.Transaction is not null && !_disposed) (flush, _flushQueued) = (!_flushQueued, true);
         }
 
-        if (flush) Schedule(this);
-    }
-
-    /// <summary>Marks a flush as queued. The caller holds the lock.</summary>
-    /// <returns>Whether the caller must queue it.</returns>
-    private bool RequestFlush()
-    {
-        // A flush from before the congestion waits in the pool, and would hold up all operations for seconds.
-        bool avoidsPool = AvoidsPool;
-        bool isNeeded = !_flushQueued || (avoidsPool && !_flushAvoidsPool);
-        _flushQueued = true;
-        _flushAvoidsPool |= avoidsPool;
-        return isNeeded;
-    }
-
-    private void Schedule(IThreadPoolWorkItem work)
-    {
-        if (AvoidsPool) SpareThread.Queue(work);
-        else Queue(work);
+        if (flush) Queue(this);
     }
 
     private Task<T> Start<T>(PendingOperation<T> operation, CancellationToken cancellationToken) => OperationTelemetry.IsObserved
@@ -301,10 +280,10 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
             _core.Submit(operation, NowMs());
             // A single operation has no others to wait for.
             if (_hasLinks && _core.Outstanding == 1 && !_flushQueued) effects = Advance();
-            else flush = RequestFlush();
+            else (flush, _flushQueued) = (!_flushQueued, true);
         }
 
-        if (flush) Schedule(this);
+        if (flush) Queue(this);
         else if (effects is not null) SendAtOnce(effects, operation is PendingGet { MayEndAtOnce: true });
         return operation.Task;
     }
@@ -314,7 +293,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     {
         if (effects is not { Sends: [var attempt], Completions.Count: 0 } || ((Route)attempt.Route!).DirectTo(attempt.Node, attempt.Payload.Length) is not { } direct)
         {
-            Schedule(new QueuedEffects(this, effects));
+            Queue(new QueuedEffects(this, effects));
             return;
         }
 
@@ -353,7 +332,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         }
 
         // Not on this thread, which is handling the interruption.
-        if (effects is not null) Schedule(new QueuedEffects(this, effects));
+        if (effects is not null) Queue(new QueuedEffects(this, effects));
     }
 
     private TimeSpan Elapsed => _time.GetElapsedTime(_start);
@@ -531,7 +510,8 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
             if (_core.Effects.Completions.Count > 1)
             {
-                flush = RequestFlush();
+                flush = !_flushQueued;
+                _flushQueued = true;
                 effects = TakeEffects();
             }
             else
@@ -542,13 +522,13 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
         try
         {
-            if (isNested && effects is { Sends.Count: > 0 }) Schedule(new QueuedEffects(this, effects));
+            if (isNested && effects is { Sends.Count: > 0 }) Queue(new QueuedEffects(this, effects));
             else CarryOut(effects);
         }
         finally
         {
             // Queue the flush even if a listener of the metrics throws. Otherwise it would stay marked as queued and never run.
-            if (flush) Schedule(this);
+            if (flush) Queue(this);
         }
     }
 

@@ -14,9 +14,6 @@ internal sealed class HomeNode(NodeHost host) : IHomeNode
     /// <inheritdoc/>
     public string? Name => host.Service?.Node;
 
-    /// <inheritdoc/>
-    public bool IsPoolCongested => host.Congestion?.IsPresent() == true;
-
     private NodeService Service => host.RequireService();
 
     /// <inheritdoc/>

@@ -15,7 +15,7 @@ namespace Quorleans.Hosting;
 /// </remarks>
 internal sealed partial class BusySilos(IServiceProvider services, ILogger<BusySilos> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
-    // A connection is silent after two seconds without a response. So a frozen node is known within three, and Orleans votes after four.
+    // A connection closes after two seconds without a response. So a frozen node is known within three, and Orleans votes after four.
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<SiloAddress, SiloSilence> _silos = new();
     private readonly ConcurrentDictionary<SiloAddress, bool> _killed = new();

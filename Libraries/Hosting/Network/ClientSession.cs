@@ -62,8 +62,7 @@ internal sealed class ClientSession(DirectChannel channel, byte[][] hellos, Peer
             SubmitReplies response = frames is [var frame] && ClientCodec.TryReadQuestion(frame, out long ticket)
                 ? await TakeLateAsync(node, ticket, frame.Length).ConfigureAwait(false)
                 : await SubmitAsync(node, frames).ConfigureAwait(false);
-            bool isLarge = response.Replies.Sum(static reply => reply?.Result.Length ?? 0) > LargeBytes;
-            if (isLarge && !PoolCongestion.OfProcess.IsPresent()) await Task.Yield();
+            if (response.Replies.Sum(static reply => reply?.Result.Length ?? 0) > LargeBytes) await Task.Yield();
             byte[][] encoded = new byte[frames.Length][];
             for (int i = 0, late = 0; i < encoded.Length; i++)
                 encoded[i] = response.Replies[i] is { } reply ? ClientCodec.Encode(reply) : ClientCodec.Late(response.Tickets[late++]);

@@ -12,8 +12,7 @@ namespace Quorleans.Hosting;
 /// Sends a node's Raft messages. Snapshots and joins are rare and large, so they never use a direct connection.
 /// <code>
 /// members        a direct connection, else HTTP/2. Orleans sends no message before it has this group's table
-/// other groups   grain calls. A direct connection is preferred with RaftTransport.Direct, for a node that outlives its silo,
-///                and while the thread pool is congested
+/// other groups   grain calls. With RaftTransport.Direct, and for a node that outlives its silo, a direct connection, else grain calls
 /// pulses         a direct connection. They are no Raft messages
 /// </code>
 /// </summary>
@@ -31,9 +30,6 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
 
     /// <summary>Returns whether a node may serve although grain calls between it and this node fail; null if none does.</summary>
     public Func<string, bool>? LacksGrainCalls { get; init; }
-
-    /// <summary>Returns whether grain calls would wait behind the application's work; null if they never do.</summary>
-    public Func<bool>? IsPoolCongested { get; init; }
 
     /// <summary>Opens a direct connection for Raft's messages.</summary>
     /// <param name="target">The node.</param>
@@ -87,11 +83,7 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     private static Task<T> NotUp<T>(string node) => Task.FromException<T>(NodeUnavailableException.NodeIsNotUp(node, node));
 
     // A node without an active silo must not lead another group than members, because clients could not reach it by grain calls.
-    private bool IsDirect(string node)
-    {
-        bool isPreferred = _isDirect || IsPoolCongested?.Invoke() == true;
-        return (isPreferred && _silo?.AreSilosUp(node) == true) || LacksGrainCalls?.Invoke(node) == true;
-    }
+    private bool IsDirect(string node) => (_isDirect && _silo?.AreSilosUp(node) == true) || LacksGrainCalls?.Invoke(node) == true;
 
     private OutgoingConnection? Find(string node) => peers.ClusterId is null ? null : _connections.Find(node);
 

@@ -33,21 +33,13 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         (Plan, Peers, Members, _loggers, _logger) = (plan, peers, members, loggers, loggers.CreateLogger<NodeHost>());
         Progress = new StartProgress(() => Name, Time, _logger);
-        Congestion = plan.Profile.FallsBackToPeerPort ? PoolCongestion.OfProcess : null;
-        _transport = new NodeTransport(peers)
-        {
-            LacksGrainCalls = plan.Profile.FallsBackToPeerPort ? LacksGrainCalls : null,
-            IsPoolCongested = () => Congestion?.IsPresent() == true,
-        };
+        _transport = new NodeTransport(peers) { LacksGrainCalls = plan.Profile.FallsBackToPeerPort ? LacksGrainCalls : null };
         if (plan is { Discovery: PeerDiscovery.Listed, Node: { } node }) Claim = new(peers.Configuration.Find(node), PeerDiscovery.Listed);
         if (plan.Configuration.HasUsers) Users = new Authenticator(TimeProvider.System) { Refresh = TryLearnUsersAsync };
     }
 
     /// <summary>The settings.</summary>
     public SiloPlan Plan { get; }
-
-    /// <summary>Watches the thread pool that the node shares with an application; null in the server.</summary>
-    public PoolCongestion? Congestion { get; set; }
 
     /// <summary>The connections to the other nodes.</summary>
     public PeerClient Peers { get; }

@@ -69,8 +69,7 @@ internal sealed class ConnectionPool<T>(
         {
             using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             limit.CancelAfter(target.Certificates is null ? ConnectTimeout : ConnectTimeout + ClusterCertificates.HandshakeTimeout);
-            T? connection = await connect(target, limit.Token).ConfigureAwait(false);
-            slot.Offer(connection);
+            T? connection = slot.Connection = await connect(target, limit.Token).ConfigureAwait(false);
             slot.Doublings = 0;
             if (_stopping.IsCancellationRequested) connection?.Close();
             return connection is null ? PauseAfterRefusal : PauseAfterFailure;
@@ -109,14 +108,10 @@ internal sealed class ConnectionPool<T>(
 
         public int Doublings { get; set; }
 
-        public T? Connection => _connection;
-
-        // The earlier connection may only have been silent, and may carry requests again.
-        public void Offer(T? connection)
+        public T? Connection
         {
-            T? unused = connection;
-            if (_connection is not { IsOpen: true }) (unused, _connection) = (_connection, connection);
-            unused?.Close();
+            get => _connection;
+            set => _connection = value;
         }
 
         public bool TryBegin()

@@ -23,8 +23,7 @@ internal static class Dialer
         DirectTarget target, byte[] expected, Func<DirectChannel, T> create, CancellationToken cancellationToken)
         where T : DirectConnection
     {
-        // The caller continues on the connection's thread, because a congested thread pool would delay the connection beyond its timeout.
-        TaskCompletionSource<T?> connected = new();
+        TaskCompletionSource<T?> connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Socket socket = new(SocketType.Stream, ProtocolType.Tcp);
         // A machine that loses its power closes nothing. Without these, the first requests after a pause would go to it.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);

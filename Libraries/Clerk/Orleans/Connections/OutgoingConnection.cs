@@ -1,13 +1,9 @@
 namespace Quorleans.Clerk;
 
 /// <summary>The side of a <see cref="DirectConnection"/> that sends requests. <see cref="Dialer"/> opens it.</summary>
-/// <remarks>
-/// A silent connection gives up its requests and takes no new ones, but a late response makes it usable again. A process that lacks CPU
-/// time is often silent, and may then need many seconds for the handshake of another connection.
-/// </remarks>
 /// <param name="channel">The connection, after the greetings.</param>
 /// <param name="time">The clock.</param>
-/// <param name="longestSilence">The time without a response after which the next request finds the connection silent.</param>
+/// <param name="longestSilence">The time without a response after which the next request ends the connection.</param>
 /// <param name="deliver">See <see cref="DirectConnection"/>.</param>
 /// <param name="maximumBytes">The maximum size of a response.</param>
 internal class OutgoingConnection(
@@ -18,10 +14,10 @@ internal class OutgoingConnection(
     private readonly Dictionary<long, Call> _calls = [];
     private long _last;
     private long _waitingSince;
-    private bool _isClosed, _isSilent;
+    private bool _isClosed;
 
     /// <summary>Whether the connection can be used.</summary>
-    public bool IsOpen => !Volatile.Read(ref _isClosed) && !Volatile.Read(ref _isSilent);
+    public bool IsOpen => !Volatile.Read(ref _isClosed);
 
     /// <summary>Sends a request.</summary>
     /// <returns>The response; empty if it was refused or lost.</returns>
@@ -47,7 +43,7 @@ internal class OutgoingConnection(
         Call? call;
         lock (_lock)
         {
-            (_waitingSince, _isSilent) = (time.GetTimestamp(), false);
+            _waitingSince = time.GetTimestamp();
             if (!_calls.Remove(number, out call)) return;
         }
 
@@ -61,7 +57,8 @@ internal class OutgoingConnection(
         lock (_lock)
         {
             _isClosed = true;
-            lost = TakeCalls();
+            lost = [.. _calls.Values];
+            _calls.Clear();
         }
 
         foreach (Call call in lost) call.End([]);
@@ -70,30 +67,21 @@ internal class OutgoingConnection(
     // Detects a silent peer at each request, because Raft sends heartbeats continuously.
     private long? Begin(Call call)
     {
-        Call[] lost;
+        bool isSilent;
         lock (_lock)
         {
             if (_calls.Count == 0) _waitingSince = time.GetTimestamp();
-            _isSilent |= time.GetElapsedTime(_waitingSince) > longestSilence;
-            if (!_isClosed && !_isSilent)
+            isSilent = time.GetElapsedTime(_waitingSince) > longestSilence;
+            if (!_isClosed && !isSilent)
             {
                 _calls.Add(++_last, call);
                 return _last;
             }
-
-            lost = TakeCalls();
         }
 
-        foreach (Call earlier in lost) earlier.End([]);
+        if (isSilent) Close();
         call.End([]);
         return null;
-    }
-
-    private Call[] TakeCalls()
-    {
-        Call[] calls = [.. _calls.Values];
-        _calls.Clear();
-        return calls;
     }
 
     private abstract class Call

@@ -10,9 +10,6 @@ internal interface IHomeNode : INodeLink
     /// <summary>Its name; null if it is not open, or the silo has none.</summary>
     string? Name { get; }
 
-    /// <summary>Whether work for the thread pool waits behind a long queue of the application's.</summary>
-    bool IsPoolCongested => false;
-
     /// <summary>Whether this silo knows an active silo that hosts a node.</summary>
     bool IsUp(string node);
 

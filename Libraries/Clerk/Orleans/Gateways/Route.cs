@@ -39,13 +39,7 @@ internal sealed class Route(string? node, IGrainFactory grains, ConnectionWatch?
     /// <param name="name">The node.</param>
     /// <param name="bytes">The size of the request.</param>
     /// <remarks>Other nodes are called over this route when their own one is silent. So it must not use their direct connections.</remarks>
-    public INodeLink? DirectTo(string name, int bytes)
-    {
-        // The node in this silo answers on the thread pool. A connection to its own peer port has threads of its own.
-        IHomeNode? here = HomeOf(name);
-        if (here is { IsPoolCongested: false }) return here;
-        return (node is null || node == name ? links?.Find(name, bytes) : null) ?? here;
-    }
+    public INodeLink? DirectTo(string name, int bytes) => HomeOf(name) ?? (node is null || node == name ? links?.Find(name, bytes) : null);
 
     private IHomeNode? HomeOf(string name) => home?.Name == name ? home : null;
 
