@@ -127,7 +127,7 @@ public sealed class WaitingWriteTests : IDisposable
 
     private async Task<string> StoredAsync(string grain) => string.Join(", ", await _cluster.StoredAsync(grain));
 
-    private Task WaitingAsync(int writes) => Eventually.Holds($"{writes} writes wait", () => _limiter.Waiters == writes);
+    private Task<TimeSpan> WaitingAsync(int writes) => Eventually.Holds($"{writes} writes wait", () => _limiter.Waiters == writes);
 
     private Task WriteLargeAsync(string name) => _cluster.RunAsync(name, static grain =>
     {
