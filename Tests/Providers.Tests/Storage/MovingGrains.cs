@@ -170,6 +170,7 @@ public sealed class HiddenLuggage
     internal int Hidden;
 }
 
+[Orleans.CodeGeneration.Version(2)]
 public interface ITwinGrain : IGrainWithStringKey
 {
     Task FillAndMigrateTo(SiloAddress silo);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
@@ -190,23 +189,18 @@ public sealed class MovingStateTests(MovingStateTests.Application application) :
     }
 
     [Theory]
-    [InlineData("1", "1", true)]
-    [InlineData("1", "2", false)]
-    [InlineData("2", "1", false)]
-    [InlineData("0", "1", false)]
-    public void Grain_MovesOnlyBetweenEqualInterfaceVersions(string own, string other, bool expected)
+    [InlineData("2", true)]
+    [InlineData("3", false)]
+    [InlineData("1", false)]
+    [InlineData("0", false)]
+    public void Grain_MovesOnlyBetweenEqualInterfaceVersions(string version, bool expected)
     {
-        GrainType type = GrainType.Create("cart");
-        Assert.Equal(expected, GrainMover.MayMove(type, Manifest(own), Manifest(other)));
-
-        GrainManifest Manifest(string version) => new(
-            ImmutableDictionary<GrainType, GrainProperties>.Empty
-                .Add(type, new(One(WellKnownGrainTypeProperties.ImplementedInterfacePrefix + "0", "ICart"))),
-            ImmutableDictionary<GrainInterfaceType, GrainInterfaceProperties>.Empty
-                .Add(GrainInterfaceType.Create("ICart"), new(One(WellKnownGrainInterfaceProperties.Version, version))));
-
-        static ImmutableDictionary<string, string> One(string key, string value) =>
-            ImmutableDictionary.Create<string, string>(StringComparer.Ordinal, StringComparer.Ordinal).Add(key, value);
+        GrainManifest own = Services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest;
+        GrainInterfaceType twin = Services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(typeof(ITwinGrain));
+        GrainInterfaceProperties changed = new(own.Interfaces[twin].Properties.SetItem(WellKnownGrainInterfaceProperties.Version, version));
+        GrainManifest other = new(own.Grains, own.Interfaces.SetItem(twin, changed));
+        Assert.Equal(expected, GrainMover.MayMove(GrainType.Create("twin"), own, other));
+        Assert.True(GrainMover.MayMove(GrainType.Create("traveller"), own, other));
     }
 
     // The other silos ignore the hint until they know the new silo's classes.
