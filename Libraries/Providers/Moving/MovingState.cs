@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Orleans.Core;
 using Orleans.Metadata;
@@ -39,7 +38,10 @@ internal abstract partial class MovingState : IGrainMigrationParticipant, ILifec
     {
         OrleansPrivates.Migration.AddTo(services);
         OrleansPrivates.Retirement.AddTo(services);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IConfigureGrainTypeComponents, Setup>());
+
+        // Orleans uses all services of this type. At the front, this one does not hide Orleans' own from code that asks for only one.
+        if (services.Any(static service => !service.IsKeyedService && service.ImplementationType == typeof(Setup))) return;
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureGrainTypeComponents, Setup>());
     }
 
     /// <summary>Protects the states that an activation has now, and returns all its participants.</summary>
