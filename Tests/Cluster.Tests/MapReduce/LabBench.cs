@@ -28,7 +28,12 @@ public sealed class LabBench : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _running = await RunningCluster.StartAsync(static options => options with { MapReduce = Options });
-        Jobs = _running.Jobs(await _running.ConnectAsync());
+        OrleansClerk clerk = await _running.ConnectAsync();
+        Jobs = _running.Jobs(clerk);
+
+        // A job is planned for the slots that the coordinator knows. Before all trackers have reported, a job may get a single map.
+        await Eventually.Holds("the coordinator knows all slots", async () => (await _running.CoordinatorAsync(clerk))
+            .Trackers.Count(static tracker => tracker.EndsWith("of 1 slots busy", StringComparison.Ordinal)) == Slots, Expected.FailedCall);
         Texts = LabTexts.FindOrMake(_folders.Inputs);
     }
 
