@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace Quorleans.Providers;
@@ -7,7 +9,12 @@ namespace Quorleans.Providers;
 /// <remarks>Each event id has its own limit. The first message after a gap says how many were left out.</remarks>
 internal sealed class BoundedLogger(ILogger inner, TimeProvider time) : ILogger
 {
+    private static readonly ConditionalWeakTable<ILogger, BoundedLogger> Shared = [];
     private readonly ConcurrentDictionary<int, MinuteLimit> _limits = [];
+
+    /// <summary>Returns the host's logger of a category. All grains of the host share its limits.</summary>
+    public static ILogger Of<T>(IServiceProvider services) =>
+        Shared.GetOrAdd(services.GetRequiredService<ILogger<T>>(), static logger => new BoundedLogger(logger, TimeProvider.System));
 
     /// <inheritdoc/>
     public IDisposable? BeginScope<TState>(TState state)

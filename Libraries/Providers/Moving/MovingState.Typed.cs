@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Orleans.Core;
 using Orleans.Serialization;
 using Orleans.Serialization.Serializers;
@@ -158,7 +157,7 @@ internal sealed class MovingState<T>(IGrainContext grain, IGrainMigrationPartici
         new MigrationValues<T>(Binary) { State = new(state, etag) { RecordExists = message.Exists }, Others = message.Values });
 
     private void Report(Source source, string reason) =>
-        LogLeftBehind(Services.GetRequiredService<ILogger<MovingState>>(), source.Name, Grain.GrainId, reason);
+        LogLeftBehind(BoundedLogger.Of<MovingState>(Services), source.Name, Grain.GrainId, reason);
 
     private Source FindSource()
     {

@@ -26,7 +26,7 @@ internal sealed class OutboxStateFactory(IServiceProvider services)
     private readonly CastStorage _casts = new(services.GetRequiredService<IGrainContextAccessor>());
 
     /// <summary>The log of all states.</summary>
-    public ILogger Logger { get; } = new BoundedLogger(services.GetRequiredService<ILogger<OutboxStateFactory>>(), TimeProvider.System);
+    public ILogger Logger { get; } = BoundedLogger.Of<OutboxStateFactory>(services);
 
     /// <summary>The clock of <see cref="LongestHold"/>.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 using Quorleans.Clerk;
@@ -29,7 +28,7 @@ internal sealed class AtomicState<T>(IGrainContext grain, CommittedState<T> comm
 
     private Inbox Inbox => committed.Inbox;
 
-    private ILogger Logger => grain.ActivationServices.GetRequiredService<ILogger<IAtomicState<T>>>();
+    private ILogger Logger => BoundedLogger.Of<IAtomicState<T>>(grain.ActivationServices);
 
     /// <inheritdoc/>
     public async Task OnStart(CancellationToken cancellationToken = default)

@@ -144,7 +144,7 @@ internal sealed partial class DeadLetters(IGrainContext grain)
         if (isReplaced && !followed.HasWarned)
         {
             followed.HasWarned = true;
-            LogReplaced(Services.GetRequiredService<ILogger<DeadLetters>>(), grain.GrainId, stream.StreamId, current.Length);
+            LogReplaced(BoundedLogger.Of<DeadLetters>(Services), grain.GrainId, stream.StreamId, current.Length);
         }
 
         foreach (StreamDelivery delivery in deliveries.Where(static one => one.Count > 0))

@@ -138,7 +138,7 @@ internal sealed partial class StateView<T>(IGrainContext grain, CommittedState<T
     {
         InvalidOperationException error = new($"The object from State of {committed.Key} was changed {where}. Such a change is never "
             + "stored. Change the function's parameter instead: UpdateAsync((copy, outbox) => copy.Total += 20).");
-        LogChanged(grain.ActivationServices.GetRequiredService<ILogger<IAtomicState<T>>>(), grain.GrainId, error.Message);
+        LogChanged(BoundedLogger.Of<IAtomicState<T>>(grain.ActivationServices), grain.GrainId, error.Message);
         return error;
     }
 
