@@ -9,6 +9,12 @@ public sealed partial class RaftCore
     /// <summary>The adaptive timeout of this member's node; null for fixed timeouts. Every <c>RaftNode</c> sets it.</summary>
     internal AdaptiveTimeout? AdaptiveTimeout { get; init; }
 
+    /// <summary>
+    /// The ticks that a follower waits longer for its leader, and a leader for its followers. The driver sets them while messages wait in
+    /// its own process. Like the adaptive timeout, they delay only elections.
+    /// </summary>
+    internal int ExtensionTicks { get; set; }
+
     private int Multiplier => AdaptiveTimeout?.Multiplier ?? 1;
 
     private int SilenceMultiplier => AdaptiveTimeout?.SilenceMultiplier ?? 1;
@@ -48,7 +54,7 @@ public sealed partial class RaftCore
             return false;
         }
 
-        if (++_failedQuorumChecks < SilenceMultiplier) return false;
+        if (++_failedQuorumChecks < SilenceMultiplier + (ExtensionTicks / _options.ElectionTicks)) return false;
         Suspect(_failedQuorumChecks * _options.ElectionTicks);
         return true;
     }

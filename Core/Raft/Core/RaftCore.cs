@@ -110,7 +110,7 @@ public sealed partial class RaftCore
         if (_ticksAhead > 0) _ticksAhead--;
         else _electionElapsed++;
         if (Role == RaftRole.Leader) TickLeader();
-        else if (_electionElapsed >= _electionTimeout) OnElectionTimeout();
+        else if (_electionElapsed >= _electionTimeout + ExtensionTicks) OnElectionTimeout();
     }
 
     /// <summary>Handles a message from another member.</summary>

@@ -69,6 +69,8 @@ internal sealed partial class NodeLoop
         (int election, int heartbeat) = (Options.Raft.ElectionTicks, Options.Raft.HeartbeatTicks);
         int ticks = Math.Min(TakeTicks(), Math.Max(_plannedTicks, Math.Min(_plannedTicks + heartbeat, election - heartbeat)));
         Clock.Advance(ticks, lacksCpu: CpuWaits is { Percent: > 0 });
+        if (ticks > 0 && Options.Congestion is { } congestion)
+            Clock.ExtensionTicks = (int)(congestion.ReadExtensionMs() / Options.Raft.TickMilliseconds);
         return ticks;
     }
 

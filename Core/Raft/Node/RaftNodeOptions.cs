@@ -68,6 +68,9 @@ public sealed record RaftNodeOptions
     /// <summary>Shrinks caches and logs while the rest of the process needs the heap; null if only the budget limits them.</summary>
     internal HeapGovernor? Heap { get; init; }
 
+    /// <summary>Reports delays in the node's own process; null if the host knows of none.</summary>
+    internal Congestion? Congestion { get; init; }
+
     /// <summary>Called on the node's loop, for the caches that the host keeps.</summary>
     internal Action<HeapAllowance>? AllowanceChanged { get; init; }
 

@@ -7,6 +7,10 @@ internal sealed partial class Replica
     private long _timedTicks;
     private LogIndex _timeEntry;
 
+    /// <summary>Whether the messages that this replica misses may be waiting in its own process.</summary>
+    private bool WaitsForOwnProcess => _node.Clock.ExtensionTicks > 0
+        && (Core.Role == RaftRole.Leader || (LeaderNode is { } leader && !_node.Options.Congestion!.IsDown(leader)));
+
     /// <summary>
     /// Proposes the command that advances time for a state machine that needs it (<see cref="IStateMachine.Alarm"/>). Only the leader does this, by
     /// its own ticks.

@@ -208,6 +208,7 @@ internal sealed partial class Replica : ReplicaPort
         bool givesWay = _diskQuota.WatchReserve(ticks);
         Core.OnStorageFull(givesWay || (isDiskFull && !_node.Log.HasRoom(_node.Options.Raft.MaxEntryBytes + LogEntry.Overhead)));
         Lease.Expire();
+        Core.ExtensionTicks = WaitsForOwnProcess ? _node.Clock.ExtensionTicks : 0;
         for (int i = 0; i < ticks; i++) Core.Tick();
         Repairer.Tick();
         _damageHandover.Tick();

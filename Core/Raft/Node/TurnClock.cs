@@ -11,6 +11,9 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
 
     internal AdaptiveTimeout AdaptiveTimeout { get; } = new(options.ElectionTicks);
 
+    /// <summary>The last result of <see cref="Congestion.ReadExtensionMs"/>, in ticks.</summary>
+    internal int ExtensionTicks { get; set; }
+
     /// <summary>The timestamp at which this turn began.</summary>
     internal long TurnStarted { get; private set; }
 

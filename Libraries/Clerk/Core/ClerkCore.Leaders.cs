@@ -11,7 +11,7 @@ public sealed partial class ClerkCore
 
     private void GiveUpLateAttempts(GroupState group, long nowMs)
     {
-        while (group.Oldest is { } attempt && attempt.SentMs + _attemptTimeoutMs <= nowMs)
+        while (group.Oldest is { } attempt && TimesOutAtMs(attempt) <= nowMs)
         {
             GiveUp(attempt, $"no answer from {attempt.Replica.Node} within {_attemptTimeoutMs} ms", nowMs);
 
@@ -19,6 +19,9 @@ public sealed partial class ClerkCore
             if (attempt.Replica == group.Locator.Leader && nowMs - group.Locator.HeardMs >= SuspectAfterMs(group)) group.Locator.Forget(nowMs);
         }
     }
+
+    // In a congested process an answer is late, not lost. The leader would have to log and replicate each copy of the batch.
+    private long TimesOutAtMs(ClerkAttempt attempt) => attempt.SentMs + _attemptTimeoutMs + CongestionMs;
 
     private void FreeSilentSlots(GroupState group, long nowMs)
     {
@@ -40,7 +43,8 @@ public sealed partial class ClerkCore
     {
         GroupState group = attempt.Group;
         bool isSaturated = group.LaneOf(attempt.Kind)!.Backlog.IsOverloaded || 2 * group.LatencyMs >= _attemptTimeoutMs;
-        return group.Locator.HeardMs > attempt.SentMs && !isSaturated ? attempt.SentMs + (2L * _suspectAfterMs) : long.MaxValue;
+        bool mayBeLost = group.Locator.HeardMs > attempt.SentMs && !isSaturated;
+        return mayBeLost ? attempt.SentMs + (2L * _suspectAfterMs) + CongestionMs : long.MaxValue;
     }
 
     /// <summary>
@@ -56,7 +60,7 @@ public sealed partial class ClerkCore
 
     private long ResendsAtMs(GroupState group, Lane lane) =>
         OldestOf(group, lane) is { } attempt && group.Locator.HeardMs > attempt.SentMs && attempt.Replica == group.Locator.Leader
-            ? Math.Max(attempt.SentMs + ResendAfterMs(group), lane.ResentMs + _attemptTimeoutMs)
+            ? Math.Max(attempt.SentMs + ResendAfterMs(group) + CongestionMs, lane.ResentMs + _attemptTimeoutMs)
             : long.MaxValue;
 
     private static ClerkAttempt? OldestOf(GroupState group, Lane lane)
@@ -112,7 +116,7 @@ public sealed partial class ClerkCore
     private long NextTimeOf(GroupState group)
     {
         long next = long.MaxValue;
-        if (group.Oldest is { } oldest) next = Math.Min(next, oldest.SentMs + _attemptTimeoutMs);
+        if (group.Oldest is { } oldest) next = Math.Min(next, TimesOutAtMs(oldest));
         if (OldestWithSlot(group) is { } silent) next = Math.Min(next, FreesSlotAtMs(silent));
         next = Math.Min(next, SuspectAtMs(group));
         next = Math.Min(next, Math.Min(ResendsAtMs(group, group.Writes), ResendsAtMs(group, group.Reads)));

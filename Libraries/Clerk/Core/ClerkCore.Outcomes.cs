@@ -182,7 +182,7 @@ public sealed partial class ClerkCore
         if (isOverloaded) cause = $"this Clerk gets more operations than {group.Name} answers; {cause}";
         if (operation.LastProblem is { } last && !cause.Contains(last, StringComparison.Ordinal)) cause += $", last: {last}";
         string attempts = operation.Attempts > 1 ? $" and {operation.Attempts} attempts" : "";
-        Fail(operation, error, $"{operation.Kind} did not end within {_timeoutMs} ms{attempts}; {cause}.{outcome}");
+        Fail(operation, error, $"{operation.Kind} did not end within {operation.TimeoutMs} ms{attempts}; {cause}.{outcome}");
     }
 
     private string Describe(GroupState group)

@@ -5,6 +5,18 @@ namespace Quorleans.Clerk;
 /// <summary>Refuses the operations that an overloaded group would answer too late. <see cref="Backlog"/> has the rule.</summary>
 public sealed partial class ClerkCore
 {
+    /// <summary>The time by which messages may be late in this process. The driver keeps it current.</summary>
+    internal long CongestionMs { get; set; }
+
+    // Orleans logs a failed read or write of a state up to four times, which costs more than its success. In a congested process those
+    // failures would prolong the congestion. So a state's operation waits up to three times as long there (decision 0083).
+    private int TimeoutOf(ClerkOperation operation)
+    {
+        if (operation.Kind == OperationKind.Fence) return FenceTimeoutMs;
+        bool isExtended = CongestionMs > 0 && operation.Key.Span.StartsWith(KeyFamilies.States.Prefix);
+        return isExtended ? _timeoutMs + (int)Math.Min(CongestionMs, 2L * _timeoutMs) : _timeoutMs;
+    }
+
     private bool AcceptLoad(ClerkOperation operation, ShardState shard, long nowMs)
     {
         GroupState group = shard.Group;

@@ -24,5 +24,5 @@ public sealed partial class ClerkCore
     }
 
     // An operation that was refused before has waited for a lock or for a moving shard.
-    private long SinceMs(Lane lane) => lane.Queue.Head is { Refusals: 0 } head ? head.DeadlineMs - _timeoutMs : long.MaxValue;
+    private static long SinceMs(Lane lane) => lane.Queue.Head is { Refusals: 0 } head ? head.DeadlineMs - head.TimeoutMs : long.MaxValue;
 }

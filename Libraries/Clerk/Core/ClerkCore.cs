@@ -160,7 +160,8 @@ public sealed partial class ClerkCore
         if (!AcceptLoad(operation, shard, nowMs)) return;
         Outstanding++;
         OutstandingBytes += operation.Bytes;
-        operation.DeadlineMs = nowMs + (operation.Kind == OperationKind.Fence ? FenceTimeoutMs : _timeoutMs);
+        operation.TimeoutMs = TimeoutOf(operation);
+        operation.DeadlineMs = nowMs + operation.TimeoutMs;
         _deadlines.Add(operation);
         if (operation.Scan is not null)
         {
@@ -299,7 +300,7 @@ public sealed partial class ClerkCore
         part.Bytes = Math.Max(part.Bytes, part.Key.Length + part.Value.Length);
         Outstanding++;
         OutstandingBytes += part.Bytes;
-        part.DeadlineMs = deadlineMs;
+        (part.DeadlineMs, part.TimeoutMs) = (deadlineMs, part.Whole?.Whole.TimeoutMs ?? _timeoutMs);
         _deadlines.Add(part);
         Route(part, shard, nowMs);
     }

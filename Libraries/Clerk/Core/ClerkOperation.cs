@@ -120,6 +120,9 @@ public class ClerkOperation
     internal long DeadlineMs;
     internal long NotBeforeMs;
 
+    // The time from its submission to its deadline.
+    internal int TimeoutMs;
+
     internal OperationState State;
     // Null for scans and their parts, and for transactions over several shards.
     internal ShardState? Shard;

@@ -13,7 +13,7 @@ internal sealed class ScanPart : ClerkOperation
         Shards = shards;
         ScanAfter = gather.Scan.ScanAfter;
         Bytes = gather.Scan.Bytes;
-        DeadlineMs = gather.Scan.DeadlineMs;
+        (DeadlineMs, TimeoutMs) = (gather.Scan.DeadlineMs, gather.Scan.TimeoutMs);
     }
 
     /// <summary>The scan to which it belongs.</summary>

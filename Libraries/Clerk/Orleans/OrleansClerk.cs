@@ -34,6 +34,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     private ClerkEffects? _spare = new();
     private long _wakesAtMs = long.MaxValue, _wakesAt;
     private readonly bool _hasLinks;
+    private readonly IHomeNode? _home;
     private bool _flushQueued;
     private bool _disposed;
 
@@ -65,7 +66,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
         Unrestricted = new AllKeys(this);
         _core = new ClerkCore(options, ClientId.Read(random), BitConverter.ToUInt64(random[ClientId.Size..]));
         _wakeUps = WakeUps.Of(_time);
-        _hasLinks = links is not null;
+        (_hasLinks, _home) = (links is not null, home);
         // A client's own connections are for the time when the routes to single nodes are silent.
         Route own = new(node: null, grains, connections, home, gateways is null ? links : null);
         _routes = new Routes(own, gateways, links) { Opened = Watch };
@@ -277,6 +278,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
 
             // The token was cancelled between the two lines above, and nothing was submitted.
             if (operation.Task.IsCompleted) return operation.Task;
+            _core.CongestionMs = _home?.CongestionMs ?? 0;
             _core.Submit(operation, NowMs());
             // A single operation has no others to wait for.
             if (_hasLinks && _core.Outstanding == 1 && !_flushQueued) effects = Advance();
@@ -343,6 +345,7 @@ public sealed partial class OrleansClerk : IClerk, ISystemKeyClerk, ICapturingCl
     private ClerkEffects? Advance()
     {
         if (_disposed) return null;
+        _core.CongestionMs = _home?.CongestionMs ?? 0;
         _core.Advance(NowMs());
         AskToWake();
         return TakeEffects();

@@ -14,6 +14,9 @@ internal sealed class HomeNode(NodeHost host) : IHomeNode
     /// <inheritdoc/>
     public string? Name => host.Service?.Node;
 
+    /// <inheritdoc/>
+    public long CongestionMs => host.Plan.Profile.Memory.HasApplication ? PoolCongestion.OfProcess.ReadExtensionMs() : 0;
+
     private NodeService Service => host.RequireService();
 
     /// <inheritdoc/>

@@ -77,6 +77,9 @@ internal sealed class NodeTransport(PeerClient peers) : IRaftTransport, IDisposa
     /// <remarks>Without both silos, grain calls fail. The groups must then notice that by their heartbeats.</remarks>
     public Task<byte[]>? TrySendPulse(string node, byte[] frame) => _silo?.AreSilosUp(node) == true ? Find(node)?.SendAsync(frame) : null;
 
+    /// <summary>Whether a node's peer port refuses connections, or Orleans lacks its silo or this one. A frozen node is neither.</summary>
+    public bool IsDown(string node) => _silo?.AreSilosUp(node) != true || (Find(node) is null && _connections.IsClosed(node));
+
     /// <summary>Ends all direct connections.</summary>
     public void Dispose() => _connections.Dispose();
 

@@ -106,6 +106,7 @@ public sealed class SimulatedNode : SimulatedProcess
             NextSeed = _random.Next, Time = clock, MaxGather = Options.MaxGather, CacheBytes = Options.Engine?.CacheBytes,
             ScrubPeriod = Options.Engine?.ScrubPeriod ?? RaftNodeOptions.DefaultScrubPeriod, MemoryBudgetBytes = Options.MemoryBudgetBytes,
             LeaseReads = Options.LeaseReads, LeaseClock = BootTime, OwnsGivenMemory = true,
+            Congestion = new(() => CongestionMs, node => node == KnownDown),
         };
         WatchedDisk disk = new(Disk);
         Engine = Options.Engine is { } sizes ? NewEngine(disk, sizes) : null;
@@ -185,6 +186,12 @@ public sealed class SimulatedNode : SimulatedProcess
 
     /// <summary>Its log, to look at between events; null while it is down.</summary>
     internal WriteAheadLog? Log => LoopOf(Raft)?.Log;
+
+    /// <summary>The time by which its process reports that messages may be late.</summary>
+    internal long CongestionMs { get; set; }
+
+    /// <summary>The node that its process knows to have ended; null for none.</summary>
+    internal string? KnownDown { get; set; }
 
     /// <summary>Gives the running node a record of its waits for a CPU, as its thread would keep it.</summary>
     internal void ReportCpuWaits(CpuWaits waits) => LoopOf(Raft)!.CpuWaits = waits;

@@ -32,6 +32,10 @@ internal sealed class ConnectionPool<T>(
         return null;
     }
 
+    /// <summary>Whether the node is cut off, or nothing listened at its port in the last attempt to connect.</summary>
+    /// <param name="node">The node's name.</param>
+    public bool IsClosed(string node) => peers.IsCutOff(node) || (_slots.TryGetValue(node, out Slot? slot) && slot.WasRefused);
+
     /// <summary>Ends all connections.</summary>
     public void Dispose()
     {
@@ -70,7 +74,7 @@ internal sealed class ConnectionPool<T>(
             using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             limit.CancelAfter(target.Certificates is null ? ConnectTimeout : ConnectTimeout + ClusterCertificates.HandshakeTimeout);
             T? connection = slot.Connection = await connect(target, limit.Token).ConfigureAwait(false);
-            slot.Doublings = 0;
+            (slot.Doublings, slot.WasRefused) = (0, false);
             if (_stopping.IsCancellationRequested) connection?.Close();
             return connection is null ? PauseAfterRefusal : PauseAfterFailure;
         }
@@ -90,6 +94,7 @@ internal sealed class ConnectionPool<T>(
             when (e is SocketException or DirectConnectionException or OperationCanceledException or ObjectDisposedException)
         {
             // The node is down, paused, or at another address. A later message connects again.
+            slot.WasRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
             peers.ReportUnreachable(target.Node, target.Address);
             TimeSpan pause = PauseAfterFailure * (1 << slot.Doublings);
             slot.Doublings = Math.Min(slot.Doublings + 1, mostDoublings);
@@ -107,6 +112,8 @@ internal sealed class ConnectionPool<T>(
         private long _notBefore;
 
         public int Doublings { get; set; }
+
+        public bool WasRefused { get; set; }
 
         public T? Connection
         {

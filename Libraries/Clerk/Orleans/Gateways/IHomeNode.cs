@@ -10,6 +10,9 @@ internal interface IHomeNode : INodeLink
     /// <summary>Its name; null if it is not open, or the silo has none.</summary>
     string? Name { get; }
 
+    /// <summary>The time by which grain calls, and thus Raft's messages, may currently be late in this process.</summary>
+    long CongestionMs => 0;
+
     /// <summary>Whether this silo knows an active silo that hosts a node.</summary>
     bool IsUp(string node);
 
