@@ -9,6 +9,7 @@ using Quorleans.Benchmarks.Peers;
 using Quorleans.Benchmarks.Processes;
 using Quorleans.Benchmarks.Providers;
 using Quorleans.Benchmarks.Scale;
+using Quorleans.Benchmarks.SignalR;
 using Quorleans.Benchmarks.Sql;
 using Quorleans.Benchmarks.Storage;
 using Quorleans.Benchmarks.Waterfall;
@@ -26,6 +27,7 @@ return await new RootCommand("Quorleans' measurements: each prints its figures b
     new PeersCommand(),
     new CapacityCommand(),
     new ScaleCommand(),
+    new SignalRCommand(),
     new SqlCommand(),
     new StorageCommand(),
     new WaterfallCommand(),

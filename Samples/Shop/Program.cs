@@ -19,6 +19,9 @@ builder.UseOrleans(silo =>
     // The grains of a frozen process come back within seconds. A breakpoint would freeze one, too.
     if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();
 });
+
+// A grain in any process reaches the pages that are connected to any other.
+builder.Services.AddSignalR().AddQuorleans();
 builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
 OperatorLogin.AddTo(builder.Services);
 
@@ -43,6 +46,7 @@ cart.MapPost("/checkout", (string customer, IGrainFactory grains) => grains.GetG
 app.MapGet("/orders", (IGrainFactory grains) => grains.GetGrain<IWarehouseGrain>(Orders.Warehouse).Latest());
 app.MapOrderSearch();
 app.MapOrderList();
+app.MapHub<OrderHub>("/live");
 app.MapGet("/process", () => Environment.ProcessId);
 app.MapReservations();
 await app.RunAsync();

@@ -14,6 +14,7 @@ has stopWaitSeconds=3725 'terminationGracePeriodSeconds: 3790'
 has env.Budget=12345678901 'value: "12345678901"'
 has compute.enabled=true,compute.autoscaling.enabled=true HorizontalPodAutoscaler
 has podMonitor.enabled=true 'kind: PodMonitor'
+has stickySessions=true 'sessionAffinity: ClientIP'
 has spread.zones=required DoNotSchedule
 has 'networkPolicy.clients[0].podSelector.matchLabels.app=billing' '"billing"'
 has restore.at=latest,archive.url=s3://a/b 'replicas: 0'

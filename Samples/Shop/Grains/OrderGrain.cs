@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.SignalR;
 using Orleans.Streams.Core;
 using Quorleans.Providers;
 
@@ -18,8 +19,9 @@ public sealed class OrderState
 
 /// <summary>An order; the key is its id. No grain keeps a list of a customer's orders: an index finds them.</summary>
 /// <param name="state">The state, in the default storage.</param>
+/// <param name="pages">The open pages of all processes.</param>
 [ImplicitStreamSubscription(Orders.News)]
-public sealed class OrderGrain([AtomicState(OrderGrain.StateName)] IAtomicState<OrderState> state)
+public sealed class OrderGrain([AtomicState(OrderGrain.StateName)] IAtomicState<OrderState> state, IHubContext<OrderHub> pages)
     : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
 {
     /// <summary>The name of the state.</summary>
@@ -31,9 +33,17 @@ public sealed class OrderGrain([AtomicState(OrderGrain.StateName)] IAtomicState<
 
     /// <inheritdoc/>
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
-        state.ResumeAsync(handleFactory.Create<OrderNews>(), (news, inbox) => inbox.UpdateAsync((stored, _) =>
+        state.ResumeAsync(handleFactory.Create<OrderNews>(), RecordAsync);
+
+    private async Task RecordAsync(OrderNews news, IStateUpdater<OrderState> inbox)
+    {
+        await inbox.UpdateAsync((stored, _) =>
         {
             stored.Order = news.Order;
             if (news.IsShipped) stored.Parcels++;
-        }));
+        });
+
+        // A page reads its lists when the message arrives, so the write comes first.
+        await pages.Clients.Group(news.Order.Customer).SendAsync("news", news);
+    }
 }

@@ -104,9 +104,10 @@ internal sealed class SheddingSilo : IAsyncDisposable
 
     public IDoorGrain Grain(string key) => Services.GetRequiredService<IGrainFactory>().GetGrain<IDoorGrain>(key);
 
-    public async Task StartAsync()
+    public async Task StartAsync(Action<WebApplicationBuilder>? configure = null)
     {
         WebApplicationBuilder builder = WebSilo.CreateBuilder(Environments.Development, _folder.Path);
+        configure?.Invoke(builder);
         builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port, GatewayPort).UseQuorleans()
             .UseQuorleansLoadShedding().UseQuorleansLoadShedding());
         builder.Services.AddSingleton<DoorProbe>().AddSingleton<ILoadSensor>(static silo => silo.GetRequiredService<DoorProbe>());

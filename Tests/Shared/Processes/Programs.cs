@@ -33,6 +33,9 @@ internal static class Programs
     /// <summary>An application whose silos keep its data.</summary>
     public static string GuestApplication => Find("Quorleans.GuestApplication");
 
+    /// <summary>The application with SignalR hubs.</summary>
+    public static string HubApplication => Find("Quorleans.HubApplication");
+
     /// <summary>The sample application.</summary>
     public static string Shop => Find("Quorleans.Samples.Shop");
 

@@ -23,6 +23,9 @@ stopWaitSeconds: 300
 # The time in which Services and load balancers stop sending requests to a terminating pod.
 drainSeconds: 5
 
+# Whether the web Service sends each client address to the same pod, as SignalR needs. Most Ingress controllers need their own setting.
+stickySessions: false
+
 # The Secret whose key "secret" gives all ports of the store TLS. Default: the release's name.
 secretName: ""
 

@@ -15,6 +15,9 @@ metadata: { name: {{ .Release.Name }}-web }
 spec:
   selector: { silo-of: {{ $name }} }
   ports: [{ name: http, port: 80, targetPort: http }]
+  {{- if .Values.stickySessions }}
+  sessionAffinity: ClientIP
+  {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -1,0 +1,62 @@
+using System.CommandLine;
+using Quorleans.Tests.Shared.Processes.Hubs;
+
+namespace Quorleans.Benchmarks.SignalR;
+
+/// <summary><c>signalr</c>: compares the backplane with Microsoft's Redis backplane.</summary>
+internal sealed class SignalRCommand : Command
+{
+    private readonly Option<int[]> _processes = new("--processes")
+    {
+        Description = "The sizes of the clusters, each 2 or more.", HelpName = "N", AllowMultipleArgumentsPerToken = true,
+        DefaultValueFactory = static _ => [3, 6],
+    };
+
+    private readonly Option<int> _connections = Count("--connections", "The connections of each backplane: a multiple of 20.", 2000);
+    private readonly Option<int> _rounds = Count("--rounds", "The rounds that count.", 7);
+    private readonly Option<int> _warmUps = Count("--warm-ups", "The rounds before them.", 5);
+
+    public SignalRCommand()
+        : base("signalr", "Measure SignalR's backplane beside that of Redis. It needs redis-server. Status 1 when a mark is missed.")
+    {
+        Add(_processes);
+        Add(_connections);
+        Add(_rounds);
+        Add(_warmUps);
+        Validators.Add(result =>
+        {
+            if (result.GetRequiredValue(_processes).Any(static count => count < 2)) result.AddError("--processes must be 2 or more.");
+            if (result.GetRequiredValue(_rounds) < 1) result.AddError("--rounds must be 1 or more.");
+            if (result.GetRequiredValue(_connections) is var count && (count <= 0 || count % Audience.GroupSize != 0))
+                result.AddError("--connections must be a positive multiple of 20.");
+        });
+        SetAction(RunAsync);
+    }
+
+    private static Option<int> Count(string name, string description, int otherwise) =>
+        new(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => otherwise };
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        Report.Begin("the silos, Redis and all connections share them");
+        List<Mark> marks = [];
+        foreach (int processes in parsed.GetRequiredValue(_processes))
+        {
+            DirectoryInfo folder = Directory.CreateTempSubdirectory("quorleans-signalr-");
+            try
+            {
+                await using HubProcesses cluster = new(folder.FullName, processes, nodes: processes);
+                await cluster.StartRedisAsync();
+                await cluster.StartAsync([.. Enumerable.Range(0, processes)]);
+                SignalRRun run = new(cluster, processes, parsed.GetRequiredValue(_connections), cancellationToken);
+                marks.AddRange(await run.MeasureAsync(parsed.GetRequiredValue(_rounds), parsed.GetRequiredValue(_warmUps)));
+            }
+            finally
+            {
+                folder.Delete(recursive: true);
+            }
+        }
+
+        return Report.End(marks);
+    }
+}
