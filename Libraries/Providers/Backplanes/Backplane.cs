@@ -8,7 +8,8 @@ namespace Quorleans.Providers.Backplanes;
 /// <param name="receiver">Gets the messages of the others.</param>
 /// <param name="drops">Records dropped messages.</param>
 /// <param name="time">The clock.</param>
-internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplaneReceiver receiver, DropLog drops, TimeProvider time)
+internal sealed partial class Backplane(
+    Func<string, Batch, Task<long>> call, IBackplaneReceiver receiver, DropLog drops, TimeProvider time)
 {
     /// <summary>The interval at which the owner calls <see cref="Tick"/>.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
@@ -21,7 +22,7 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
 
     // The receiver answers after it has delivered a batch, and one message may be for thousands of connections.
     private const int BatchMessages = 256;
-    private const int RememberedPeers = 4096, LongestBackoff = 4, LastAttempts = 3;
+    private const int RememberedPeers = 4096, LongestBackoff = 4;
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Peer> _peers = [];
     private readonly List<Peer> _active = [], _gone = [];
@@ -108,9 +109,10 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
     }
 
     /// <summary>Takes a batch of another process. Calls must not overlap.</summary>
-    /// <returns>The highest number that has come from that process.</returns>
+    /// <returns>The highest number that has come from that process. For a batch to relay, whether this process does so: 1 or 0.</returns>
     public long Receive(Batch batch)
     {
+        if (batch.RelayTo is { } address) return TryTakeToRelay(address, batch with { RelayTo = null }) ? Relays : 0;
         Peer peer;
         lock (_lock)
         {
@@ -157,40 +159,6 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
         }
 
         foreach (Peer peer in gone) receiver.OnGone(peer.Address);
-    }
-
-    /// <summary>Sends each process its whole queue in a last batch, and waits for up to <see cref="CallTimeout"/>.</summary>
-    /// <remarks>A stopping silo can send to an Orleans client, but often gets no answer. So no message may wait for one.</remarks>
-    /// <param name="maxBytes">The largest batch that can be sent.</param>
-    public Task LeaveAsync(int maxBytes)
-    {
-        List<Func<Task>> farewells = [];
-        lock (_lock)
-        {
-            _isLeaving = true;
-            foreach (Peer peer in _hasJoined ? _active.ToArray() : [])
-            {
-                Batch last = new(_address, peer.Queue.First, peer.Queue.Peek(int.MaxValue, maxBytes), IsLast: true);
-                int queued = Deactivate(peer);
-                farewells.Add(() => SendLastAsync(peer.Address, last, queued));
-            }
-        }
-
-        return Task.WhenAll(farewells.ConvertAll(static send => send()));
-    }
-
-    private async Task SendLastAsync(string address, Batch last, int queued)
-    {
-        Exception? failure = null;
-        // Orleans chooses one of a client's gateways for each call, and others may be stopping, too.
-        for (int attempt = 0; attempt < LastAttempts; attempt++)
-        {
-            (_, failure) = await TryCallAsync(address, last).ConfigureAwait(false);
-            if (failure is null or TimeoutException) break;
-        }
-
-        drops.Add(failure is null ? queued - last.Messages.Length : queued, "stop", () =>
-            $"This process stops, and the process {address} has not confirmed its last messages. They may have arrived all the same.");
     }
 
     private async Task<(long Received, Exception? Failure)> TryCallAsync(string address, Batch batch)
@@ -250,7 +218,9 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
             _gone.RemoveAt(0);
         }
 
-        return peer.Queue.Clear();
+        int dropped = peer.Queue.Clear() + peer.Relayed.Sum(static batch => batch.Messages.Length);
+        peer.Relayed.Clear();
+        return dropped;
     }
 
     // A process that stops has closed its connections, so its remaining messages are no loss.
@@ -289,8 +259,9 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
     {
         for (bool hasMore = true; hasMore;)
         {
-            (long received, Exception? failure) = await TryCallAsync(peer.Address, MakeBatch(peer)).ConfigureAwait(false);
-            hasMore = Finish(peer, received, failure);
+            Batch batch = MakeBatch(peer);
+            (long received, Exception? failure) = await TryCallAsync(peer.Address, batch).ConfigureAwait(false);
+            hasMore = Finish(peer, batch, received, failure);
         }
     }
 
@@ -299,13 +270,14 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
         lock (_lock)
         {
             // Orleans keeps each unanswered call in memory. So a process that has not answered gets empty batches until it does.
-            byte[][] messages = peer.Failure is null ? peer.Queue.Peek(BatchMessages, BatchBytes) : [];
-            return new Batch(_address, peer.Queue.First, messages, IsLast: false);
+            if (peer.Failure is not null) return new Batch(_address, peer.Queue.First, [], IsLast: false);
+            if (peer.Relayed is [var relayed, ..]) return relayed;
+            return new Batch(_address, peer.Queue.First, peer.Queue.Peek(BatchMessages, BatchBytes), IsLast: false);
         }
     }
 
     // Returns whether the next batch follows at once. After a failure it follows at a tick.
-    private bool Finish(Peer peer, long received, Exception? failure)
+    private bool Finish(Peer peer, Batch sent, long received, Exception? failure)
     {
         lock (_lock)
         {
@@ -315,11 +287,13 @@ internal sealed class Backplane(Func<string, Batch, Task<long>> call, IBackplane
             if (failure is null)
             {
                 peer.HeardAt = time.GetTimestamp();
-                peer.Queue.Acknowledge(received);
+                if (sent.Sender == _address) peer.Queue.Acknowledge(received);
+                else peer.Relayed.Remove(sent);
             }
 
             peer.EndAttempt();
-            return peer.IsSending = peer.IsActive && failure is null && peer.Queue.Count > 0;
+            bool hasMore = peer.Queue.Count > 0 || peer.Relayed.Count > 0;
+            return peer.IsSending = peer.IsActive && failure is null && hasMore;
         }
     }
 }

@@ -17,4 +17,9 @@ internal interface IBackplaneObserver : IGrainObserver
 /// <param name="IsLast">Whether the sender stops, and sends nothing after this batch.</param>
 [GenerateSerializer, Immutable, SuppressReferenceTracking, Alias("quorleans.BackplaneBatch")]
 internal sealed record Batch([property: Id(0)] string Sender, [property: Id(1)] long First, [property: Id(2)] byte[][] Messages,
-    [property: Id(3)] bool IsLast);
+    [property: Id(3)] bool IsLast)
+{
+    /// <summary>The process to which the receiver shall bring this last batch; null if the batch is for the receiver.</summary>
+    [Id(4)]
+    public string? RelayTo { get; init; }
+}

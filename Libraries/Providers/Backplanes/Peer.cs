@@ -12,6 +12,9 @@ internal sealed class Peer(string address, long queueBytes)
     /// <summary>The messages for the process.</summary>
     public SendQueue Queue { get; } = new(queueBytes);
 
+    /// <summary>The last batches of stopped processes, which this process has promised to bring to that one.</summary>
+    public List<Batch> Relayed { get; } = [];
+
     /// <summary>The highest number of the messages from the process. Only the observer's calls use it, which never overlap.</summary>
     public long Received { get; set; }
 

@@ -17,6 +17,9 @@ internal sealed class SendQueue(long maxBytes)
     /// <summary>The memory of the messages.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The memory of a batch. An empty one counts, too.</summary>
+    public static long BytesOf(Batch batch) => Math.Max(BytesOfEntry, batch.Messages.Sum(static one => (long)one.Length + BytesOfEntry));
+
     /// <summary>Adds a message.</summary>
     /// <returns>The number of messages that were dropped for it.</returns>
     public int Add(byte[] message)

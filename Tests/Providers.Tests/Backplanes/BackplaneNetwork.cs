@@ -24,6 +24,9 @@ internal sealed class BackplaneNetwork
     /// <summary>The processes that neither tick nor send nor receive.</summary>
     public HashSet<int> Frozen { get; } = [];
 
+    /// <summary>The pairs of processes between which the first one's calls never arrive.</summary>
+    public HashSet<(int From, int To)> Broken { get; } = [];
+
     /// <summary>Tells all processes which ones have a lease.</summary>
     public void List(params int[] listed)
     {
@@ -33,7 +36,7 @@ internal sealed class BackplaneNetwork
     /// <summary>Delivers the calls between running processes, and those that follow from them.</summary>
     public void Settle()
     {
-        while (Calls.Find(call => !Frozen.Contains(call.From) && !Frozen.Contains(call.To)) is { } call)
+        while (Calls.Find(call => !Broken.Contains((call.From, call.To)) && AreRunning(call)) is { } call)
         {
             Calls.Remove(call);
             call.Answer.TrySetResult(Execute(call));
@@ -56,6 +59,8 @@ internal sealed class BackplaneNetwork
             Settle();
         }
     }
+
+    private bool AreRunning(Call call) => !Frozen.Contains(call.From) && !Frozen.Contains(call.To);
 
     internal sealed record Call(int From, int To, Batch Batch, TaskCompletionSource<long> Answer);
 

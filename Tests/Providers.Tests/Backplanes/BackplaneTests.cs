@@ -149,6 +149,55 @@ public sealed class BackplaneTests
         Assert.Empty(network.Processes[0].Backplane.Peers);
     });
 
+    // The last process stands for an Orleans client, which a stopping silo does not reach. The silos stop one after the other.
+    [Theory]
+    [InlineData(3)]
+    [InlineData(6)]
+    public Task StoppingProcesses_LoseNothing_AlthoughOnlyRunningOnesReachAClient(int count) => InlineAsync(() =>
+    {
+        for (int seed = 0; seed < 100; seed++)
+        {
+            BackplaneNetwork network = new(count);
+            Random random = new(seed);
+            Process client = network.Processes[^1];
+            foreach (Process silo in network.Processes[..^2])
+            {
+                // While the client is frozen, a relay stops with the batches of earlier silos.
+                if (random.Next(2) == 0) network.Frozen.Add(client.Number);
+                else network.Frozen.Clear();
+                for (int i = random.Next(20); i > 0; i--) _ = silo.Send();
+                network.Broken.Add((silo.Number, client.Number));
+                Task left = silo.Backplane.LeaveAsync(1 << 20);
+                network.Run(seconds: 3);
+                Assert.True(left.IsCompletedSuccessfully);
+            }
+
+            network.Frozen.Clear();
+            network.Run(seconds: 8);
+
+            Assert.All(network.Processes[..^2], silo => Assert.Equal(Enumerable.Range(0, silo.Sent), client.From(silo.Number)));
+            Assert.Equal([network.Processes[^2].Address], client.Backplane.Peers);
+            Assert.Empty(network.Processes.SelectMany(static process => process.Log));
+        }
+    });
+
+    [Fact]
+    public Task Relay_RefusesBatchesBeyondItsLimit_AndTheirSenderReportsThem() => InlineAsync(() =>
+    {
+        BackplaneNetwork network = new(4, queueBytes: 2000);
+        network.Frozen.Add(3);
+        foreach (Process silo in network.Processes[..2])
+        {
+            for (int i = 0; i < 10; i++) _ = silo.Send();
+            network.Settle();
+            _ = silo.Backplane.LeaveAsync(1 << 20);
+            network.Run(seconds: 3);
+        }
+
+        Assert.Empty(network.Processes[0].Log);
+        Assert.Contains("no other process can relay them. Dropped as 'stop' since the start: 10.", Assert.Single(network.Processes[1].Log));
+    });
+
     private static Task InlineAsync(Action test) => Task.Run(test, TestContext.Current.CancellationToken);
 
     // Calls are delayed, reordered, repeated and lost, and so are their answers.
