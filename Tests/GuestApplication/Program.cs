@@ -46,6 +46,8 @@ app.MapPost("/starve", static (string file) => Task.WhenAll(Enumerable.Range(0, 
 {
     while (File.Exists(file)) Thread.Sleep(100);
 }, CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default))));
+app.MapPost("/flood/{items:int}", static (int items, IGrainFactory grains) =>
+    Task.WhenAll(Flood.RunAsync(items, passes: 3), grains.GetGrain<ICounterGrain>($"{Guid.NewGuid()}").Add("flood")));
 app.MapGet("/terms/{group}/{node}", static async (string group, string node, IGrainFactory grains) =>
     (await grains.GetGrain<IRaftReplicaGrain>($"{group}/{node}").GetState()).Term);
 // A word for each replica of a node: the group, and from its leader "=" and the voters, with "?" for one that does not answer.
