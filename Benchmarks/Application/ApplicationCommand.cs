@@ -47,13 +47,13 @@ internal sealed class ApplicationCommand : Command
     public static Option<FileInfo> NewProgramOption() =>
         ExistingFile("--program", "A build of Benchmarks/Carts to measure, instead of one against the packages.");
 
-    public static Option<int> Number(string name, string description, int standard, int least)
+    public static Option<int> Number(string name, string description, int standard, int least, int most = 1000)
     {
         Option<int> option = new(name) { Description = description, DefaultValueFactory = _ => standard, HelpName = "N" };
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [var token] && int.TryParse(token.Value, out int value) && (value < least || value > 1000))
-                result.AddError($"{name} must be from {least} to 1000.");
+            if (result.Tokens is [var token] && int.TryParse(token.Value, out int value) && (value < least || value > most))
+                result.AddError($"{name} must be from {least} to {most}.");
         });
         return option;
     }

@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using Quorleans.Tests.Shared.Processes.Hubs;
+using static Quorleans.Benchmarks.Application.ApplicationCommand;
 
 namespace Quorleans.Benchmarks.SignalR;
 
@@ -12,9 +14,11 @@ internal sealed class SignalRCommand : Command
         DefaultValueFactory = static _ => [3, 6],
     };
 
-    private readonly Option<int> _connections = Count("--connections", "The connections of each backplane: a multiple of 20.", 2000);
-    private readonly Option<int> _rounds = Count("--rounds", "The rounds that count.", 7);
-    private readonly Option<int> _warmUps = Count("--warm-ups", "The rounds before them.", 5);
+    private readonly Option<int> _connections =
+        Number("--connections", "The connections of each backplane: a multiple of 20.", 2000, least: 20, most: 20_000);
+
+    private readonly Option<int> _rounds = Number("--rounds", "The rounds that count.", 7, 1);
+    private readonly Option<int> _warmUps = Number("--warm-ups", "The rounds before them.", 5, 0);
 
     public SignalRCommand()
         : base("signalr", "Measure SignalR's backplane beside that of Redis. It needs redis-server. Status 1 when a mark is missed.")
@@ -23,18 +27,21 @@ internal sealed class SignalRCommand : Command
         Add(_connections);
         Add(_rounds);
         Add(_warmUps);
-        Validators.Add(result =>
+        _processes.Validators.Add(static result =>
         {
-            if (result.GetRequiredValue(_processes).Any(static count => count < 2)) result.AddError("--processes must be 2 or more.");
-            if (result.GetRequiredValue(_rounds) < 1) result.AddError("--rounds must be 1 or more.");
-            if (result.GetRequiredValue(_connections) is var count && (count <= 0 || count % Audience.GroupSize != 0))
-                result.AddError("--connections must be a positive multiple of 20.");
+            if (NumbersOf(result).Any(static count => count < 2)) result.AddError("--processes must be 2 or more.");
+        });
+        _connections.Validators.Add(static result =>
+        {
+            if (NumbersOf(result).Any(static count => count % Audience.GroupSize != 0))
+                result.AddError("--connections must be a multiple of 20.");
         });
         SetAction(RunAsync);
     }
 
-    private static Option<int> Count(string name, string description, int otherwise) =>
-        new(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => otherwise };
+    // The parser itself reports a token that is no number.
+    private static IEnumerable<int> NumbersOf(OptionResult result) =>
+        result.Tokens.Select(static token => int.TryParse(token.Value, out int number) ? number : (int?)null).OfType<int>();
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
