@@ -109,6 +109,18 @@ public sealed class LoadSheddingTests
     }
 
     [Fact]
+    public async Task Request_WhoseOwnTimeoutEndsItsWait_IsRefused()
+    {
+        await using SheddingSilo silo = new();
+        await silo.StartAsync();
+        await silo.BeginPeakAsync(new LoadSample(PoolWaitMs: 1000));
+
+        string refused = await FirstRefusedAsync("hasty", key => IsRequestRefusedAsync(silo, HttpMethod.Get, $"/hasty/{key}"));
+
+        Assert.DoesNotContain(refused, silo.Probe.Activated.Keys);
+    }
+
+    [Fact]
     public async Task EachSilo_HasItsOwnProbe_WhichTheOthersAsk()
     {
         await using ApplicationSilos silos = new(3);

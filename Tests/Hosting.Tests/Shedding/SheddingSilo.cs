@@ -111,16 +111,18 @@ internal sealed class SheddingSilo : IAsyncDisposable
         builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, _port, GatewayPort).UseQuorleans()
             .UseQuorleansLoadShedding().UseQuorleansLoadShedding());
         builder.Services.AddSingleton<DoorProbe>().AddSingleton<ILoadSensor>(static silo => silo.GetRequiredService<DoorProbe>());
-        builder.Services.AddSignalR();
+        builder.Services.AddRequestTimeouts().AddSignalR();
         builder.Services.AddHealthChecks().AddQuorleans()
             .AddAsyncCheck("own", async () => HealthCheckResult.Healthy($"{await Grain("health").Visit()}"));
         _app = builder.Build();
+        _app.UseRequestTimeouts();
         _app.MapHealthChecks("/readyz");
         _app.MapQuorleans();
         _app.MapQuorleansBrowser();
         _app.MapHub<DoorHub>("/hub");
         _app.MapGet("/visit/{key}", (string key) => Grain(key).Visit());
         _app.MapGet("/exempt/{key}", (string key) => Grain(key).Visit()).DisableRateLimiting();
+        _app.MapGet("/hasty/{key}", void (string key) => Probe.Activated[key] = true).WithRequestTimeout(TimeSpan.FromMilliseconds(20));
         _app.MapGet("/poll", () => Probe.PollAsync());
         _app.MapGet("/pause", async () =>
         {

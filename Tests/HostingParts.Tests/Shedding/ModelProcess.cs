@@ -12,6 +12,12 @@ internal sealed class ModelCall(Door door, long arrivedMs, int outsideMs)
 
     public int OutsideMs => outsideMs;
 
+    /// <summary>The admitted request that waits for this call; null for none.</summary>
+    public ModelCall? Request { get; init; }
+
+    /// <summary>The number of calls without its context that a request has still to make.</summary>
+    public int CallsLeft { get; set; }
+
     public long? DecidedMs { get; set; }
 
     public long? EndedMs { get; set; }
@@ -52,6 +58,9 @@ internal sealed class ModelProcess(int seed)
     /// <summary>The share of the samples that show a wait for the thread pool, whatever the load is.</summary>
     public double PausedShare { get; init; }
 
+    /// <summary>The number of calls that each request makes one after the other, and that meet the door. They do its work.</summary>
+    public int CallsOfARequest { get; init; }
+
     public bool IsHeapFull { get; set; }
 
     public long NowMs { get; private set; }
@@ -86,13 +95,13 @@ internal sealed class ModelProcess(int seed)
 
     public void Drain() => Run(seconds: 100, load: 0, Door.Call);
 
-    private ModelCall Arrive(Door door, int outsideMs)
+    private ModelCall Arrive(Door door, int outsideMs, ModelCall? request = null)
     {
-        ModelCall call = new(door, NowMs, outsideMs);
+        ModelCall call = new(door, NowMs, outsideMs) { Request = request, CallsLeft = door == Door.Http ? CallsOfARequest : 0 };
         Calls.Add(call);
         if (!_isSampling && Core.NeedsSamples) Core.Resume(NowMs);
         _isSampling |= Core.NeedsSamples;
-        if (Core.TryEnter(NowMs, out Slot slot)) Decide(call, new Verdict(slot));
+        if (Core.TryEnter(door, NowMs, out Slot slot)) Decide(call, new Verdict(slot));
         else if (door == Door.Client) Decide(call, Core.DecideAtOnce(NowMs));
         else Core.Wait(call, NowMs);
         TakeDecided();
@@ -111,6 +120,7 @@ internal sealed class ModelProcess(int seed)
             _outside.Dequeue();
             call.EndedMs = NowMs;
             Core.Leave(call.Verdict.Slot, NowMs);
+            if (call.Request is { } request) Continue(request);
         }
 
         if (_isSampling && NowMs % SheddingCore.SampleIntervalMs == 0)
@@ -130,14 +140,23 @@ internal sealed class ModelProcess(int seed)
 
     private void TakeDecided()
     {
-        foreach (Waiter waiter in Core.Decided) Decide((ModelCall)waiter, waiter.Verdict);
+        Waiter[] decided = [.. Core.Decided];
         Core.Decided.Clear();
+        foreach (Waiter waiter in decided) Decide((ModelCall)waiter, waiter.Verdict);
     }
 
     private void Decide(ModelCall call, Verdict verdict)
     {
         Assert.Null(call.DecidedMs);
         (call.Verdict, call.DecidedMs) = (verdict, NowMs);
-        if (verdict.IsAdmitted) _working.Enqueue(call);
+        if (!verdict.IsAdmitted) return;
+        if (call.CallsLeft > 0) Continue(call);
+        else _working.Enqueue(call);
+    }
+
+    private void Continue(ModelCall request)
+    {
+        if (request.CallsLeft-- > 0) Arrive(Door.Call, outsideMs: 0, request);
+        else _outside.Enqueue(request, NowMs);
     }
 }

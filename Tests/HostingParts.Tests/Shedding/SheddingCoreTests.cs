@@ -28,6 +28,20 @@ public sealed class SheddingCoreTests
         AssertAllDecidedInTime(process);
     }
 
+    // HybridCache runs its factory without the request's execution context.
+    [Theory, MemberData(nameof(Seeds))]
+    public void AdmittedRequests_SucceedInAPeak_AlsoIfTheirCallsMeetTheDoor(int seed)
+    {
+        ModelProcess process = new(seed) { CallsOfARequest = 1 + (seed % 4) };
+        List<ModelCall> peak = process.Run(seconds: 40, load: 2, Door.Http);
+        process.Drain();
+
+        Assert.Contains(peak, static call => call.IsRefused);
+        Assert.DoesNotContain(process.Calls, static call => call.Request is not null && call.IsRefused);
+        Assert.InRange(peak.Count(static call => call.Request is not null), 0.9 * 40 * process.Capacity, int.MaxValue);
+        AssertAllDecidedInTime(process);
+    }
+
     [Theory, MemberData(nameof(Seeds))]
     public void PeakOfClients_IsRefusedAfterTheGrace_AndTheRateReturns(int seed)
     {

@@ -67,6 +67,18 @@ internal sealed class HttpDoor(LoadShedder shedder) : MatcherPolicy, IEndpointSe
         }
     }
 
+    private static async Task<Verdict?> AwaitUnlessCancelledAsync(ValueTask<Verdict> entry)
+    {
+        try
+        {
+            return await entry.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
     private RouteEndpoint Guard(RouteEndpoint endpoint)
     {
         // A 503 for a poll or a message would end a SignalR connection. New connections are refused when they negotiate.
@@ -81,8 +93,10 @@ internal sealed class HttpDoor(LoadShedder shedder) : MatcherPolicy, IEndpointSe
 
     private async Task GuardAsync(HttpContext http, RequestDelegate next)
     {
-        Verdict verdict = await shedder.EnterAsync(Door.Http, LongestWait, http.RequestAborted).ConfigureAwait(false);
-        if (!verdict.IsAdmitted)
+        // The wait is also cancelled by a timeout of the request, whose client must learn that the endpoint has not run.
+        ValueTask<Verdict> entry = shedder.EnterAsync(Door.Http, LongestWait, http.RequestAborted);
+        Verdict? decided = entry.IsCompletedSuccessfully ? entry.Result : await AwaitUnlessCancelledAsync(entry).ConfigureAwait(false);
+        if (decided is not { IsAdmitted: true } verdict)
         {
             http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
             // Clients that were refused together must not return together.

@@ -81,7 +81,7 @@ internal sealed partial class LoadShedder : IDisposable
         {
             long nowMs = NowMs;
             if (!_isSampling && _core.NeedsSamples) BeginSampling();
-            if (_core.TryEnter(nowMs, out Slot slot)) return new(new Verdict(slot));
+            if (_core.TryEnter(door, nowMs, out Slot slot)) return new(new Verdict(slot));
             waiter = new PendingWaiter(door, (long)timeout.TotalMilliseconds);
             if (door == Door.Client) waiter.Done.SetResult(_core.DecideAtOnce(nowMs));
             else _core.Wait(waiter, nowMs);

@@ -53,11 +53,11 @@ internal sealed class SheddingCore(long heapBytes)
     public bool NeedsSamples => _slots.Used >= SlotLimit.Least || Waiting > 0 || _slots.Shortage != Shortage.None;
 
     /// <summary>Admits a request or a call if a slot is free. Otherwise the driver calls <see cref="Wait"/>.</summary>
-    public bool TryEnter(long nowMs, out Slot slot)
+    public bool TryEnter(Door door, long nowMs, out Slot slot)
     {
-        // A free slot goes to a fresh waiter at once, so nobody is overtaken here except the overdue.
-        bool isFree = _slots.HasRoom;
-        slot = isFree ? _slots.Take(nowMs) : default;
+        // A free slot goes to a fresh waiter at once, so only a spare slot lets an arrival overtake one.
+        bool isFree = _slots.HasRoom || (door == Door.Call && _slots.HasSpareSlot);
+        slot = isFree ? _slots.Take(nowMs, door) : default;
         return isFree;
     }
 
@@ -79,7 +79,7 @@ internal sealed class SheddingCore(long heapBytes)
     {
         bool hasLasted = _slots.Shortage != Shortage.None && nowMs - _slots.ShortSinceMs >= GraceMs;
         bool refuses = hasLasted || _slots.Shortage == Shortage.Memory;
-        return refuses ? new Verdict(default, _slots.Shortage) : new Verdict(_slots.Take(nowMs));
+        return refuses ? new Verdict(default, _slots.Shortage) : new Verdict(_slots.Take(nowMs, Door.Client));
     }
 
     /// <summary>Removes a waiter whose caller has given up. Returns false if it already has its verdict.</summary>
@@ -174,7 +174,7 @@ internal sealed class SheddingCore(long heapBytes)
     private void Admit(Waiter waiter, long nowMs)
     {
         bool isOverdue = waiter.Place!.List == _requests.Overdue || waiter.Place.List == _calls.Overdue;
-        Decide(waiter, new Verdict(_slots.Take(nowMs, isOverdue)));
+        Decide(waiter, new Verdict(_slots.Take(nowMs, waiter.Door, isOverdue)));
     }
 
     private void Refuse(Waiter waiter, Shortage cause, long nowMs)

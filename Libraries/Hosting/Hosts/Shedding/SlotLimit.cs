@@ -5,8 +5,9 @@ namespace Quorleans.Hosting.Shedding;
 /// <summary>The place of one admitted call.</summary>
 /// <param name="Round">The round in which it was taken.</param>
 /// <param name="TakenMs">The time at which it was taken.</param>
+/// <param name="Door">The door by which its call came.</param>
 /// <param name="IsOverdue">Whether its call had waited long.</param>
-internal readonly record struct Slot(long Round, long TakenMs, bool IsOverdue);
+internal readonly record struct Slot(long Round, long TakenMs, Door Door, bool IsOverdue);
 
 /// <summary>Counts the admitted calls, and decides how many there may be. Pure, and not thread-safe.</summary>
 /// <remarks>
@@ -31,7 +32,11 @@ internal sealed class SlotLimit
     private readonly ShortageTracker _shortage = new();
     private readonly int[] _usedByRound = new int[RoundsOfASlot];
     private readonly int[] _overdueByRound = new int[RoundsOfASlot];
+    private readonly int[] _spareByRound = new int[RoundsOfASlot];
     private int _usedByOverdue;
+
+    // The admitted requests less the admitted calls of this process.
+    private int _spare;
     private long _round;
     private long _roundBeganMs;
     private long _sampledMs;
@@ -49,6 +54,12 @@ internal sealed class SlotLimit
 
     /// <summary>Whether a new arrival may take a slot. Overdue calls do not count, so that a background job locks nobody out.</summary>
     public bool HasRoom => Used - _usedByOverdue < Limit;
+
+    /// <summary>Whether a new call of this process may take a slot beyond the limit. Each admitted request brings one such slot.</summary>
+    /// <remarks>
+    /// HybridCache, or a queue, makes a request's call without its execution context. If that call waited, the request would fail halfway.
+    /// </remarks>
+    public bool HasSpareSlot => _spare > 0;
 
     /// <summary>Whether an overdue call may take a slot.</summary>
     public bool HasRoomForOverdue => Used < Limit;
@@ -69,9 +80,9 @@ internal sealed class SlotLimit
     private double Fitting => (0.3 * PerSecond) + (5 * Math.Sqrt(PerSecond));
 
     /// <summary>Takes a slot, also beyond the limit.</summary>
-    public Slot Take(long nowMs, bool isOverdue = false)
+    public Slot Take(long nowMs, Door door, bool isOverdue = false)
     {
-        Slot slot = new(_round, nowMs, isOverdue);
+        Slot slot = new(_round, nowMs, door, isOverdue);
         Count(slot, 1);
         _mostUsed = Math.Max(_mostUsed, Used);
         return slot;
@@ -115,6 +126,9 @@ internal sealed class SlotLimit
     {
         _usedByRound[slot.Round % RoundsOfASlot] += change;
         Used += change;
+        int spare = slot.Door switch { Door.Http => change, Door.Call => -change, _ => 0 };
+        _spareByRound[slot.Round % RoundsOfASlot] += spare;
+        _spare += spare;
         if (!slot.IsOverdue) return;
         _overdueByRound[slot.Round % RoundsOfASlot] += change;
         _usedByOverdue += change;
@@ -126,7 +140,8 @@ internal sealed class SlotLimit
         Used -= _usedByRound[oldest];
         _usedByOverdue -= _overdueByRound[oldest];
         _freed += _usedByRound[oldest];
-        (_usedByRound[oldest], _overdueByRound[oldest]) = (0, 0);
+        _spare -= _spareByRound[oldest];
+        (_usedByRound[oldest], _overdueByRound[oldest], _spareByRound[oldest]) = (0, 0, 0);
     }
 
     private double NextLimit(bool hasWaiters, long lastedMs)
