@@ -43,4 +43,9 @@ app.MapHub<Room>("/patient", static (HttpConnectionDispatcherOptions options) =>
 app.MapGet("/readyz", static () => "ready");
 app.MapPost("/dropped", (string reason) => dropped.GetValueOrDefault(reason));
 app.MapPost("/farewell", static (IGrainFactory grains) => grains.GetGrain<IHeraldGrain>(Guid.NewGuid()).SayFarewellAtStop());
+app.MapPost("/dispose", (HttpResponse response) => response.OnCompleted(() =>
+{
+    _ = Task.Run(() => app.DisposeAsync().AsTask());
+    return Task.CompletedTask;
+}));
 await app.RunAsync();

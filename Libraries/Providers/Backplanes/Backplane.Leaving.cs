@@ -7,6 +7,9 @@ internal sealed partial class Backplane
     private const long Relays = 1;
     private const int MostRelaysAsked = 3;
 
+    // The number of the processes that were active at the stop.
+    private int _leftPeers;
+
     /// <summary>Sends each process its whole queue in a last batch. Each call waits for up to <see cref="CallTimeout"/>.</summary>
     /// <param name="maxBytes">The largest batch that can be sent.</param>
     public async Task LeaveAsync(int maxBytes)
@@ -24,7 +27,7 @@ internal sealed partial class Backplane
         List<(string Address, Batch Batch)> parcels = [];
         lock (_lock)
         {
-            _isLeaving = true;
+            (_isLeaving, _leftPeers) = (true, _active.Count);
             foreach (Peer peer in _hasJoined ? _active.ToArray() : [])
             {
                 parcels.AddRange(peer.Relayed.Select(batch => (peer.Address, batch)));
@@ -38,6 +41,9 @@ internal sealed partial class Backplane
 
         return parcels;
     }
+
+    private void ReportLateMessage() => drops.Add(_leftPeers, "stop", static () =>
+        "A message was sent after this process's silo or Orleans client had stopped. Send it earlier, as at ApplicationStopping.");
 
     private async Task HandOverAsync(string address, Batch batch, string[] reachable)
     {

@@ -85,6 +85,7 @@ internal sealed partial class Backplane(
                 return Task.CompletedTask;
             }
 
+            if (_isLeaving) ReportLateMessage();
             List<Peer>? congested = null;
             foreach (Peer peer in _active)
             {

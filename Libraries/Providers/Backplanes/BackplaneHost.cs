@@ -75,7 +75,11 @@ internal sealed class BackplaneHost : IBackplaneObserver
         _grains = _services.GetRequiredService<IGrainFactory>();
         // A silo starts on a scheduler of Orleans, where no observer may be created.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        string address = _grains.CreateObjectReference<IBackplaneObserver>(this).GetGrainId().ToString();
+        IBackplaneObserver observer = _grains.CreateObjectReference<IBackplaneObserver>(this);
+        // A client may be disposed without a stop. The next call of one of its observers would then throw in Orleans, and end the process.
+        if (_services.GetService<ILocalSiloDetails>() is null)
+            _services.GetRequiredService<DisposalNotice>().Disposing = () => _grains.DeleteObjectReference<IBackplaneObserver>(observer);
+        string address = observer.GetGrainId().ToString();
         ProcessList list = new(_services.GetClerk(key: null), _name, _services.GetRequiredService<IOptions<ClusterOptions>>().Value);
         _loops =
         [

@@ -35,7 +35,7 @@ internal sealed class HubExchange
     public Backplane Backplane => _host.Backplane;
 
     /// <summary>Returns this process's part of a hub.</summary>
-    public LocalHub GetHub(string name) => _hubs.GetOrAdd(name, static (_, drops) => new LocalHub(drops), _host.Drops);
+    public LocalHub GetHub(string name) => _hubs.GetOrAdd(name, static (_, drops) => new LocalHub(drops, TimeProvider.System), _host.Drops);
 
     /// <summary>Waits until the other processes know this one.</summary>
     /// <exception cref="IOException">The store does not answer.</exception>

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.SignalR;
 
 namespace Quorleans.Providers.SignalR;
@@ -66,8 +67,8 @@ internal sealed record HubFrame(FrameKind Kind, string Hub)
         return new HubFrame((FrameKind)reader.ReadByte(), reader.ReadString())
         {
             Id = reader.ReadString(),
-            Names = ReadList(reader.ReadString),
-            Excluded = ReadList(reader.ReadString),
+            Names = ReadList(ReadName),
+            Excluded = ReadList(ReadName),
             Payloads = ReadList(ReadPayload),
         };
 
@@ -78,11 +79,15 @@ internal sealed record HubFrame(FrameKind Kind, string Hub)
             return items;
         }
 
-        SerializedMessage ReadPayload()
+        string ReadName() => new(MemoryMarshal.Cast<byte, char>(ReadBytes().Span));
+
+        SerializedMessage ReadPayload() => new(reader.ReadString(), ReadBytes());
+
+        ReadOnlyMemory<byte> ReadBytes()
         {
-            (string protocol, int length) = (reader.ReadString(), reader.Read7BitEncodedInt());
+            int length = reader.Read7BitEncodedInt();
             int end = (int)reader.BaseStream.Seek(length, SeekOrigin.Current);
-            return new SerializedMessage(protocol, bytes.AsMemory(end - length, length));
+            return bytes.AsMemory(end - length, length);
         }
     }
 
@@ -100,8 +105,7 @@ internal sealed record HubFrame(FrameKind Kind, string Hub)
         foreach (SerializedMessage payload in Payloads)
         {
             writer.Write(payload.ProtocolName);
-            writer.Write7BitEncodedInt(payload.Serialized.Length);
-            bytes.Write(payload.Serialized.Span);
+            WriteBytes(payload.Serialized.Span);
         }
 
         return bytes.ToArray();
@@ -109,7 +113,14 @@ internal sealed record HubFrame(FrameKind Kind, string Hub)
         void WriteList(IReadOnlyList<string> names)
         {
             writer.Write7BitEncodedInt(names.Count);
-            foreach (string? name in names) writer.Write(name ?? "");
+            // A name that was cut inside of a surrogate pair has no form in UTF-8.
+            foreach (string? name in names) WriteBytes(MemoryMarshal.AsBytes(name.AsSpan()));
+        }
+
+        void WriteBytes(ReadOnlySpan<byte> content)
+        {
+            writer.Write7BitEncodedInt(content.Length);
+            bytes.Write(content);
         }
     }
 }

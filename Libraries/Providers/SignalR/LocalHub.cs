@@ -4,9 +4,10 @@ using Quorleans.Providers.Backplanes;
 
 namespace Quorleans.Providers.SignalR;
 
-/// <summary>The connections, users and groups of one hub in this process. Thread-safe; no method waits for a connection.</summary>
+/// <summary>The connections, users and groups of one hub in this process. Thread-safe; no method blocks.</summary>
 /// <param name="drops">Records dropped messages.</param>
-internal sealed class LocalHub(DropLog drops)
+/// <param name="time">The clock.</param>
+internal sealed class LocalHub(DropLog drops, TimeProvider time)
 {
     /// <summary>The bytes that may wait for one connection.</summary>
     public const long ConnectionBytes = 32 << 20;
@@ -14,6 +15,7 @@ internal sealed class LocalHub(DropLog drops)
     // SignalR needs about this much memory for a write that waits. The payload is often shared with other connections.
     private const int BytesOfWrite = 512;
     private const long HubWrites = (128 << 20) / BytesOfWrite;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Member> _connections = [];
     private readonly Dictionary<string, HashSet<Member>> _groups = [], _users = [];
@@ -69,6 +71,20 @@ internal sealed class LocalHub(DropLog drops)
         else WriteOutsideOfGrain(members, frame);
     }
 
+    /// <summary>
+    /// Waits until a connection has taken its messages, so that a hub method may close it afterwards, and a loop of sends is slowed.
+    /// A connection that takes too long is not waited for again until it has caught up.
+    /// </summary>
+    public async Task WaitForWritesAsync(string connectionId, CancellationToken cancellationToken)
+    {
+        Member? member;
+        lock (_lock) member = _connections.GetValueOrDefault(connectionId);
+        if (member is not { IsStalled: false, LastWrite: { IsCompleted: false } write }) return;
+        await write.WaitAsync(Patience, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        if (!write.IsCompleted) member.IsStalled = true;
+    }
+
     private static void Enter(Dictionary<string, HashSet<Member>> sets, string name, Member member)
     {
         if (!sets.TryGetValue(name, out HashSet<Member>? set)) sets[name] = set = [];
@@ -93,9 +109,8 @@ internal sealed class LocalHub(DropLog drops)
         lock (_lock)
         {
             if (frame.Kind == FrameKind.All) members.AddRange(_connections.Values);
-            foreach (string? name in frame.Names)
+            foreach (string name in frame.Names.OfType<string>())
             {
-                if (string.IsNullOrEmpty(name)) continue;
                 if (frame.Kind is FrameKind.Groups or FrameKind.Users)
                 {
                     Dictionary<string, HashSet<Member>> sets = frame.Kind == FrameKind.Groups ? _groups : _users;
@@ -136,7 +151,7 @@ internal sealed class LocalHub(DropLog drops)
             // SignalR orders the waiting writes. A queue of our own would let the result of a hub method overtake the method's messages.
             ValueTask write = member.Connection.WriteAsync(message);
             if (write.IsCompletedSuccessfully) write.GetAwaiter().GetResult();
-            else _ = WatchAsync(write, member, length + BytesOfWrite);
+            else member.LastWrite = WatchAsync(write, member, length + BytesOfWrite);
         }
     }
 
@@ -152,7 +167,7 @@ internal sealed class LocalHub(DropLog drops)
         if (ownBytes > ConnectionBytes || exceedsItsShare) Close(member, ownWrites);
         await write.AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Interlocked.Add(ref member.WaitingBytes, -bytes);
-        Interlocked.Decrement(ref member.WaitingWrites);
+        if (Interlocked.Decrement(ref member.WaitingWrites) == 0) member.IsStalled = false;
         Interlocked.Decrement(ref _waitingWrites);
     }
 
@@ -175,6 +190,8 @@ internal sealed class LocalHub(DropLog drops)
     {
         public long WaitingBytes, WaitingWrites;
         public bool IsClosed;
+        public volatile bool IsStalled;
+        public volatile Task? LastWrite;
 
         public HubConnectionContext Connection => connection;
 

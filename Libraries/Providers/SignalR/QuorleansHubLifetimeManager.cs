@@ -167,7 +167,8 @@ internal sealed class QuorleansHubLifetimeManager<THub> : HubLifetimeManager<THu
         byte[] bytes = _exchange.Encode(frame, methodName);
         Task room = local is null ? _exchange.Backplane.Broadcast(bytes) : Task.CompletedTask;
         _local.Deliver(frame);
-        await room.WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (local is null) await room.WaitAsync(cancellationToken).ConfigureAwait(false);
+        else await _local.WaitForWritesAsync(local.ConnectionId, cancellationToken).ConfigureAwait(false);
     }
 
     private Task ChangeGroupAsync(FrameKind kind, string connectionId, string groupName, CancellationToken cancellationToken)

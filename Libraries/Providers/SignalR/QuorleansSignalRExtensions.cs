@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.SignalR;
+using Quorleans.Providers.Backplanes;
 using Quorleans.Providers.SignalR;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -17,7 +18,7 @@ public static class QuorleansSignalRExtensions
         IServiceCollection services = signalR.Services;
         services.AddSingleton(typeof(HubLifetimeManager<>), typeof(QuorleansHubLifetimeManager<>));
         if (services.Any(static service => service.ServiceType == typeof(HubExchange))) return signalR;
-        services.AddSingleton<HubExchange>();
+        services.AddSingleton<HubExchange>().AddTransient<DisposalNotice>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<HubExchange>());
         services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>>(
             static provider => provider.GetRequiredService<HubExchange>());

@@ -118,6 +118,23 @@ public sealed class HubFailureTests : IDisposable
         await cluster.LogsAsync(0, "has reached 32 MiB");
     }
 
+    [Fact]
+    public async Task ClientThatIsDisposedWithoutAStop_OutlivesTheCallsOfTheOthers()
+    {
+        await using HubProcesses cluster = new(_folder.Path, count: 2, nodes: 1);
+        await cluster.StartAsync(0);
+        await cluster.StartAsync(1);
+
+        await cluster.PostAsync(1, "/dispose");
+        await Eventually.Holds("the silo gives the client up", async () =>
+        {
+            await cluster.SendAsync(0, new Sending("All", "late"));
+            return await cluster.PostAsync(0, "/dropped?reason=process") != "0";
+        });
+
+        Assert.False(cluster[1].HasExited, cluster[1].ToString());
+    }
+
     private static Task<Visitor> OpenAsync(HubProcesses cluster, int process) => Visitor.OpenAsync(cluster.Url(process, "/room"));
 
     // Each sender sends numbered notes until the disturbance has ended. Each visitor must get all of them, once and in order.

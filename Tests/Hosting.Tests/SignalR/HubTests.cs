@@ -58,6 +58,17 @@ public sealed class HubTests(HubCluster fixture) : IClassFixture<HubCluster>
         Assert.Equal(50, text[..text.IndexOf("\"type\":3", StringComparison.Ordinal)].Split("\"echo\"").Length - 1);
     }
 
+    [Fact]
+    public async Task Group_MayHaveAnEmptyName()
+    {
+        await using Visitor member = await OpenAsync(1);
+
+        Assert.Equal("done", await _cluster.PostAsync(0, $"/room/add?id={member.Id}&group="));
+        await _cluster.SendAsync(2, new Sending("Group", "nameless") { Names = [""] });
+
+        await member.GetsAsync("nameless");
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

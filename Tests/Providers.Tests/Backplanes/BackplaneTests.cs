@@ -133,6 +133,19 @@ public sealed class BackplaneTests
         Assert.Empty(staying.Log.Concat(leaving.Log));
     });
 
+    [Fact]
+    public Task MessageAfterTheStop_IsReported() => InlineAsync(() =>
+    {
+        BackplaneNetwork network = new(3);
+        Process stopped = network.Processes[0];
+        _ = stopped.Backplane.LeaveAsync(1 << 20);
+        network.Settle();
+
+        _ = stopped.Send();
+
+        Assert.Contains("Dropped as 'stop' since the start: 2.", Assert.Single(stopped.Log));
+    });
+
     // Orleans cannot route a client's answer to a silo that has begun to stop.
     [Fact]
     public Task StoppingProcess_SendsItsQueue_AlsoIfNoAnswerReachesIt() => InlineAsync(() =>

@@ -5,7 +5,7 @@ namespace Quorleans.Providers.Tests.Backplanes;
 public sealed class HubFrameTests
 {
     // Processes of different releases exchange these bytes in a rolling upgrade.
-    private const string Example = "03 0148 00 01 0167 01 0163 01 046A736F6E 02 7B7D";
+    private const string Example = "03 0148 00 01 026700 01 026300 01 046A736F6E 02 7B7D";
 
     [Fact]
     public void Frame_HasItsDocumentedBytes()
@@ -13,6 +13,14 @@ public sealed class HubFrameTests
         HubFrame frame = new(FrameKind.Groups, "H") { Names = ["g"], Excluded = ["c"], Payloads = [new("json", "{}"u8.ToArray())] };
 
         Assert.Equal(Example.Replace(" ", "", StringComparison.Ordinal), Convert.ToHexString(frame.Encode()));
+    }
+
+    [Fact]
+    public void Names_ArriveUnchanged_AlsoIfTheyAreEmptyOrCutInsideOfAnEmoji()
+    {
+        string[] names = ["", "room\ud83d", "room\ufffd", "Zürich"];
+
+        Assert.Equal(names, HubFrame.Decode(new HubFrame(FrameKind.Groups, "H") { Names = names }.Encode()).Names);
     }
 
     [Fact]
