@@ -155,7 +155,7 @@ internal sealed class RestorePart(ArchiveObjects objects, int orders, int hours,
             if (second % Upkeep.PackSegments != 0) continue;
             ArchiveListing listing = await ArchiveListing.ReadAsync(objects.Storage, cancellationToken);
             await upkeep.DeleteAsync(listing, nowMs, cancellationToken);
-            await upkeep.PackAsync(listing, cancellationToken);
+            await upkeep.PackAsync(listing, static () => true, cancellationToken);
         }
 
         return bytes;

@@ -116,7 +116,7 @@ internal sealed class ModelStore(IArchiveStorage storage, string? key = null, in
         await upkeep.DeleteAsync(listing, clocksAgree ? NowMs : null, Cancel);
         bool isDue = basis is null || await upkeep.IsOutdatedAsync(listing, basis, NowMs, Cancel);
         if (isDue) await WriteBaseAsync();
-        await upkeep.PackAsync(listing, Cancel);
+        await upkeep.PackAsync(listing, static () => true, Cancel);
         return isDue;
     }
 

@@ -84,7 +84,7 @@ public sealed class OddStorageTests
         await store.CutAsync();
         List<string> warnings = [];
         Upkeep upkeep = new(store.Objects, TimeSpan.FromDays(7)) { Warn = warnings.Add };
-        await upkeep.PackAsync(await ListAsync(), Cancel);
+        await upkeep.PackAsync(await ListAsync(), static () => true, Cancel);
         ArchiveListing packed = await ListAsync();
         string pack = packed.Packs[^1].Text;
         await store.Objects.OpenAsync(pack, Cancel);
@@ -96,7 +96,7 @@ public sealed class OddStorageTests
 
         await storage.DeleteAsync([pack], Cancel);
         Assert.Equal(store.Cuts.Last().Value, await ModelStore.RestoreAsync(storage, null));
-        await upkeep.PackAsync(await ListAsync(), Cancel);
+        await upkeep.PackAsync(await ListAsync(), static () => true, Cancel);
         await upkeep.DeleteAsync(await ListAsync(), store.NowMs, Cancel);
         Assert.Equal([packed.Segments[0], packed.Segments[^1]], (await ListAsync()).Segments);
         Assert.Equal(store.Cuts.Last().Value, await ModelStore.RestoreAsync(storage, null));

@@ -179,7 +179,7 @@ internal sealed class SimulatedArchiver(SimulatedArchive archive, SimulatedCaptu
         if (await upkeep.ReadBackAsync(listing, last, default).ConfigureAwait(false) is not { Base: { } basis }
             || Upkeep.IsOutdated(basis, last.Header) || random.OneIn(8))
             await WriteBaseAsync(tenure).ConfigureAwait(false);
-        await upkeep.PackAsync(listing, default).ConfigureAwait(false);
+        await upkeep.PackAsync(listing, static () => true, default).ConfigureAwait(false);
     }
 
     // Some bases are read from several captures.

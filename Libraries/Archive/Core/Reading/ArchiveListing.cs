@@ -47,6 +47,9 @@ internal sealed record ArchiveListing(List<ObjectName> Segments, List<ObjectName
     /// <summary>The same listing, in which an object counts as emptied.</summary>
     public ArchiveListing WithDamaged(string name) => this with { Sizes = new(Sizes) { [name] = 0 } };
 
+    /// <summary>The listed bytes of an object; null if the storage does not tell them.</summary>
+    public long? SizeOf(ObjectName name) => Sizes.GetValueOrDefault(name.Text);
+
     /// <summary>Whether an object is shorter than its header says.</summary>
     public bool IsTruncated(StoredObject stored) => Sizes.GetValueOrDefault(stored.Name) < stored.Length;
 

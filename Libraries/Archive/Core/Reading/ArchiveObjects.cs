@@ -18,7 +18,10 @@ internal sealed class ArchiveObjects(IArchiveStorage storage, ArchiveKeys keys)
     /// <summary>The <see cref="ObjectBytes"/> of a node with enough memory.</summary>
     public const int MostObjectBytes = 16 << 20;
 
-    private const int FirstReadBytes = 8 << 10, MostReadBytes = 2 << 20, SmallBytes = 512 << 10;
+    /// <summary>The size up to which an object is read whole, and a segment is worth packing.</summary>
+    public const int SmallBytes = 512 << 10;
+
+    private const int FirstReadBytes = 8 << 10, MostReadBytes = 2 << 20;
     private readonly ConcurrentDictionary<string, StoredObject> _headers = new();
     private readonly ConcurrentDictionary<string, byte[]> _contents = new();
     private long _cachedBytes;

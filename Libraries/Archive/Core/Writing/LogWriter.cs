@@ -80,8 +80,11 @@ internal sealed class LogWriter
         (ObjectHeader header, byte[] bytes, int count) = _open ??= Build(name, last, batches);
         await _registry.ReserveAsync(last.Writer, number, cancellationToken);
         if (!await _objects.CreateAsync(name, bytes, cancellationToken)) return 0;
-        _objects.Remember(name, bytes);
-        (_open, _position) = (null, new Position(number, header) { Bytes = Last.Bytes + bytes.Length });
+
+        // The cache saves the download for a pack. A large segment gets no pack, and would never leave it.
+        bool isSmall = bytes.Length <= ArchiveObjects.SmallBytes;
+        if (isSmall) _objects.Remember(name, bytes);
+        (_open, _position) = (null, new Position(number, header) { PackableBytes = Last.PackableBytes + (isSmall ? bytes.Length : 0) });
         return count;
     }
 
@@ -113,7 +116,7 @@ internal sealed class LogWriter
     /// <summary>A stored segment.</summary>
     internal sealed record Position(long Number, ObjectHeader Header)
     {
-        /// <summary>The bytes of this writer's segments up to this one.</summary>
-        public long Bytes { get; init; }
+        /// <summary>The bytes of this writer's small segments up to this one.</summary>
+        public long PackableBytes { get; init; }
     }
 }

@@ -30,6 +30,12 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
     /// <summary>Receives a sentence for each damaged object.</summary>
     public Action<string>? Warn { get; init; }
 
+    /// <summary>
+    /// The number of segments that may stay outside of packs. Each takeover and each restore lists them all, so a store that writes large
+    /// segments for days must pack the oldest ones, too.
+    /// </summary>
+    public int MostLooseSegments { get; init; } = 10_000;
+
     /// <summary>Resolves the newest restore point as a restore does. It may run beside the other calls.</summary>
     /// <param name="listing">The archive's names.</param>
     /// <param name="last">A segment that the writer had stored before the listing.</param>
@@ -75,24 +81,43 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         return bytes > Math.Max(LeastLogBytes, basis.Header.Base!.StoredBytes);
     }
 
-    /// <summary>Packs the segments that are in no pack, except for the newest.</summary>
-    public async Task PackAsync(ArchiveListing listing, CancellationToken cancellationToken)
+    /// <summary>Packs the small segments that are in no pack, except for the newest.</summary>
+    /// <param name="listing">The archive's names.</param>
+    /// <param name="mayPack">Asked before each pack.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    /// <returns>False if <paramref name="mayPack"/> has refused a pack.</returns>
+    public async Task<bool> PackAsync(ArchiveListing listing, Func<bool> mayPack, CancellationToken cancellationToken)
     {
-        long newest = listing.Newest;
-        // Takeover segments outlive their packs.
-        long first = listing.Packs is [var oldest, ..] ? oldest.First : 0;
-        IEnumerable<ObjectName> loose = listing.Cover(first).Where(name => name.IsSegment && name.Last < newest);
+        // Takeover segments outlive their packs, and the bases that needed them.
+        long firstNeeded = listing.Bases is [var oldestBase, ..] ? oldestBase.First : 0;
+        long first = listing.Packs is [var oldest, ..] ? Math.Min(oldest.First, firstNeeded) : 0, newest = listing.Newest;
+        ObjectName[] loose = [.. listing.Cover(first).Where(name => name.IsSegment && name.Last < newest)];
+        int excess = loose.Length - MostLooseSegments;
+        long lastExcess = excess > 0 ? loose[excess - 1].Last : 0;
+        IEnumerable<ObjectName> candidates = loose.Where(name => IsWorthPacking(name, listing.SizeOf(name) ?? 0));
         List<StoredObject> group = [];
-        await foreach (StoredObject? segment in ArchiveObjects.ReadAhead(loose, TryOpenAsync, cancellationToken))
+        await foreach (StoredObject? segment in ArchiveObjects.ReadAhead(candidates, TryOpenAsync, cancellationToken))
         {
-            if (segment is null) continue;
+            if (segment is null || !IsWorthPacking(segment.Numbers, segment.Length)) continue;
+            if (segment.Header.Takeovers is not [] && segment.Numbers.Last < firstNeeded) continue;
             bool continues = group is [.., var last] && segment.Continues(last)
                 && group.Count < 2 * PackSegments && group.Sum(static one => one.Length) + segment.Length <= objects.ObjectBytes;
-            if (!continues) await WritePackAsync(group, cancellationToken);
+            if (!continues && !await TryPackGroupAsync()) return false;
             group.Add(segment);
         }
 
-        await WritePackAsync(group, cancellationToken);
+        return await TryPackGroupAsync();
+
+        // A pack downloads and uploads its segments again. A segment that fills half of one could share it with no other of its size.
+        bool IsWorthPacking(ObjectName name, long bytes) =>
+            bytes <= (name.Last <= lastExcess ? objects.ObjectBytes / 2 : ArchiveObjects.SmallBytes);
+
+        async Task<bool> TryPackGroupAsync()
+        {
+            if (group.Count > 0 && !mayPack()) return false;
+            await WritePackAsync(group, cancellationToken);
+            return true;
+        }
     }
 
     /// <summary>Deletes packed segments, and what only times before the retention need.</summary>
@@ -118,14 +143,28 @@ internal sealed class Upkeep(ArchiveObjects objects, TimeSpan retention)
         }
 
         await DeleteAsync(packed, cancellationToken);
+        ForgetLargeSegments(listing);
         if (nowMs is null || await FindFirstKeptAsync(listing, nowMs.Value, cancellationToken) is not { } first) return;
 
-        // A full archive has no room to pack its segments. The takeovers before the oldest base need not be read again.
-        IEnumerable<ObjectName> old = listing.Segments.Where(name => listing.Bases[0].First <= name.First && name.First < first);
-        IEnumerable<ObjectName> loose = (await OpenAsync(old.ExceptBy(packed, static name => name.Text), cancellationToken))
-            .Where(static segment => segment?.Header.Takeovers is []).Select(static segment => segment!.Numbers);
+        // A large segment is no takeover. Small ones are left in a full archive, which has no room for their packs. The takeovers
+        // before the oldest base need not be read again.
+        ILookup<bool, ObjectName> old = listing.Segments.Where(name => name.First < first).ExceptBy(packed, static name => name.Text)
+            .ToLookup(name => listing.SizeOf(name) > ArchiveObjects.SmallBytes);
+        IEnumerable<ObjectName> loose = (await OpenAsync(old[false].Where(name => listing.Bases[0].First <= name.First), cancellationToken))
+            .Where(static segment => segment?.Header.Takeovers is []).Select(static segment => segment!.Numbers).Concat(old[true]);
         foreach (IEnumerable<ObjectName> names in new[] { listing.Bases, listing.Packs.Concat(listing.Parts).Concat(loose) })
             await DeleteAsync([.. names.Where(name => name.Last < first).Select(static name => name.Text)], cancellationToken);
+    }
+
+    // Only the changes after the newest base are read back. The headers of a week's large segments would fill the memory.
+    private void ForgetLargeSegments(ArchiveListing listing)
+    {
+        long firstRead = listing.Bases is [.., var newest] ? newest.First : 0;
+        IEnumerable<string> unread =
+            from name in listing.Segments
+            where name.First < firstRead && listing.SizeOf(name) > ArchiveObjects.SmallBytes
+            select name.Text;
+        objects.Forget(unread.ToHashSet().Contains);
     }
 
     // The pack is about to become the only copy of its changes, so all its bytes are read from the storage, and not from the cache.

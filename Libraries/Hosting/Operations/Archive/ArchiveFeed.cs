@@ -16,6 +16,7 @@ internal sealed partial class ArchiveFeed
 {
     // The buffers of all tails together, which stay in memory and are in each manifest.
     private const int OpenTailBytes = 1 << 20;
+    private const int MostTimelyCuts = 5;
     private const int LeastChunkBytes = 4 << 10, LeastAnswerBytes = 4 << 20;
     private static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Awaiting = TimeSpan.FromMilliseconds(20), Never = Timeout.InfiniteTimeSpan;
@@ -51,6 +52,15 @@ internal sealed partial class ArchiveFeed
 
     /// <summary>Whether the last upload has failed.</summary>
     public bool IsStalled => _site.HasFailed(_uploading.Name);
+
+    /// <summary>Whether the uploads are slower than the changes: the cuts of more than five seconds wait, or the spool is full.</summary>
+    public bool IsBehind
+    {
+        get
+        {
+            lock (_lock) return _collector?.OwnCuts - _storedCuts > MostTimelyCuts || _spoolBytes >= _site.Store.SpoolBytes;
+        }
+    }
 
     /// <inheritdoc cref="ChangeCollector.UsesTails"/>
     public bool UsesTails => _collector?.UsesTails == true;

@@ -7,6 +7,7 @@ namespace Quorleans.Hosting;
 /// Reads the newest restore point back, heals what it finds, and runs the <see cref="Upkeep"/>. Bases have a loop of their own, because
 /// one may wait for the room that the upkeep frees.
 /// </summary>
+/// <remarks>Packs and routine bases share the link with the log, so they are postponed while the log is behind.</remarks>
 internal sealed partial class ArchiveKeeper
 {
     /// <summary>The longest time between two rounds.</summary>
@@ -14,6 +15,9 @@ internal sealed partial class ArchiveKeeper
 
     /// <summary>The time between two readings of a folder, whose requests cost no money.</summary>
     public static readonly TimeSpan FolderRound = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time after which postponed work begins, although the log has not caught up.</summary>
+    public static readonly TimeSpan LongestPostponement = TimeSpan.FromHours(1);
 
     private const string Reading = "the archive's newest point";
     private const int SegmentsBetweenPaidProbes = 30, MostFutileBases = 3, PausesOfAReading = 20;
@@ -25,9 +29,9 @@ internal sealed partial class ArchiveKeeper
     private readonly BackgroundLoop _rounds, _bases;
     private volatile LogWriter.Position _seen, _packed;
     private volatile StoredObject? _base;
-    private volatile bool _wantsBase;
+    private volatile bool _wantsBase, _owesPacks, _owesBase;
     private Task _probe = Task.CompletedTask;
-    private long? _packedAt;
+    private long? _packedAt, _postponedAt;
     private int _futileBases;
 
     public ArchiveKeeper(ArchiveSite site, ArchiveFeed feed, ArchiveRetention retention)
@@ -40,7 +44,8 @@ internal sealed partial class ArchiveKeeper
         {
             LogWriter.Position last = feed.Last;
             bool needsBase = !_wantsBase && _base is { } basis && Upkeep.IsOutdated(basis, last.Header);
-            if (needsBase || last.Header.Run != _seen.Header.Run || (FillsPack(last) && !FillsPack(_seen))) _rounds.Wake();
+            bool mayCatchUp = (needsBase || _owesPacks || _owesBase) && !feed.IsBehind;
+            if (mayCatchUp || last.Header.Run != _seen.Header.Run || (FillsPack(last) && !FillsPack(_seen))) _rounds.Wake();
             else if (last.Number % probeEvery == 0 && _probe.IsCompleted && _base is { } known) _probe = ProbeAsync(known);
         };
     }
@@ -73,12 +78,15 @@ internal sealed partial class ArchiveKeeper
     }
 
     private bool FillsPack(LogWriter.Position last) =>
-        last.Number - _packed.Number >= Upkeep.PackSegments || last.Bytes - _packed.Bytes >= _site.Objects.ObjectBytes;
+        last.Number - _packed.Number >= Upkeep.PackSegments || last.PackableBytes - _packed.PackableBytes >= _site.Objects.ObjectBytes;
 
     private async Task<TimeSpan> KeepAsync(CancellationToken stopping)
     {
         if (_feed.IsFenced) return Round;
         (bool wasWriting, LogWriter.Position last) = (_wantsBase, _seen = _feed.Last);
+        bool isOverdue = _postponedAt is { } at && _site.Time.GetElapsedTime(at) >= LongestPostponement;
+        bool mayStart = isOverdue || !_feed.IsBehind;
+        _postponedAt = mayStart ? null : _postponedAt ?? _site.Time.GetTimestamp();
         (ArchiveListing listing, ReadBack found) = await ReadBackAsync(last, stopping);
         if (_feed.IsFenced) return Round;
         Note(found, last);
@@ -87,18 +95,27 @@ internal sealed partial class ArchiveKeeper
         bool packs = UntilPacking < TimeSpan.FromSeconds(1) || FillsPack(last);
         if (packs) await _retention.DeleteAsync(_upkeep, listing, stopping);
         // A storage that loses every base must not get one after the other.
-        if (!wasWriting && _feed.Current?.Run == last.Header.Run && (found.Base is { } basis
+        bool isBaseDue = !wasWriting && _feed.Current?.Run == last.Header.Run && (found.Base is { } basis
             ? Upkeep.IsOutdated(basis, last.Header) || await _upkeep.IsOutdatedAsync(listing, basis, _site.CalendarMs, stopping)
-            : ++_futileBases <= MostFutileBases || packs))
+            : ++_futileBases <= MostFutileBases || packs);
+        // Without a base the log restores nothing, so only the replacement of a base waits.
+        _owesBase = isBaseDue && found.Base is not null && !mayStart;
+        if (isBaseDue && !_owesBase)
         {
             _wantsBase = true;
             _bases.Wake();
         }
 
-        if (!packs) return TimeSpan.FromTicks(Math.Max(0, UntilPacking.Ticks));
-        await _upkeep.PackAsync(listing, stopping);
-        (_packed, _packedAt) = (last, _site.Time.GetTimestamp());
-        return Round;
+        if (packs || _owesPacks) await PackAsync(listing, isOverdue, stopping);
+        if (packs) (_packed, _packedAt) = (last, _site.Time.GetTimestamp());
+        return TimeSpan.FromTicks(Math.Max(0, UntilPacking.Ticks));
+    }
+
+    private async Task PackAsync(ArchiveListing listing, bool isOverdue, CancellationToken stopping)
+    {
+        // Segments that are stored during the packing must not ask for another round.
+        _owesPacks = false;
+        _owesPacks = !await _upkeep.PackAsync(listing, () => isOverdue || !_feed.IsBehind, stopping);
     }
 
     // It leaves the alarm and the healing to a round, which reads again: a deletion beside this reading may look like damage.
@@ -142,7 +159,7 @@ internal sealed partial class ArchiveKeeper
     private async Task<TimeSpan> WriteBaseAsync(CancellationToken stopping)
     {
         if (!_wantsBase) return Timeout.InfiniteTimeSpan;
-        await new BaseCopier(_site, _feed).WriteAsync(_feed.Last.Header.Run, stopping);
+        await new BaseCopier(_site, _feed, isRoutine: HasBase).WriteAsync(_feed.Last.Header.Run, stopping);
         _wantsBase = false;
         _rounds.Wake();
         return Timeout.InfiniteTimeSpan;

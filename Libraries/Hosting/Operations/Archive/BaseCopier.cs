@@ -5,12 +5,18 @@ using Quorleans.KeyValue;
 namespace Quorleans.Hosting;
 
 /// <summary>Copies all keys of the running store into a base.</summary>
-internal sealed partial class BaseCopier(ArchiveSite site, ArchiveFeed feed)
+/// <param name="site">The archive and the store.</param>
+/// <param name="feed">The log.</param>
+/// <param name="isRoutine">Whether the log can be restored without this base, which then leaves the link to the log.</param>
+internal sealed partial class BaseCopier(ArchiveSite site, ArchiveFeed feed, bool isRoutine)
 {
     /// <summary>Its work in messages.</summary>
     public const string Work = "the archive's bases";
 
     private const int MostFailures = 20;
+
+    // A capture ends after a minute without a read.
+    private const int MostYieldedSeconds = 30;
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
 
     /// <summary>Writes a base, unless the run ends first.</summary>
@@ -72,6 +78,8 @@ internal sealed partial class BaseCopier(ArchiveSite site, ArchiveFeed feed)
             // The application keeps at least half of the time.
             TimeSpan rested = site.Time.GetElapsedTime(workingSince);
             await Task.WhenAll(writer.FlushAsync(stopping), Task.Delay(rested < RetryPause ? rested : RetryPause, site.Time, stopping));
+            for (int seconds = 0; isRoutine && feed.IsBehind && seconds < MostYieldedSeconds; seconds++)
+                await Task.Delay(TimeSpan.FromSeconds(1), site.Time, stopping);
             if (feed.Current?.Run != run) return;
 
             // A large base takes minutes. The error of an earlier capture must not look like a present one for so long.
