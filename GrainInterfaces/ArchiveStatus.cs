@@ -1,6 +1,6 @@
 namespace Quorleans.GrainInterfaces;
 
-/// <summary>The state of the archive, as one node knows it. Only the writer knows more than the location.</summary>
+/// <summary>The state of the archive, as one node knows it. Only the writer knows more than the location and its own tails.</summary>
 /// <param name="Location">The archive's location, without credentials.</param>
 [GenerateSerializer, Immutable, Alias("Quorleans.ArchiveStatus")]
 internal sealed record ArchiveStatus([property: Id(0)] string Location)
@@ -37,4 +37,26 @@ internal sealed record ArchiveStatus([property: Id(0)] string Location)
 
     /// <summary>The reason for a gap that no base has ended yet; null if there is none.</summary>
     [Id(11)] public string? Gap { get; init; }
+
+    /// <summary>The group on this node that is nearest to its limit; null without tails, and from earlier programs.</summary>
+    [Id(12)] public ArchiveBacklog? Backlog { get; init; }
+
+    /// <summary>Whether this node slows the writes down instead of dropping changes.</summary>
+    [Id(13)] public bool HasBackpressure { get; init; }
+}
+
+/// <summary>The changes of one group that wait for the archive, as one node has them.</summary>
+/// <param name="Gid">The group's number.</param>
+/// <param name="Bytes">Their size before compression.</param>
+/// <param name="MostBytes">The node's limit for them.</param>
+/// <param name="LeftMs">The time until they reach it at the present rate; null if they do not grow.</param>
+[GenerateSerializer, Immutable, Alias("Quorleans.ArchiveBacklog")]
+internal sealed record ArchiveBacklog(
+    [property: Id(0)] int Gid, [property: Id(1)] long Bytes, [property: Id(2)] long MostBytes, [property: Id(3)] long? LeftMs)
+{
+    /// <summary>Whether they take over half of the limit.</summary>
+    internal bool IsTight => Bytes > MostBytes / 2;
+
+    /// <summary>Sorts the most urgent one first.</summary>
+    internal (bool, long, long) Urgency => (!IsTight, LeftMs ?? long.MaxValue, MostBytes - Bytes);
 }

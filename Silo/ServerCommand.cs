@@ -28,6 +28,10 @@ internal static class ServerCommand
         HelpName = "PLACE",
     };
     private static readonly Option<int?> ArchiveDays = Number("--archive-days", "The days that the archive can go back [default: 7]", "N");
+    private static readonly Option<bool> ArchiveBackpressure = new("--archive-backpressure")
+    {
+        Description = "Slow writes down to the archive's rate, instead of giving the archive a gap",
+    };
     private static readonly Option<int?> StopWait = Number(
         "--stop-wait", "After SIGTERM, serve up to this long until every group can spare the node [default: 0]", "SECONDS");
     private static readonly Option<bool> Insecure = new("--insecure") { Description = "Create a cluster whose ports other machines reach without TLS" };
@@ -62,7 +66,7 @@ internal static class ServerCommand
             + ExitStatus.Explanation)
         {
             Config, Node, Nodes, Replicas, Data, Http, GatewayPort, SiloPort, Budget, HighestVersion, Insecure, NoDashboard, Verbose,
-            BackupFolder, BackupEvery, BackupKeep, Archive, ArchiveDays, Browser, StopWait,
+            BackupFolder, BackupEvery, BackupKeep, Archive, ArchiveDays, ArchiveBackpressure, Browser, StopWait,
         };
         root.Validators.Add(static result =>
         {
@@ -94,6 +98,7 @@ internal static class ServerCommand
             ArchiveRetention = parsed.GetValue(ArchiveDays) is { } days
                 ? TimeSpan.FromDays(Math.Min(days, 100_000))
                 : options.ArchiveRetention,
+            ArchiveBackpressure = options.ArchiveBackpressure || parsed.GetValue(ArchiveBackpressure),
             StopWait = TimeSpan.FromSeconds(parsed.GetValue(StopWait) ?? 0),
             Insecure = options.Insecure || parsed.GetValue(Insecure),
             Dashboard = options.Dashboard && !parsed.GetValue(NoDashboard),

@@ -72,6 +72,9 @@ internal sealed record ServerOptions
     /// <summary>See <see cref="QuorleansOptions.ArchiveKey"/>. It has no flag, because other users can read a command line.</summary>
     public string? ArchiveKey { get; init; }
 
+    /// <summary>See <see cref="QuorleansOptions.ArchiveBackpressure"/>.</summary>
+    public bool ArchiveBackpressure { get; init; }
+
     /// <summary>See <see cref="QuorleansOptions.StopWait"/>. It is only a flag, because the handler of signals needs it first.</summary>
     internal TimeSpan StopWait { get; init; }
 
@@ -80,6 +83,7 @@ internal sealed record ServerOptions
     {
         Retention = ArchiveRetention,
         Key = ArchiveKey ?? ArchiveOptions.DefaultKey,
+        Backpressure = ArchiveBackpressure,
     };
 
     /// <summary>Validates the options.</summary>
@@ -90,6 +94,7 @@ internal sealed record ServerOptions
         if (Backup.FindProblem() is { } backup) return backup;
         if (ReadArchive()?.FindProblem() is { } archive) return archive;
         if (Archive is null && ArchiveRetention != ArchiveOptions.DefaultRetention) return "--archive-days needs --archive";
+        if (Archive is null && ArchiveBackpressure) return "--archive-backpressure needs --archive";
         if (Backup.Folder is null && Backup != new BackupOptions()) return "the settings of backups need --backup-folder";
         if (HighestVersion is < KeyValue.ClusterFormats.First or > KeyValue.ClusterFormats.Newest)
             return Say($"--highest-version is {HighestVersion}; it must be {KeyValue.ClusterFormats.First} to {KeyValue.ClusterFormats.Newest}");

@@ -68,7 +68,7 @@ public sealed class NodeService : IAsyncDisposable
         _captures = new Captures(_replicas, _machines);
         _membership = new MembershipChanges(_replicas);
         _leadership = new LeadershipTransfers(_replicas);
-        Tails = new NodeTails(_replicas, _machines);
+        Tails = new NodeTails(_replicas, _machines, options.Time);
         Submissions = new Submissions(_replicas, _machines, _captures, Tails, options.Time);
         LateReplies = new LateReplies(Node, TimeProvider.System);
         _replicaReports = new ReplicaReports(_replicas, _machines, SpokenVersion);

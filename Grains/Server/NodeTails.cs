@@ -8,15 +8,19 @@ namespace Quorleans.Grains.Raft;
 /// <summary>The tails of a node's replicas: the changes that wait for the archive. Thread-safe.</summary>
 /// <param name="replicas">The node's replicas.</param>
 /// <param name="machines">Their state machines.</param>
-internal sealed class NodeTails(LocalReplicas replicas, StateMachines machines)
+/// <param name="time">The node's clock.</param>
+internal sealed class NodeTails(LocalReplicas replicas, StateMachines machines, TimeProvider time)
 {
     private readonly ConcurrentDictionary<string, Stamper> _stampers = new(StringComparer.Ordinal);
 
     /// <summary>The clock for stamps.</summary>
     public TailClock Clock => machines.TailClock;
 
-    /// <summary>The free bytes of the node's disk; -1 if unknown.</summary>
-    public long FreeBytes => NodeReports.Space(replicas.Path).Free;
+    /// <summary>Returns the free bytes of the node's disk; -1 if unknown. Tests replace it to get a small limit.</summary>
+    public Func<long> MeasureFreeBytes { get; set; } = () => NodeReports.Space(replicas.Path).Free;
+
+    /// <summary>Slows the writes down. It does nothing unless the archive has backpressure.</summary>
+    public TailThrottle Throttle { get; } = new(time);
 
     /// <summary>Called before a client's write is proposed.</summary>
     public void OnWrite(string group) => StamperOf(group)?.OnWrite();

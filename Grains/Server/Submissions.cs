@@ -9,12 +9,13 @@ namespace Quorleans.Grains.Raft;
 /// <param name="replicas">The node's replicas.</param>
 /// <param name="machines">Their state machines.</param>
 /// <param name="captures">Holds back the writes of groups that are being captured.</param>
-/// <param name="tails">Stamps the time before writes.</param>
+/// <param name="tails">Stamps the time before writes, and slows them down for the archive.</param>
 /// <param name="time">The node's clock.</param>
 internal sealed class Submissions(LocalReplicas replicas, StateMachines machines, Captures captures, NodeTails tails, TimeProvider time)
 {
     private const int VersionRetryMs = 50;
     private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
+    private const string ArchiveIsSlow = "The archive is slower than the writes, and ArchiveBackpressure makes them wait for it.";
     private readonly RoundTrips _writes = new(), _reads = new();
 
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>
@@ -115,7 +116,8 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         group is GroupNames.Controller or GroupNames.Members || KeyValueCodec.IsUrgent(batch.Payload);
 
     private bool CanShareProposal(string group, SubmitRequest batch) =>
-        !batch.IsQuery && !IsForged(batch) && !IsUrgent(group, batch) && DelayOf(group, batch) <= 0 && captures.HoldOf(group) is null;
+        !batch.IsQuery && !IsForged(batch) && !IsUrgent(group, batch) && DelayOf(group, batch) <= 0 && captures.HoldOf(group) is null
+        && !tails.Throttle.Slows(group);
 
     private int DelayOf(string group, SubmitRequest write) => DelayOfWrites?.Invoke(group, write.Payload) ?? 0;
 
@@ -133,6 +135,8 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
         }
 
         if (IsForged(batch)) return Refuse(OutcomeStatus.Invalid, Forged);
+        if (tails.Throttle.Admit(group, batch.Payload) is > 0 and int waitMs)
+            return ReplyAsync(raft, group, batch, RefuseForArchiveAsync(raft, group, waitMs), arrived);
         if (!isUrgent) tails.OnWrite(group);
         int delayMs = DelayOf(group, batch);
         Task<Outcome> outcome = delayMs > 0 || captures.HoldOf(group) is not null
@@ -140,6 +144,12 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
             : raft.ProposeAsync(group, batch.Incarnation, batch.Payload, isUrgent: isUrgent);
         return ReplyAsync(raft, group, batch, outcome, arrived);
     }
+
+    // A replica that is cut off never sees a trim, so it must send its clients on to the leader.
+    private static async Task<Outcome> RefuseForArchiveAsync(RaftNode raft, string group, int waitMs) =>
+        await raft.GetStateAsync(group).ConfigureAwait(false) is var state && state is { IsLeader: true }
+            ? new Outcome(OutcomeStatus.Busy, default, null, state.Time, ArchiveIsSlow, waitMs)
+            : new Outcome(OutcomeStatus.NotLeader, default, state?.Leader, state?.Time ?? default, null);
 
     private async Task<Outcome> ProposeLaterAsync(RaftNode raft, string group, SubmitRequest batch, int delayMs)
     {

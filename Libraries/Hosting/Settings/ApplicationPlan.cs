@@ -44,6 +44,7 @@ internal static class ApplicationPlan
                 : new ArchiveOptions(archive)
                 {
                     Retention = options.ArchiveRetention, Key = options.ArchiveKey ?? ArchiveOptions.DefaultKey,
+                    Backpressure = options.ArchiveBackpressure,
                 }.Resolve(root),
             ConfigureNode = options.ConfigureNode, MapReduce = options.MapReduce is { } jobs ? new MapReduceShare(jobs) : null,
         }.Validate(QuorleansOptions.Section);

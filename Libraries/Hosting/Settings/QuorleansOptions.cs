@@ -149,6 +149,12 @@ public sealed class QuorleansOptions
     public string? ArchiveKey { get; set; }
 
     /// <summary>
+    /// Whether writes slow down to the rate of the <see cref="Archive"/> when the changes that wait for it near their limit. If it cannot
+    /// be written, they fail as <c>Busy</c> at that limit. Default: false, the store drops the oldest changes, and the archive gets a gap.
+    /// </summary>
+    public bool ArchiveBackpressure { get; set; }
+
+    /// <summary>
     /// The autopilot, which repairs, grows and balances the cluster. Without a change, those of a <see cref="ClusterFile"/> apply.
     /// </summary>
     public AutopilotOptions Autopilot { get; } = new();

@@ -12,11 +12,15 @@ internal sealed class Bucket(World world, TimeProvider clock, Func<Trouble> trou
     /// <summary>The longest delay of a request, and of a response.</summary>
     public int DelayMs { get; init; }
 
-    public Task<bool> CreateAsync(string name, byte[] content, CancellationToken cancellationToken) => CallAsync(
-        Trouble.NoWrites,
-        () => world.Quota is { } quota && !world.Objects.ContainsKey(name) && world.Size + content.Length > quota
-            ? throw new IOException("QuotaExceeded")
-            : world.Objects.TryAdd(name, content));
+    public async Task<bool> CreateAsync(string name, byte[] content, CancellationToken cancellationToken)
+    {
+        if (world.Link is { } link) await link.SendAsync(name, content.Length, clock);
+        return await CallAsync(
+            Trouble.NoWrites,
+            () => world.Quota is { } quota && !world.Objects.ContainsKey(name) && world.Size + content.Length > quota
+                ? throw new IOException("QuotaExceeded")
+                : world.Objects.TryAdd(name, content));
+    }
 
     public Task<byte[]?> ReadAsync(string name, long offset, int length, CancellationToken cancellationToken) => CallAsync(
         Trouble.NoReads,

@@ -40,6 +40,11 @@ internal sealed class ModelCluster
 
     public long MostTailBytes { get; set; } = long.MaxValue;
 
+    public long SpoolBytes { get; set; } = 32 << 10;
+
+    /// <summary>That of the last process that has started.</summary>
+    public TailThrottle? Throttle { get; set; }
+
     public long TailBytes => Store.DescribeTails().Sum(static tail => tail.Bytes);
 
     /// <summary>That of the leader's process; null while it runs without the setting.</summary>
@@ -86,6 +91,15 @@ internal sealed class ModelCluster
 
     public void Write(string name, OperationKind kind, string value, long number = 0) =>
         Write(Encoding.ASCII.GetBytes(name), kind, kind == OperationKind.Delete ? [] : Encoding.ASCII.GetBytes(value), number);
+
+    /// <summary>Puts a value, unless the throttle refuses it.</summary>
+    public bool TryPut(string name, string value)
+    {
+        byte[] batch = Encode(Encoding.ASCII.GetBytes(name), OperationKind.Put, Encoding.ASCII.GetBytes(value), 0);
+        if (Throttle!.Admit(GroupNames.Of(Store.Self.Gid), batch) > 0) return false;
+        Write(name, OperationKind.Put, value);
+        return true;
+    }
 
     /// <summary>Sets a key to the value of a source, which loses its first bytes and gets as many new ones.</summary>
     public void Patch(string name, string source, string added)
@@ -156,9 +170,14 @@ internal sealed class ModelCluster
     private void Write(byte[] key, OperationKind kind, byte[] value, long number)
     {
         Stamper?.OnWrite();
+        Assert.True(Apply(Encode(key, kind, value, number)));
+    }
+
+    private byte[] Encode(byte[] key, OperationKind kind, byte[] value, long number)
+    {
         WriteBatchBuilder batch = new(KeyValueLimits.Default);
         batch.Begin(new ClientId(7));
         batch.TryAdd(new WriteOperation { Kind = kind, Sequence = _index + 1, Floor = _index, Key = key, Value = value, Number = number });
-        Assert.True(Apply(batch.ToArray()));
+        return batch.ToArray();
     }
 }

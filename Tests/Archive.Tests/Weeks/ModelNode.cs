@@ -19,7 +19,7 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
 
     public IClerk Clerk => cluster.Clerk;
 
-    public long SpoolBytes => 32 << 10;
+    public long SpoolBytes => cluster.SpoolBytes;
 
     public int ObjectBytes => 2 << 20;
 
@@ -30,6 +30,8 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
     public TailStatus[] Tails => [.. cluster.Store.DescribeTails()];
 
     public long MostTailBytes => cluster.MostTailBytes;
+
+    public void SlowWrites(IEnumerable<(int Gid, long RoomBytes)> rooms) => cluster.Throttle!.SetRooms(rooms);
 
     public Task<bool> HasEndedMajorityAsync() => Task.FromResult(!cluster.HasMajority);
 

@@ -36,6 +36,9 @@ internal sealed class World : ILogger
 
     public long? Quota { get; set; }
 
+    /// <summary>The link of all uploads; null if they take no time.</summary>
+    public Link? Link { get; set; }
+
     /// <summary>The trouble of the writer's requests.</summary>
     public Trouble Trouble { get; set; }
 
@@ -64,8 +67,9 @@ internal sealed class World : ILogger
         TimedStorage storage = new(() => new Bucket(this, clock, () => Trouble) { DelayMs = 30 }, "the bucket", clock);
         _processes[node] = (clock, Writer = new(new ArchiveSite(store, Options, storage, clock, this)));
         Cluster.Stamper = new(clock, entry => Task.FromResult(Cluster.Apply(entry)));
+        Cluster.Throttle = new(clock);
         _ = Writer.RunAsync(CancellationToken.None);
-        _ = GuardAsync(new TailGuard(store, hasArchive: true, this));
+        _ = GuardAsync(new TailGuard(store, Writer.Site, this));
 
         async Task GuardAsync(TailGuard guard)
         {

@@ -64,7 +64,7 @@ public sealed partial class WriterTests
         await world.StopAsync();
         world.Cluster.MostTailBytes = 500;
         await world.WorkAsync(2 * Minute);
-        await new TailGuard(new ModelNode(world.Cluster, "n1"), hasArchive: false, world).CheckAsync(default);
+        await new TailGuard(new ModelNode(world.Cluster, "n1"), site: null, world).CheckAsync(default);
         Assert.Empty(world.Cluster.Store.DescribeTails());
         world.Start();
         await user.UpgradeAsync();

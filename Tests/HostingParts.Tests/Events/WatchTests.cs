@@ -1,4 +1,5 @@
 using CsCheck;
+using Microsoft.Extensions.Logging;
 using Quorleans.GrainInterfaces;
 using Quorleans.Hosting;
 using Quorleans.HostingParts.Tests.Assessment;
@@ -151,6 +152,25 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void AlarmOfTheArchive_ThatTurnsIntoAnother_IsNoRecovery()
+    {
+        ProblemWatch watch = new(0);
+        Lines logger = new();
+        EventLogging logging = new(logger, "n1", joinedMs: 0);
+        ArchiveStatus failed = new("/archive") { IsWriter = true, HasBase = true, Problem = "The bucket is away." };
+        ArchiveStatus[] states =
+            [failed, failed, failed with { AgeMs = 100_000 }, failed with { HasDropped = true }, failed with { Problem = null }];
+        foreach ((int index, ArchiveStatus state) in states.Index())
+        {
+            ClusterOverview overview = Healthy.Assess() with { Alarms = ArchiveAlarms.Find(state) is { } alarm ? [alarm] : [] };
+            watch.Observe(overview, index * 60_000).ForEach(logging.Write);
+        }
+
+        Assert.Equal([445, 440, 445, 440, 445, 446], logger.All.Select(static line => line.Id));
+        Assert.Equal("n1 sees a change: The alarm archive-failed has turned into archive-lag after 2 min 0 s.", logger.All[1].Text);
+    }
+
+    [Fact]
     public void Version_IsAnEvent_OnlyWhenItRises()
     {
         LayoutWatch watch = new();
@@ -160,4 +180,17 @@ public sealed class WatchTests
 
     private static ClusterEvent Flip(int number, long timeMs) =>
         new() { TimeMs = timeMs, Kind = number % 2 == 0 ? "node-down" : "node-up", Subject = "node/n9", Text = "" };
+
+    private sealed class Lines : ILogger
+    {
+        public List<(int Id, string Text)> All { get; } = [];
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            All.Add((eventId.Id, formatter(state, exception)));
+    }
 }

@@ -12,11 +12,15 @@ internal static class StoreClients
     /// <param name="options">Returns the Clerk's options.</param>
     public static void AddStoreClients(this IServiceCollection services, Func<IServiceProvider, ClerkOptions> options)
     {
-        services.TryAddSingleton(provider => new OrleansClerk(
-            provider.GetRequiredService<IGrainFactory>(), options(provider), TimeProvider.System, provider.GetService<ConnectionWatch>(), provider.GetService<INodeGateways>(),
-            provider.GetService<IHomeNode>(), provider.GetService<INodeLinks>(), provider.GetService<ClerkOwner>()));
+        services.TryAddSingleton(provider => CreateClerk(provider, options(provider)));
         services.TryAddSingleton<IShardController>(static provider => new ShardController(provider.GetRequiredService<IGrainFactory>(), provider.GetService<INodeGateways>(), TimeProvider.System));
         services.TryAddSingleton<IJobs>(static provider => new JobsClient(provider.GetRequiredService<IGrainFactory>(), TimeProvider.System, provider.GetService<INodeGateways>()));
         services.AddQuorleansClerk();
     }
+
+    /// <summary>Creates a Clerk with the host's routes. The caller must dispose it.</summary>
+    public static OrleansClerk CreateClerk(IServiceProvider provider, ClerkOptions options) => new(
+        provider.GetRequiredService<IGrainFactory>(), options, TimeProvider.System, provider.GetService<ConnectionWatch>(),
+        provider.GetService<INodeGateways>(), provider.GetService<IHomeNode>(), provider.GetService<INodeLinks>(),
+        provider.GetService<ClerkOwner>());
 }

@@ -19,11 +19,17 @@ internal static class ArchiveAlarms
     public static ClusterAlarm? Find(ClusterOverview overview)
     {
         if (StatusOf(overview.Nodes) is not { } status) return null;
+        ArchiveStatus[] all = [.. overview.Nodes.Select(static node => node.Details?.Archive).OfType<ArchiveStatus>()];
+        // Each node has limits of its own, and the first one that is reached counts.
+        ArchiveStatus fullest = all.Where(static one => one.Backlog is not null).MinBy(static one => one.Backlog!.Urgency) ?? status;
         string? leader = overview.Groups.FirstOrDefault(static group => group.Name == GroupNames.Members)?.Leader;
         return !status.IsWriter && overview.Nodes.Any(node => node.Name == leader && node.Details is { Archive: null })
             ? new(AlarmKinds.ArchiveLag, true, $"Node {leader} would write the archive, but lacks the setting.",
                 "Give all nodes the same archive.")
-            : Find(status with { HasDropped = overview.Nodes.Any(static node => node.Details?.Archive?.HasDropped == true) });
+            : Find(status with
+            {
+                HasDropped = all.Any(static one => one.HasDropped), Backlog = fullest.Backlog, HasBackpressure = fullest.HasBackpressure,
+            });
     }
 
     /// <summary>Returns the alarm of a writer, or null.</summary>
@@ -43,16 +49,43 @@ internal static class ArchiveAlarms
                 AlarmKinds.ArchiveGap, true,
                 $"The changes that wait for the archive exceed their limit, so the store drops the oldest. {status.Problem}".TrimEnd(),
                 repair),
+            { Backlog.IsTight: true } => new(
+                AlarmKinds.ArchiveLag, true,
+                Join("The changes that wait for the archive take over half of their limit.", status.Problem, DescribeBacklog(status)),
+                "Remove the cause, give the archive a faster link, or write less. Larger disks and memory budgets raise the limit."),
             { Gap: { } reason, Problem: null } => new(
                 AlarmKinds.ArchiveGap, false, $"The archive has a gap, because {reason}.", "Wait for its new base; see: archive verify"),
             { AgeMs: > MostAgeMs, HasBase: false, Problem: null } => new(
                 AlarmKinds.ArchiveLag, false, "The archive has no new restore points until its base is complete.", "Wait for it."),
             { AgeMs: > MostAgeMs } => new(
                 AlarmKinds.ArchiveLag, true,
-                $"The archive has got no restore point for {BackupAlarms.Format(status.AgeMs)}. {status.Problem}".TrimEnd(),
+                Join($"The archive has got no restore point for {BackupAlarms.Format(status.AgeMs)}.", status.Problem,
+                    DescribeBacklog(status)),
                 repair),
-            { Problem: { } problem } => new(AlarmKinds.ArchiveFailed, false, problem, repair),
+            { Problem: { } problem } => new(AlarmKinds.ArchiveFailed, false, Join(problem, DescribeBacklog(status)), repair),
             _ => null,
         };
     }
+
+    /// <summary>Whether a kind of alarm is about the archive. The cluster has at most one of these at a time.</summary>
+    public static bool Includes(string? kind) =>
+        kind == AlarmKinds.ArchiveFailed.Name || kind == AlarmKinds.ArchiveLag.Name || kind == AlarmKinds.ArchiveGap.Name
+        || kind == AlarmKinds.ArchiveForeign.Name;
+
+    private static string? DescribeBacklog(ArchiveStatus status)
+    {
+        if (status.Backlog is not { } backlog) return null;
+        string size = FormattableString.Invariant(
+            $"{backlog.Bytes >> 20} MiB of changes of {GroupNames.Of(backlog.Gid)} wait, and the limit is {backlog.MostBytes >> 20} MiB.");
+        return Join(size, (backlog.LeftMs, status.HasBackpressure) switch
+        {
+            (0, true) => "Writes fail as Busy until the archive goes on.",
+            (long leftMs, true) => $"Writes slow down near it, which is {BackupAlarms.Format(leftMs)} away at the present rate.",
+            (null, true) => "Writes slow down near it.",
+            (long leftMs, false) => $"At the present rate, the store drops changes in {BackupAlarms.Format(leftMs)}.",
+            (null, false) => "They do not grow at present.",
+        });
+    }
+
+    private static string Join(params string?[] sentences) => string.Join(' ', sentences.OfType<string>());
 }

@@ -77,7 +77,7 @@ internal sealed partial class ArchiveFeed
         }
     }
 
-    private long NowMs => (long)_site.Time.GetElapsedTime(0).TotalMilliseconds;
+    private long NowMs => _site.NowMs;
 
     public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_collecting, _cutting, _uploading, _trimming], stopping);
 

@@ -15,6 +15,9 @@ public sealed record ArchiveOptions(string Location)
     /// <summary>See <see cref="QuorleansOptions.ArchiveKey"/>.</summary>
     public string? Key { get; init; }
 
+    /// <summary>See <see cref="QuorleansOptions.ArchiveBackpressure"/>.</summary>
+    public bool Backpressure { get; init; }
+
     /// <summary>The keys of a process that has no setting for them.</summary>
     internal static string? DefaultKey => Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } key ? key : null;
 

@@ -3,7 +3,9 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorleans.Archive;
+using Quorleans.GrainInterfaces;
 using Quorleans.Grains.Raft;
+using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
@@ -15,6 +17,7 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
     private static readonly Meter Meter = new(NodeMetrics.MeterName);
     private static readonly ConcurrentDictionary<ArchiveService, ArchiveWriter> Running = new();
     private readonly CancellationTokenSource _stopping = new();
+    private ArchivedStore? _store;
     private ArchiveWriter? _writer;
     private TailClock? _tailClock;
     private bool _hasWarned, _awaitsEarly;
@@ -29,6 +32,8 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
                          where status.IsWriter
                          select new Measurement<double>(status.AgeMs / 1000.0, TagOf(one.Value.Site)),
             "s", "The age of the archive's newest restore point. Only the node that writes it reports it.");
+        Measure("quorleans.archive.waiting", "A group's changes that wait for the archive.", static backlog => backlog.Bytes);
+        Measure("quorleans.archive.limit", "The node's limit for a group's waiting changes.", static backlog => backlog.MostBytes);
         Count("quorleans.archive.requests", null, "Calls to the archive's storage.", static site => site.Counts.Requests);
         Count("quorleans.archive.written", "By", "Bytes that were stored in the archive.", static site => site.Counts.WrittenBytes);
         Count("quorleans.archive.failures", null, "Attempts to write the archive that failed.", static site => site.Counts.Failures);
@@ -51,6 +56,7 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
         if (!_stopping.IsCancellationRequested) _stopping.Cancel();
         _stopping.Dispose();
         _writer?.Site.Dispose();
+        _store?.Dispose();
     }
 
     private static KeyValuePair<string, object?> TagOf(ArchiveSite site) => new("node", site.Store.Node);
@@ -58,6 +64,13 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
     private static void Count(string name, string? unit, string description, Func<ArchiveSite, long> count) =>
         Meter.CreateObservableCounter(
             name, () => Running.Values.Select(one => new Measurement<long>(count(one.Site), TagOf(one.Site))), unit, description);
+
+    private static void Measure(string name, string description, Func<ArchiveBacklog, long> bytes) => Meter.CreateObservableGauge(
+        name,
+        () => from writer in Running.Values
+              from backlog in writer.Site.Backlogs
+              select new Measurement<long>(bytes(backlog), TagOf(writer.Site), new("group", GroupNames.Of(backlog.Gid))),
+        "By", description);
 
     // The application may write before the writer begins.
     private Task StampAsync()
@@ -72,14 +85,16 @@ internal sealed class ArchiveService(IServiceProvider services, ILogger<ArchiveS
         NodeHost host = services.GetRequiredService<NodeHost>();
         if (host is not { Plan.HostsNode: true, Service: { } node }) return Task.CompletedTask;
         ClusterClock time = services.GetRequiredService<ClusterClock>();
-        ArchivedStore store = new(host, services, time);
-        TailGuard guard = new(store, host.Plan.Archive is not null, logger);
+        ArchivedStore store = _store = new(host, services, time);
+        ArchiveSite? site = host.Plan.Archive is { } options
+            ? new(store, options, ArchiveLocation.Open(options.Location, time), time, logger) { Loops = host.Loops }
+            : null;
+        TailGuard guard = new(store, site, logger);
         _running = new BackgroundLoop("the limit of unarchived changes", guard.CheckAsync, time, logger)
             .RunAsync(host.Loops, _stopping.Token);
         (host.Close, _awaitsEarly) = (limit => CloseAsync(host, store, limit), !host.Plan.Profile.FallsBackToPeerPort);
-        if (host.Plan.Archive is not { } options) return Task.CompletedTask;
-        TimedStorage storage = ArchiveLocation.Open(options.Location, time);
-        _writer = Running[this] = new(new(store, options, storage, time, logger) { Loops = host.Loops });
+        if (site is null) return Task.CompletedTask;
+        _writer = Running[this] = new(site);
         _tailClock = node.Tails.Clock;
         node.DescribeArchive = _writer.Describe;
         BackgroundLoop stamps = new("the archive's stamps for keys that expire", StampExpiringAsync, time, logger);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Quorleans.Archive;
 using Quorleans.Clerk;
+using Quorleans.GrainInterfaces;
 
 namespace Quorleans.Hosting;
 
@@ -35,6 +36,12 @@ internal sealed partial class ArchiveSite : IDisposable
     public TimeProvider Time { get; }
 
     public long CalendarMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>A monotonic time.</summary>
+    public long NowMs => (long)Time.GetElapsedTime(0).TotalMilliseconds;
+
+    /// <summary>The waiting changes of the node's groups, by the last check of its <see cref="TailGuard"/>.</summary>
+    public ArchiveBacklog[] Backlogs { get; set; } = [];
 
     public ILogger Logger => _logger;
 

@@ -25,7 +25,11 @@ internal sealed partial class ArchiveWriter(ArchiveSite site)
 
     public ArchiveStatus Describe()
     {
-        ArchiveStatus status = new(site.Options.ToString()) { HasDropped = site.Store.Tails.Any(static tail => tail.HasDropped) };
+        ArchiveStatus status = new(site.Options.ToString())
+        {
+            HasDropped = site.Store.Tails.Any(static tail => tail.HasDropped), HasBackpressure = site.Options.Backpressure,
+            Backlog = site.Backlogs.MinBy(static backlog => backlog.Urgency),
+        };
         if (_tenure is not { } tenure) return status;
         bool hasBase = tenure.Keeper?.HasBase == true;
         LogWriter.Position? last = tenure.Feed?.Last;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Quorleans.Archive;
 using Quorleans.Clerk;
 using Quorleans.GrainInterfaces;
@@ -12,9 +13,9 @@ using Quorleans.Raft.Node;
 namespace Quorleans.Hosting;
 
 /// <summary>Connects the archive's writer to a silo. The node that leads the group <c>members</c> writes.</summary>
-internal sealed class ArchivedStore : IArchivedStore
+internal sealed class ArchivedStore : IArchivedStore, IDisposable
 {
-    private const long MostSpoolBytes = 64 << 20, LeastTailBytes = 16 << 20, UsualTailBytes = 1 << 30;
+    private const long MostSpoolBytes = 64 << 20;
     private const int LeastObjectBytes = 2 << 20;
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
     private readonly NodeHost _host;
@@ -31,8 +32,11 @@ internal sealed class ArchivedStore : IArchivedStore
     public ArchivedStore(NodeHost host, IServiceProvider silo, TimeProvider time)
     {
         (_host, _node, _time) = (host, host.RequireService(), time);
-        // A node without the setting only guards the tails, and must not create a Clerk for that.
-        _clerk = host.Plan.Archive is null ? null : silo.GetRequiredService<OrleansClerk>();
+        // The uploads need writes to the store. In the silo's Clerk, those would wait behind the writes that wait for the uploads.
+        // A node without the setting only guards the tails, and needs no Clerk for that.
+        _clerk = host.Plan.Archive is null
+            ? null
+            : StoreClients.CreateClerk(silo, host.Complete(silo.GetRequiredService<IOptions<ClerkOptions>>().Value));
         _controller = silo.GetRequiredService<ShardingService>().Link;
         _nodes = new ArchivedNodes(host, silo.GetRequiredService<IGrainFactory>(), time);
         (_cutter, _groups) = (new Cutter(_nodes), silo.GetRequiredService<GroupCaller>());
@@ -60,16 +64,11 @@ internal sealed class ArchivedStore : IArchivedStore
 
     public TailStatus[] Tails => (_lastTails ?? _node.Tails.Observe())();
 
-    // The heads of the chunks stay in memory, and take up to 0.4 % of their size.
-    public long MostTailBytes
-    {
-        get
-        {
-            long disk = _node.Tails.FreeBytes is >= 0 and long free ? free / 4 : long.MaxValue;
-            long room = Math.Min(disk, 32 * Math.Min(_node.MemoryBudgetBytes, long.MaxValue / 32));
-            return Math.Clamp(room / Math.Max(1, Tails.DistinctBy(static tail => tail.Group).Count()), LeastTailBytes, UsualTailBytes);
-        }
-    }
+    public long MostTailBytes => TailGuard.LimitOf(Tails, _node.Tails.MeasureFreeBytes(), _node.MemoryBudgetBytes);
+
+    public void SlowWrites(IEnumerable<(int Gid, long RoomBytes)> rooms) => _node.Tails.Throttle.SetRooms(rooms);
+
+    public void Dispose() => _clerk?.Dispose();
 
     /// <summary>Keeps <see cref="Tails"/> and the voters readable, before the node closes.</summary>
     public async Task PrepareToCloseAsync() => (_lastTails, _lastVoters) = (_node.Tails.Observe(), await _host.ListVotersAsync());

@@ -19,7 +19,7 @@ internal interface IArchivedStore
     /// <summary>The cluster's id, shard function and limits.</summary>
     (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster { get; }
 
-    /// <summary>A Clerk for system keys.</summary>
+    /// <summary>A Clerk for system keys, which shares no batch with the application's writes.</summary>
     IClerk Clerk { get; }
 
     /// <summary>The compressed bytes of changes that may wait for their upload.</summary>
@@ -39,6 +39,9 @@ internal interface IArchivedStore
 
     /// <summary>The size of one group's tails for which the own node has room.</summary>
     long MostTailBytes { get; }
+
+    /// <inheritdoc cref="Grains.Raft.TailThrottle.SetRooms"/>
+    void SlowWrites(IEnumerable<(int Gid, long RoomBytes)> rooms);
 
     /// <summary>Whether a group of the own node has no majority left. Called after that node has closed.</summary>
     Task<bool> HasEndedMajorityAsync();

@@ -47,7 +47,8 @@ internal sealed partial class EventLogging(ILogger logger, string node, long joi
             EventKinds.NodeDown => LogNodeDown,
             EventKinds.NodeUp => LogNodeUp,
             EventKinds.Alarm => LogAlarm,
-            EventKinds.AlarmEnd => LogAlarmEnd,
+            // An alarm that has turned into another one ends with a warning, and is no recovery.
+            EventKinds.AlarmEnd when change.Level == EventLevels.Info => LogAlarmEnd,
             EventKinds.Flapping => LogFlapping,
             // The host and the autopilot have messages of their own.
             EventKinds.NodeStart or EventKinds.NodeStop or EventKinds.Autopilot => null,

@@ -46,18 +46,26 @@ internal sealed class ProblemWatch(long startMs)
         Dictionary<string, ClusterEvent> current = overview.Alarms.Where(alarm => !IsSeenLocally(alarm, overview))
             .Select(alarm => DescribeStart(alarm, nowMs)).DistinctBy(static start => start.Subject)
             .ToDictionary(static start => start.Subject);
-        List<ClusterEvent> changes = [];
+        List<ClusterEvent> changes = [], successors = [];
         foreach ((string subject, Problem problem) in _open)
         {
             if (current.ContainsKey(subject)) continue;
             if (problem.IsRecorded && MayBeHidden(problem.Start, overview)) continue;
             _open.Remove(subject);
-            if (problem.IsRecorded) changes.Add(DescribeEnd(problem, overview, nowMs));
+            if (!problem.IsRecorded) continue;
+            ClusterEvent? successor = FindSuccessor(problem.Start, current.Values);
+            changes.Add(DescribeEnd(problem, overview, successor, nowMs));
+            if (successor is not null) successors.Add(successor);
         }
 
+        // The trouble has lasted already, so its new alarm needs no confirmation. That alarm's end is the recovery.
+        foreach (ClusterEvent start in successors) _open.TryAdd(start.Subject, new Problem(start) { DueMs = nowMs });
         changes.AddRange(current.Values.Select(start => Confirm(start, nowMs)).OfType<ClusterEvent>());
         return changes;
     }
+
+    private static ClusterEvent? FindSuccessor(ClusterEvent ended, IEnumerable<ClusterEvent> current) =>
+        ArchiveAlarms.Includes(ended.Alarm) ? current.FirstOrDefault(static start => ArchiveAlarms.Includes(start.Alarm)) : null;
 
     // LeaderWatch has the exact times for the groups of this node.
     private static bool IsSeenLocally(ClusterAlarm alarm, ClusterOverview overview) =>
@@ -111,13 +119,19 @@ internal sealed class ProblemWatch(long startMs)
         };
     }
 
-    private static ClusterEvent DescribeEnd(Problem problem, ClusterOverview overview, long nowMs)
+    private static ClusterEvent DescribeEnd(Problem problem, ClusterOverview overview, ClusterEvent? successor, long nowMs)
     {
         ClusterEvent start = problem.Start;
         // A problem of an earlier run may have ended at any time while this node was down.
         long? lastedMs = problem.SeenMs == start.TimeMs ? nowMs - start.TimeMs : null;
         string after = lastedMs is { } ms ? $" after {Wording.Duration(ms)}" : "";
         ClusterEvent end = start with { TimeMs = nowMs, Level = EventLevels.Info, DurationMs = lastedMs };
+        if (successor is not null)
+        {
+            string text = $"The alarm {start.Alarm} has turned into {successor.Alarm}{after}.";
+            return end with { Kind = EventKinds.AlarmEnd, Level = EventLevels.Warning, Text = text };
+        }
+
         if (start.Kind == EventKinds.Alarm)
         {
             string group = start.Group is null ? "" : $" of {start.Group}";

@@ -66,6 +66,7 @@ internal static class ProductionChecklist
             $"ServiceId: {node.ServiceId}", $"Autopilot:Enabled: {autopilot.Enabled}", $"Autopilot:Voters: {autopilot.Voters}",
             $"Autopilot:TimeUntilDead: {autopilot.TimeUntilDead}", $"Backup:Interval: {backup?.Interval}", $"Backup:Keep: {backup?.Keep}",
             $"Archive: {host.Plan.Archive}", $"ArchiveRetention: {host.Plan.Archive?.Retention}",
+            $"ArchiveBackpressure: {host.Plan.Archive?.Backpressure}",
             $"The id of ArchiveKey: {(host.Plan.Archive?.Key is { } key ? Convert.ToHexString(new ArchiveKeys(key).CurrentId) : "")}",
         ];
         string[] unmet = [.. from item in Items where item.IsUnmet(node) select item.Kind.Name];
