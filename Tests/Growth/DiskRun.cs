@@ -37,6 +37,7 @@ internal sealed class DiskRun : IAsyncDisposable
     {
         MountEmptyDisks();
         await _cluster.StartAsync(Nodes[..3]);
+        await AwaitRestorePointAsync(DateTimeOffset.UtcNow, allowedGaps: 0);
         while (!await IsFillingAsync()) await StoreAsync(_orders + OrdersOfStep);
         Say("three disks are filling up");
 
@@ -48,7 +49,7 @@ internal sealed class DiskRun : IAsyncDisposable
 
         await _cluster.KillAsync(Array.FindAll(Nodes, static node => ZoneOf(node) == "c"));
         await StoreAsync(_orders + OrdersOfStep);
-        await AwaitRestorePointAsync(DateTimeOffset.UtcNow);
+        await AwaitRestorePointAsync(DateTimeOffset.UtcNow, allowedGaps: 0);
         await _cluster.VerifyAsync("archive", "verify");
         Say("a zone is lost, and the archive has all writes");
 
@@ -62,7 +63,8 @@ internal sealed class DiskRun : IAsyncDisposable
             await AwaitRestAsync($"{node} has left");
         }
 
-        await AwaitRestorePointAsync(lost);
+        // The time without any disk is the only gap.
+        await AwaitRestorePointAsync(lost, allowedGaps: 1);
         await _shop.CheckAsync(_orders);
     }
 
@@ -95,15 +97,17 @@ internal sealed class DiskRun : IAsyncDisposable
     private async Task<bool> IsFillingAsync() => (await _cluster.ReadStatusAsync())["alarms"]!.AsArray()
         .Any(static alarm => $"{alarm!["kind"]}" is "disks-filling" or "disk-space" or "disk-full");
 
-    // A restored store begins with a new base. So does one whose writes have outrun the archive until they exceeded their small share of
-    // these disks. Until that base is complete, `archive verify` rightly fails.
-    private async Task AwaitRestorePointAsync(DateTimeOffset since)
+    // A restored store begins with a new base. Until that is complete, `archive verify` rightly fails.
+    private async Task AwaitRestorePointAsync(DateTimeOffset since, int allowedGaps)
     {
+        (DateTimeOffset From, DateTimeOffset To)[] times = [];
         if (!await Poll.UntilAsync(HasPointAsync, TimeSpan.FromSeconds(10), TimeSpan.FromMinutes(10)))
             throw new TimeoutException($"Expected a restore point after {since:O}: {(await _cluster.ReadStatusAsync())["alarms"]}");
-        Say("the archive has a new restore point");
+        if (times.Length > allowedGaps + 1)
+            throw new InvalidOperationException($"The archive has a gap. It restores only {string.Join(", ", times)}.");
+        Say("the archive has a new restore point, and no gap");
 
-        async Task<bool> HasPointAsync() => await _cluster.ReadNewestRestorePointAsync() >= since;
+        async Task<bool> HasPointAsync() => (times = await _cluster.ReadRestorableTimesAsync()) is [.., var last] && last.To >= since;
     }
 
     // At rest, each group has three replicas on running nodes, and all of those have data.

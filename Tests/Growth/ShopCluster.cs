@@ -48,14 +48,15 @@ internal sealed class ShopCluster : IAsyncDisposable
     public async Task<JsonNode> ReadStatusAsync() =>
         JsonNode.Parse(await _http.GetStringAsync(new Uri(_processes.Http(Nodes[0]), "/quorleans/status.json?wait=5")))!;
 
-    /// <summary>The latest time that the archive restores, by the CLI; null if there is none.</summary>
-    public async Task<DateTimeOffset?> ReadNewestRestorePointAsync()
+    /// <summary>The times that the archive restores, by the CLI. Two ranges have a gap between them.</summary>
+    public async Task<(DateTimeOffset From, DateTimeOffset To)[]> ReadRestorableTimesAsync()
     {
         string[] command = ["archive", "status", "--archive", Archive, "--json"];
         await using ChildProcess cli = await ChildProcess.StartAsync(Programs.Client, command);
         await cli.WaitAsync(Timeout);
-        if (string.IsNullOrWhiteSpace(cli.Output)) return null;
-        return JsonNode.Parse(cli.Output)!["restores"]?.AsArray().Max(static range => (DateTimeOffset?)range!["to"]);
+        if (string.IsNullOrWhiteSpace(cli.Output)) return [];
+        JsonArray ranges = JsonNode.Parse(cli.Output)!["restores"]?.AsArray() ?? [];
+        return [.. ranges.Select(static range => ((DateTimeOffset)range!["from"]!, (DateTimeOffset)range["to"]!))];
     }
 
     /// <summary>Kills a process and starts it again. Before and after that, every group has three current replicas.</summary>

@@ -110,9 +110,13 @@ public sealed partial class WriterTests
     [InlineData(66L << 30, 8L << 30, 3, (66L << 30) / 15)]
     [InlineData(66L << 30, 128L << 20, 1, 4L << 30)]
     [InlineData(-1, 128L << 20, 2, 2L << 30)]
-    [InlineData(0, long.MaxValue, 1, 16L << 20)]
-    public void Limit_FollowsTheDiskAndTheMemory(long freeBytes, long budgetBytes, int groups, long limit) => Assert.Equal(
-        limit, TailGuard.LimitOf([.. Enumerable.Range(1, groups).Select(static gid => new TailStatus { Group = gid })], freeBytes, budgetBytes));
+    [InlineData(0, long.MaxValue, 1, 64L << 20)]
+    [InlineData(0, long.MaxValue, 9, 16L << 20)]
+    public void Limit_FollowsTheDiskAndTheMemory(long freeBytes, long budgetBytes, int groups, long limit)
+    {
+        TailStatus[] tails = [.. Enumerable.Range(1, groups).Select(static gid => new TailStatus { Group = gid })];
+        Assert.Equal(limit, TailGuard.LimitOf(tails, freeBytes, budgetBytes));
+    }
 
     // The application offers about four times the link's rate, and the bucket is away for some time.
     [Theory]

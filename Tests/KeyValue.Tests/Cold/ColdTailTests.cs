@@ -42,6 +42,18 @@ public sealed class ColdTailTests
     }
 
     [Fact]
+    public void FullAnswer_HasTheOldestChunksOfAllShards()
+    {
+        TestStore store = new(shardFunction: ShardFunction.HashTag(4));
+        store.ApplyPayload(TailCommand.Start(1, chunkBytes: 1).Encode(), wantResult: false);
+        for (int i = 1; i <= 400; i++) store.Apply1(0, TestStore.Put(i, $"key{i}", new string('v', 100)));
+        using TailAnswer answer = new(new TailRequest(4_000, [(0, 1), (1, 1), (2, 1), (3, 1)]));
+        int[] parts = new int[4];
+        for (ReadOnlyMemory<byte> rest = answer.Add(store.Machine).Encode(); !rest.IsEmpty;) parts[TailPart.Take(ref rest).Shard]++;
+        Assert.InRange(parts.Min(), Math.Max(2, parts.Max() - 1), parts.Max());
+    }
+
+    [Fact]
     public void Chunks_AreHiddenFromClients_AndCannotBeWritten()
     {
         TestStore store = new();

@@ -11,7 +11,7 @@ internal sealed class TailAnswer(TailRequest request) : IDisposable
 {
     private const int PartBytes = 40;
     private readonly List<(TailPart Part, long After, StoredItems? Disk)> _parts = [];
-    private readonly List<IDisposable> _files = [];
+    private readonly Dictionary<Shard, IDisposable> _files = [];
     private int _bytes;
 
     /// <summary>Whether <see cref="Encode"/> may wait for the disk.</summary>
@@ -32,8 +32,17 @@ internal sealed class TailAnswer(TailRequest request) : IDisposable
     /// <summary>Adds the shards that a store serves. Called on the thread that applies entries.</summary>
     public TailAnswer Add(KeyValueStateMachine store)
     {
+        // The shards take turns, one chunk at a time. A cut, and so a trim, needs the oldest changes of all of them. A new writer needs
+        // one part of each before it stores anything.
+        Queue<(Shard Shard, long After, int Position)> turns = new();
         foreach ((int number, long after) in request.Positions)
-            if (store.FindServed(new ShardId(number)) is { } shard && shard.Revision >= after) Add(shard, after);
+        {
+            if (store.FindServed(new ShardId(number)) is { } shard && shard.Revision >= after && Begin(shard, after))
+                turns.Enqueue((shard, after, shard.Tail!.CountThrough(after)));
+        }
+
+        while (turns.TryDequeue(out (Shard Shard, long After, int Position) turn))
+            if (AddPart(turn.Shard, turn.After, turn.Position)) turns.Enqueue((turn.Shard, turn.After, turn.Position + 1));
         return this;
     }
 
@@ -53,39 +62,42 @@ internal sealed class TailAnswer(TailRequest request) : IDisposable
         return answer.Detach();
     }
 
-    public void Dispose() => _files.ForEach(static files => files.Dispose());
+    public void Dispose()
+    {
+        foreach (IDisposable files in _files.Values) files.Dispose();
+    }
 
     private static ReadOnlyMemory<byte> ValueOf(in Item item) => item.Buffer.AsMemory(item.Offset, item.Length);
 
-    private void Add(Shard shard, long after)
+    // Returns whether the shard has records for the answer.
+    private bool Begin(Shard shard, long after)
     {
         int number = shard.Id.Value;
-        if (shard.Tail is not { } tail)
-        {
-            _parts.Add((new(number, TailPart.NoTail, shard.Revision, 0, default), after, null));
-            return;
-        }
+        if (shard.Tail is not { } tail) _parts.Add((new(number, TailPart.NoTail, shard.Revision, 0, default), after, null));
+        else if (tail.Last <= after) _parts.Add((new(number, tail.Last, shard.Revision, tail.Chain, default), after, null));
+        return shard.Tail?.Last > after;
+    }
 
-        if (tail.Last <= after)
-        {
-            _parts.Add((new(number, tail.Last, shard.Revision, tail.Chain, default), after, null));
-            return;
-        }
-
-        (int next, int files) = (tail.CountThrough(after), _files.Count);
+    // Adds a chunk, or the records after the last one. Returns whether the shard gets another turn.
+    private bool AddPart(Shard shard, long after, int position)
+    {
+        (int number, ShardTail tail) = (shard.Id.Value, shard.Tail!);
         (long from, ulong chain) =
-            next == 0 ? (tail.First, tail.FirstChain) : (tail.Chunks[next - 1].Revision, tail.Chunks[next - 1].Chain);
-        foreach (TailChunk chunk in tail.Chunks[next..])
+            position == 0 ? (tail.First, tail.FirstChain) : (tail.Chunks[position - 1].Revision, tail.Chunks[position - 1].Chain);
+        if (position == tail.Count)
         {
-            if (_bytes > request.MostBytes) return;
-            ref readonly Item item = ref shard.Cache.Peek(ArchivedKeys.ChunkOf(chunk.Revision));
-            StoredItems? disk = Unsafe.IsNullRef(in item) || item.IsHead ? shard.Cache.Stored! : null;
-            if (disk is not null && _files.Count == files) _files.Add(disk.Retain());
-            _parts.Add((new(number, from, chunk.Revision, chain, disk is null ? ValueOf(item) : default), after, disk));
-            (from, chain, _bytes) = (chunk.Revision, chunk.Chain, _bytes + chunk.Length);
+            _parts.Add((new(number, from, shard.Revision, chain, tail.Open), after, null));
+            _bytes += tail.Open.Length;
+            return false;
         }
 
-        _parts.Add((new(number, from, shard.Revision, chain, tail.Open), after, null));
-        _bytes += tail.Open.Length;
+        if (_bytes > request.MostBytes) return false;
+        TailChunk chunk = tail.Chunks[position];
+        ref readonly Item item = ref shard.Cache.Peek(ArchivedKeys.ChunkOf(chunk.Revision));
+        StoredItems? disk = Unsafe.IsNullRef(in item) || item.IsHead ? shard.Cache.Stored! : null;
+        if (disk is not null && !_files.ContainsKey(shard)) _files.Add(shard, disk.Retain());
+        _parts.Add((new(number, from, chunk.Revision, chain, disk is null ? ValueOf(item) : default), after, disk));
+        _bytes += chunk.Length;
+        return true;
     }
 }

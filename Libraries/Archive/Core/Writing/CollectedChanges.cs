@@ -13,6 +13,7 @@ internal sealed class CollectedChanges(ObjectHeader last, KeyRules rules)
     /// <summary>The size from which changes make a batch without a cut.</summary>
     public const int BatchBytes = 4 << 20;
 
+    private const int ParallelBytes = 1 << 20, Ranges = 8, Threads = 4;
     private readonly AreaSet _areas = new(rules, last.Areas);
     private readonly KeyRules _rules = rules;
     private readonly PayloadWriter[] _waiting = [.. last.To.Select(static _ => new PayloadWriter(0))];
@@ -69,15 +70,28 @@ internal sealed class CollectedChanges(ObjectHeader last, KeyRules rules)
     /// <summary>Removes the waiting changes, and returns them compressed.</summary>
     public List<Block> TakeBlocks()
     {
+        bool isLarge = _waitingBytes >= ParallelBytes;
+        _waitingBytes = 0;
+        if (!isLarge) return Compress(0, _waiting.Length);
+
+        // On a saturated machine a thread gets a few percent of a core. One thread would then compress more slowly than the nodes write.
+        List<Block>[] blocks = new List<Block>[Ranges];
+        Parallel.For(
+            0, Ranges, new ParallelOptions { MaxDegreeOfParallelism = Threads },
+            i => blocks[i] = Compress(i * _waiting.Length / Ranges, (i + 1) * _waiting.Length / Ranges));
+        return [.. blocks.SelectMany(static some => some)];
+    }
+
+    private List<Block> Compress(int firstShard, int endShard)
+    {
         BlockBuilder builder = new();
-        for (int shard = 0; shard < _waiting.Length; shard++)
+        for (int shard = firstShard; shard < endShard; shard++)
         {
             PayloadWriter writer = _waiting[shard];
             if (writer.Length > 0) builder.Add(shard, writer.Written);
             writer.Clear(keepAtMost: 2 * BatchBytes / _waiting.Length);
         }
 
-        _waitingBytes = 0;
         return builder.Take();
     }
 }

@@ -22,7 +22,7 @@ internal interface IChangeSource
 
     /// <summary>Begins a round, and sets its <see cref="AnswerLimit"/>.</summary>
     /// <param name="requests">The number of its requests.</param>
-    /// <param name="roundBytes">The wanted size of all their answers together.</param>
+    /// <param name="roundBytes">The wanted size of a round with one answer.</param>
     void BeginRound(int requests, int roundBytes);
 
     /// <summary>Encodes this round's request to one node.</summary>

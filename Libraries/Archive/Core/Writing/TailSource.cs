@@ -41,7 +41,9 @@ internal sealed class TailSource : IChangeSource
         return Enumerable.Range(0, _tails.Length).Where(isWanted).OrderBy(shard => _tails[shard].LastPart);
     }
 
-    public void BeginRound(int requests, int roundBytes) => AnswerLimit = IsProven ? roundBytes / Math.Max(1, requests) : roundBytes / 4;
+    // A round waits for its slowest node. With several nodes it takes longer, and so it may bring twice as much.
+    public void BeginRound(int requests, int roundBytes) =>
+        AnswerLimit = IsProven ? 2 * roundBytes / Math.Max(2, requests) : roundBytes / 4;
 
     public byte[] EncodeRequest(int[] shards)
     {

@@ -15,7 +15,7 @@ internal sealed partial class TailGuard(IArchivedStore store, ArchiveSite? site,
 {
     // Bridges a deployment that adds the setting node by node, and a short run without it.
     private const long MostUnwantedBytes = 64 << 20;
-    private const long LeastBytes = 16 << 20, BytesForABudgetByte = 32;
+    private const long LeastBytes = 16 << 20, LeastBytesOfNode = 64 << 20, BytesForABudgetByte = 32;
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1), PauseWithoutTails = TimeSpan.FromSeconds(30);
     private readonly BacklogForecast _forecast = new();
 
@@ -29,7 +29,9 @@ internal sealed partial class TailGuard(IArchivedStore store, ArchiveSite? site,
         long disk = freeBytes < 0 ? long.MaxValue : (freeBytes + tails.Sum(static tail => tail.Bytes)) / 5;
         // The heads of the chunks stay in memory, and take up to 0.4 % of their size.
         long memory = BytesForABudgetByte * Math.Min(budgetBytes, long.MaxValue / BytesForABudgetByte);
-        return Math.Max(LeastBytes, Math.Min(disk, memory) / Math.Max(1, tails.DistinctBy(static tail => tail.Group).Count()));
+        // A failover of the writer takes seconds, which must not exhaust the limit of a busy node with little free space.
+        long room = Math.Max(LeastBytesOfNode, Math.Min(disk, memory));
+        return Math.Max(LeastBytes, room / Math.Max(1, tails.DistinctBy(static tail => tail.Group).Count()));
     }
 
     /// <summary>Checks the tails once.</summary>
