@@ -26,12 +26,13 @@ internal sealed record Printed(int Status, string Output, string Error)
 internal sealed class ArchivedApplication(int count, string root, string name) : IAsyncDisposable
 {
     private const string Secret = "Zk3vT8qLw1nXr6bYc9dHs2mJp5fGa7eUo4iKt0yNx8Q=", Key = "a-key-of-the-tests-Lw1nXr6bYc9dHs2mJp5f";
+    private readonly string _root = root;
 
     public ApplicationSilos Silos { get; } = new(count);
 
-    public string Archive => Path.Combine(root, "archive");
+    public string Archive { get; init; } = Path.Combine(root, "archive");
 
-    public string Data => Path.Combine(root, name);
+    public string Data => Path.Combine(_root, name);
 
     public Action<QuorleansOptions>? Configure { get; init; }
 
@@ -81,7 +82,7 @@ internal sealed class ArchivedApplication(int count, string root, string name) :
     /// <summary>Runs a command. Its words are separated by spaces.</summary>
     public async Task<Printed> RunAsync(string line)
     {
-        (string secret, string key) = (Path.Combine(root, "secret"), Path.Combine(root, "key"));
+        (string secret, string key) = (Path.Combine(_root, "secret"), Path.Combine(_root, "key"));
         await File.WriteAllTextAsync(secret, Secret, Cancel);
         await File.WriteAllTextAsync(key, Key + "\r\n", System.Text.Encoding.Unicode, Cancel);
         string[] words = [.. line.Split(' ').Select(static word => word.Trim('\'')), "--secret-file", secret, "--timeout", "60"];

@@ -34,6 +34,9 @@ internal sealed class BucketModel : IAsyncDisposable
     /// <summary>Whether a write within a second of the last attempt at its name gets the status 429, as in Cloudflare R2.</summary>
     public bool LimitsWrites { get; init; }
 
+    /// <summary>Whether each write gets the status 403.</summary>
+    public bool DeniesWrites { get; set; }
+
     public ConcurrentDictionary<string, byte[]> Objects { get; } = new();
 
     /// <summary>The header <c>Content-MD5</c> of the last write.</summary>
@@ -55,6 +58,8 @@ internal sealed class BucketModel : IAsyncDisposable
         string name = request.Path.Value!["/archive".Length..].TrimStart('/');
         switch (request.Method)
         {
+            case "PUT" when DeniesWrites:
+                return Error(403, "AccessDenied");
             case "PUT":
                 bool isEarly = _writtenAt.TryGetValue(name, out long last) && Stopwatch.GetElapsedTime(last).TotalSeconds < 1;
                 (_writtenAt[name], Checksum) = (Stopwatch.GetTimestamp(), request.Headers.ContentMD5);
