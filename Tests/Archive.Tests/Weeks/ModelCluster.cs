@@ -40,6 +40,9 @@ internal sealed class ModelCluster
 
     public long MostTailBytes { get; set; } = long.MaxValue;
 
+    /// <summary>Whether it logs no stamps, as if none had all shards. Only a writer then takes cuts.</summary>
+    public bool HasSeveralGroups { get; set; }
+
     public long SpoolBytes { get; set; } = 32 << 10;
 
     /// <summary>That of the last process that has started.</summary>
@@ -169,7 +172,7 @@ internal sealed class ModelCluster
 
     private void Write(byte[] key, OperationKind kind, byte[] value, long number)
     {
-        Stamper?.OnWrite();
+        if (!HasSeveralGroups) Stamper?.OnWrite();
         Assert.True(Apply(Encode(key, kind, value, number)));
     }
 

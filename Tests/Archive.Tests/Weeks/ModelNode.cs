@@ -15,6 +15,8 @@ internal sealed class ModelNode(ModelCluster cluster, string name) : IArchivedSt
 
     public ShardMap? Map => null;
 
+    public bool HasSeveralGroups => cluster.HasSeveralGroups;
+
     public (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster => (cluster.Id, cluster.Shards, KeyValueLimits.Default);
 
     public IClerk Clerk => cluster.Clerk;

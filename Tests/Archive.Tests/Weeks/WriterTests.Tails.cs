@@ -15,6 +15,54 @@ public sealed partial class WriterTests
         for (int i = 0; i < 4; i++) await user.RestartInOutageAsync();
     });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void Outage_OfSeveralGroups_WithNewWritersAndAFullSpool_LosesNoMoment(int seed) => Run(seed, static async (world, user) =>
+    {
+        (world.Cluster.HasSeveralGroups, int first) = (true, world.History.Count);
+        for (int outage = 0; outage < 4; outage++)
+        {
+            world.Trouble = world.Random.GetItems([Trouble.Away, Trouble.Silent, Trouble.NoWrites], 1)[0];
+            await world.WorkAsync(world.Random.Next(2) == 0 ? world.Random.Next(8_000) : 3 * Minute);
+            for (int kills = outage % 3; kills > 0; kills--)
+            {
+                world.Kill();
+                await world.WorkAsync(world.Random.Next(1_000));
+                world.Start();
+                await world.WorkAsync(world.Random.Next(5_000, 40_000));
+            }
+
+            world.Trouble = Trouble.None;
+            await world.WorkAsync(150 * Second);
+        }
+
+        await world.WaitAsync(5 * Second);
+        Assert.Single((await user.Rules.SummarizeAsync()).Times);
+        foreach ((long timeMs, _) in world.Random.GetItems([.. world.History.Skip(first)], 40))
+            await user.Rules.RequireAsync(timeMs, "each moment of an outage restores");
+        Assert.Empty(await VerifyAsync(world));
+        Assert.Empty((await world.Cluster.Clerk.ScanAsync(new() { Prefix = SavedCuts.Prefix.ToArray() })).Items);
+    });
+
+    // The store goes back, but its saved cuts stay, as if they were in a group whose disks were not reverted.
+    [Fact]
+    public void SavedCuts_ThatTheStoreHasNotReached_AreLeftOut() => Run(1, static async (world, user) =>
+    {
+        (world.Cluster.HasSeveralGroups, world.Trouble, byte[] disk) = (true, Trouble.Away, world.Cluster.Snapshot());
+        await world.WorkAsync(Minute);
+        world.Kill();
+        world.Cluster.Install(disk);
+        world.Remember();
+        world.Trouble = Trouble.None;
+        world.Start();
+        await world.WorkAsync(3 * Second);
+        await world.WaitAsync(5 * Second);
+        await user.Rules.RequireNewestAsync("the archive does not wait for changes that never come");
+    });
+
     [Fact]
     public void Stop_InAnyOrder_IsCompleteOrWarns() => Run(1, static async (_, user) =>
     {

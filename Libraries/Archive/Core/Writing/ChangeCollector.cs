@@ -17,8 +17,8 @@ internal sealed record Batch(ObjectHeader Header, List<Block> Blocks)
 }
 
 /// <summary>
-/// Collects one run: every change of every shard, and cuts. A cut leaves it only with all of its changes. It has no clock, thread or
-/// I/O, and is not thread-safe.
+/// Collects one run: every change of every shard, and cuts. A cut leaves it only with all of its changes. It has no clock or I/O, and
+/// is not thread-safe.
 /// </summary>
 /// <remarks>
 /// The changes come from a <see cref="TailSource"/>. Before cluster version 8 they come from a <see cref="WindowSource"/>, and such a run
@@ -29,6 +29,8 @@ internal sealed class ChangeCollector
     /// <summary>The time between two cuts of a store that changes, and of one that does not.</summary>
     public const int CutEveryMs = 1_000, IdleCutEveryMs = 60_000;
 
+    // Cuts that are this far apart still cover the time between them.
+    private const int CrowdedCutEveryMs = 8_000;
     private readonly CollectedChanges _changes;
     private readonly CutQueue _cuts;
     private readonly NodeChooser _nodes;
@@ -69,7 +71,10 @@ internal sealed class ChangeCollector
         set => _nodes.Map = UsesTails ? value : null;
     }
 
-    /// <summary>The size of the tails' answers of one round together.</summary>
+    /// <summary>Cuts from before this collector, in their order. Those that continue the run precede its first own cut.</summary>
+    public IReadOnlyList<Cut> Inherited { private get; set; } = [];
+
+    /// <summary>The size of the tails' answer in a round that asks one node.</summary>
     public int AnswerBytes { get; init; } = CollectedChanges.BatchBytes;
 
     /// <summary>Whether the changes come from tails.</summary>
@@ -96,11 +101,14 @@ internal sealed class ChangeCollector
         new() { Run = Guid.NewGuid(), To = first.Revisions, Chains = first.Digests is null ? null : [], Gap = gap };
 
     /// <summary>The time until the next cut is due; zero or less if it is.</summary>
-    public long TimeUntilCut(long nowMs)
+    /// <param name="nowMs">A monotonic time.</param>
+    /// <param name="isPaused">Whether the caller asks for no changes at present.</param>
+    public long TimeUntilCut(long nowMs, bool isPaused = false)
     {
         if (!_cuts.HasRoomForCut) return CutEveryMs;
-        bool isIdle = !_wantsCut && !_changes.HasAnyAfter(_lastCut);
-        return _lastCutAtMs + (isIdle ? IdleCutEveryMs : CutEveryMs) - nowMs;
+        // A collector that has not caught up with the store cannot know that it is idle.
+        bool isIdle = !isPaused && !HasWaitingCut && !_wantsCut && !_changes.HasAnyAfter(_lastCut);
+        return _lastCutAtMs + (isIdle ? IdleCutEveryMs : _cuts.IsCrowded ? CrowdedCutEveryMs : CutEveryMs) - nowMs;
     }
 
     /// <summary>Makes the next requests. Each needs a call of <see cref="Take"/> before the next round.</summary>
@@ -153,7 +161,10 @@ internal sealed class ChangeCollector
     /// <param name="calendarMs">The calendar time.</param>
     public void Add(Cut cut, long beganMs, long nowMs, long calendarMs)
     {
-        _cuts.Add(_source.Admit(cut) with { TimeMs = calendarMs }, nowMs);
+        Cut admitted = _source.Admit(cut) with { TimeMs = calendarMs };
+        if (UsesTails) _cuts.Inherit(Inherited, admitted, nowMs);
+        Inherited = [];
+        _cuts.Add(admitted, nowMs);
         _lastCut = cut.Revisions;
         _lastCutAtMs = beganMs;
         _wantsCut = false;

@@ -11,13 +11,16 @@ internal sealed class CutQueue(ObjectHeader last)
 {
     // Times between two cuts are not covered if a change had to wait longer than this for the second one.
     private const int LongestDelayMs = 10_000;
-    private const int UsualDelayMs = 2_000, MostBytes = 1 << 20, ShardBytes = 32;
+    private const int UsualDelayMs = 2_000, MostCutBytes = 8 << 20, MostStampBytes = 1 << 20, ShardBytes = 32;
     private readonly Queue<(Cut Cut, long AtMs)> _taken = new();
     private readonly Queue<Cut> _stamps = new();
 
     // For each shard: the latest known time at which it had no change after the last cut.
     private readonly long[] _quietUntilMs = new long[last.To.Length];
     private long _takenBytes, _stampBytes;
+
+    // The number of cuts at the head of the queue that are not the writer's own.
+    private int _inherited;
 
     /// <summary>The newest cut that has left the queue.</summary>
     public Cut Last { get; private set; } = new(last.LastCutRevisions ?? (last.HasLaterChanges ? new long[last.To.Length] : last.To), [])
@@ -29,11 +32,18 @@ internal sealed class CutQueue(ObjectHeader last)
     public long Completed { get; private set; }
 
     /// <summary>The number of those that wait.</summary>
-    public int Waiting => _taken.Count;
+    public int Waiting => _taken.Count - _inherited;
 
-    public bool HasRoomForCut => _takenBytes < MostBytes;
+    public bool HasRoomForCut => _takenBytes < MostCutBytes;
 
-    public bool HasRoomForStamp => _stampBytes < MostBytes;
+    /// <summary>Whether so many cuts wait that further ones should be rare.</summary>
+    public bool IsCrowded => _takenBytes >= MostCutBytes / 4;
+
+    public bool HasRoomForStamp => _stampBytes < MostStampBytes;
+
+    /// <summary>The memory of a cut, roughly.</summary>
+    public static long BytesOf(Cut cut) =>
+        (ShardBytes * (8L + cut.Revisions.Length)) + cut.Pending.Sum(static part => (long)part.Transaction.Length);
 
     /// <summary>Whether a cut has waited for a later revision of a shard since before a monotonic time.</summary>
     public bool Awaits(int shard, long revision, long sinceMs) =>
@@ -43,6 +53,18 @@ internal sealed class CutQueue(ObjectHeader last)
     {
         _taken.Enqueue((cut, nowMs));
         _takenBytes += BytesOf(cut);
+    }
+
+    /// <summary>Adds the cuts from before the writer's first own one, if they lie between the run's last cut and that one.</summary>
+    public void Inherit(IEnumerable<Cut> earlier, Cut firstOwn, long nowMs)
+    {
+        Cut previous = Last;
+        foreach (Cut cut in earlier)
+        {
+            if (!Precedes(previous, cut) || !Precedes(cut, firstOwn)) continue;
+            Add(previous = cut, nowMs);
+            _inherited++;
+        }
     }
 
     public void Add(TailStamp stamp)
@@ -74,12 +96,14 @@ internal sealed class CutQueue(ObjectHeader last)
             {
                 _stampBytes -= BytesOf(_stamps.Dequeue());
                 // The stamp's time is that of another node's clock.
-                bool fits = IsWithin(Last, next.Revisions) && Last.TimeMs < next.TimeMs && next.TimeMs < own.Cut.TimeMs;
+                bool fits = Precedes(Last, next) && next.TimeMs < own.Cut.TimeMs;
                 if (!fits || own.Cut.TimeMs - UnchangedUntil(own.Cut, changed) <= UsualDelayMs) continue;
             }
             else
             {
-                (_takenBytes, Completed) = (_takenBytes - BytesOf(_taken.Dequeue().Cut), Completed + 1);
+                _takenBytes -= BytesOf(_taken.Dequeue().Cut);
+                if (_inherited > 0) _inherited--;
+                else Completed++;
             }
 
             cuts.Add(Last = Place(next, UnchangedUntil(next, changed)));
@@ -91,8 +115,7 @@ internal sealed class CutQueue(ObjectHeader last)
 
     private static bool IsWithin(Cut cut, long[] revisions) => cut.Revisions.Zip(revisions).All(static pair => pair.First <= pair.Second);
 
-    private static long BytesOf(Cut cut) =>
-        (ShardBytes * (8L + cut.Revisions.Length)) + cut.Pending.Sum(static part => (long)part.Transaction.Length);
+    private static bool Precedes(Cut cut, Cut later) => cut.TimeMs < later.TimeMs && IsWithin(cut, later.Revisions);
 
     private long UnchangedUntil(Cut next, long[] changed) => Enumerable.Range(0, changed.Length)
         .Where(shard => (next.Changed ?? changed)[shard] > Last.Revisions[shard])

@@ -5,18 +5,19 @@ using Quorleans.KeyValue;
 namespace Quorleans.Hosting;
 
 /// <summary>
-/// Brings the store's changes and cuts into the archive's log. Four loops collect, cut, upload and trim, so that none waits for another.
+/// Brings the store's changes and cuts into the archive's log. Separate loops collect, cut, upload and trim, so that none waits for
+/// another. A fifth one saves the cuts that are late.
 /// <code>
 /// tails ── changes ──▶ ChangeCollector ── batches ──▶ spool in memory ──▶ LogWriter ── trim ──▶ tails
 ///       ── Cutter ───▶
 /// </code>
-/// A full spool only pauses the collection, because the store keeps each change until it is trimmed. No write waits for any of this.
+/// A full spool only pauses the collection, because the store keeps each change until it is trimmed. The cuts go on.
 /// </summary>
 internal sealed partial class ArchiveFeed
 {
     // The buffers of all tails together, which stay in memory and are in each manifest.
     private const int OpenTailBytes = 1 << 20;
-    private const int MostTimelyCuts = 5;
+    private const int MostTimelyCuts = 5, MostUnsavedCuts = 2;
     private const int LeastChunkBytes = 4 << 10, LeastAnswerBytes = 4 << 20;
     private static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Awaiting = TimeSpan.FromMilliseconds(20), Never = Timeout.InfiniteTimeSpan;
@@ -24,21 +25,25 @@ internal sealed partial class ArchiveFeed
     private readonly Queue<Batch> _spool = new();
     private readonly ArchiveSite _site;
     private readonly LogWriter _log;
+    private readonly SavedCuts _saved;
     private readonly ILogger _logger;
-    private readonly BackgroundLoop _collecting, _cutting, _uploading, _trimming;
+    private readonly BackgroundLoop _collecting, _cutting, _uploading, _trimming, _saving;
     private ChangeCollector? _collector;
+    private Cut? _newestCut;
     private long _spoolBytes, _wantedCut, _storedCuts;
     private long[]? _trim;
     private string? _gap;
 
-    public ArchiveFeed(ArchiveSite site, LogWriter log)
+    public ArchiveFeed(ArchiveSite site, LogWriter log, SavedCuts saved, Cut[] inherited)
     {
-        (_site, _log, _logger) = (site, log, site.Logger);
+        (_site, _log, _saved, _logger) = (site, log, saved, site.Logger);
         if (log.Last.Header.Run != Guid.Empty) _collector = Collect(log.Last.Header);
+        _collector?.Inherited = inherited;
         _collecting = site.CreateLoop("the archive's collection of changes", CollectAsync);
         _cutting = site.CreateLoop("the archive's restore points", CutAsync);
         _uploading = site.CreateLoop("the archive's upload", UploadAsync);
         _trimming = site.CreateLoop("the release of archived changes", TrimAsync);
+        _saving = site.CreateLoop("the archive's late restore points", SaveAsync);
     }
 
     /// <summary>Called after each stored segment.</summary>
@@ -58,7 +63,7 @@ internal sealed partial class ArchiveFeed
     {
         get
         {
-            lock (_lock) return _collector?.OwnCuts - _storedCuts > MostTimelyCuts || _spoolBytes >= _site.Store.SpoolBytes;
+            lock (_lock) return UnstoredCuts > MostTimelyCuts || IsSpoolFull;
         }
     }
 
@@ -77,9 +82,13 @@ internal sealed partial class ArchiveFeed
         }
     }
 
+    private long UnstoredCuts => _collector?.OwnCuts - _storedCuts ?? 0;
+
+    private bool IsSpoolFull => _spoolBytes >= _site.Store.SpoolBytes;
+
     private long NowMs => _site.NowMs;
 
-    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_collecting, _cutting, _uploading, _trimming], stopping);
+    public Task RunAsync(CancellationToken stopping) => _site.RunAsync([_collecting, _cutting, _uploading, _trimming, _saving], stopping);
 
     /// <summary>Ends the uploads, because the archive is no longer this writer's.</summary>
     public void Fence() => IsFenced = true;
@@ -115,7 +124,7 @@ internal sealed partial class ArchiveFeed
         List<ChangeCollector.Question> questions;
         lock (_lock)
         {
-            collector = _spoolBytes < _site.Store.SpoolBytes ? _collector : null;
+            collector = IsSpoolFull ? null : _collector;
             collector?.Nodes = _site.Store.Nodes;
             collector?.Map = _site.Store.Map;
             questions = collector?.Ask(NowMs) ?? [];
@@ -148,9 +157,9 @@ internal sealed partial class ArchiveFeed
         (long beganMs, long[]? known) = (NowMs, null);
         lock (_lock)
         {
-            if (_collector is null ? _spool.Count > 0 : _spoolBytes >= _site.Store.SpoolBytes) return Idle;
+            if (_collector is null && _spool.Count > 0) return Idle;
             bool isWanted = _collector is { HasWaitingCut: false } && _collector.OwnCuts < _wantedCut;
-            if (!isWanted && _collector?.TimeUntilCut(beganMs) is > 0 and long waitMs)
+            if (!isWanted && _collector?.TimeUntilCut(beganMs, IsSpoolFull) is > 0 and long waitMs)
                 return _collector.OwnCuts < _wantedCut ? Awaiting : TimeSpan.FromMilliseconds(waitMs);
             known = _collector?.Positions.ToArray();
         }
@@ -170,10 +179,12 @@ internal sealed partial class ArchiveFeed
                 EndRun("the store is older than the archive, as after a disk was reverted");
             if (known is not null && _collector is null) return TimeSpan.Zero;
             if (_collector is null) (_collector, _storedCuts) = (Collect(ChangeCollector.NewRun(cut, _gap)), 0);
-            _collector.Add(cut, beganMs, NowMs, _site.CalendarMs);
+            _newestCut = cut with { TimeMs = _site.CalendarMs };
+            _collector.Add(cut, beganMs, NowMs, _newestCut.TimeMs);
         }
 
         _collecting.Wake();
+        _saving.Wake();
         return TimeSpan.Zero;
     }
 
@@ -199,6 +210,7 @@ internal sealed partial class ArchiveFeed
         }
 
         _trimming.Wake();
+        _saving.Wake();
         Stored?.Invoke();
         return TimeSpan.Zero;
     }
@@ -209,6 +221,22 @@ internal sealed partial class ArchiveFeed
         if (!await _site.Store.SendAsync(TailCommand.Trim(revisions), null, stopping)) return Idle;
         lock (_lock) _trim = _trim == revisions ? null : _trim;
         return TimeSpan.Zero;
+    }
+
+    private async Task<TimeSpan> SaveAsync(CancellationToken stopping)
+    {
+        (Cut? late, long storedMs) = (null, Last.Header.LastCutMs);
+        lock (_lock)
+        {
+            if (UnstoredCuts > (IsStalled ? 0 : MostUnsavedCuts)) late = _newestCut;
+            // A saved cut may have a date in the future.
+            else if (_storedCuts > 0 && UnstoredCuts == 0) storedMs = long.MaxValue;
+        }
+
+        if (IsFenced) return Never;
+        await _saved.DeleteAsync(storedMs, stopping);
+        if (late is not null) await _saved.SaveAsync(late, stopping);
+        return Never;
     }
 
     private void Seal(ChangeCollector collector)

@@ -23,6 +23,14 @@ internal interface IArchiveGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("Cut")]
     Task<byte[]> Cut(string group, long hold);
 
+    /// <summary>Passes <see cref="Hold"/> on to a leader that the writer cannot reach. Nodes before 0.11 refuse it.</summary>
+    [AlwaysInterleave, Alias("RelayHold")]
+    Task<HoldReply> RelayHold(string leader, string group, int holdMs);
+
+    /// <summary>The same for <see cref="Cut"/>.</summary>
+    [AlwaysInterleave, Alias("RelayCut")]
+    Task<byte[]> RelayCut(string leader, string group, long hold);
+
     /// <summary>Does nothing. A writer of version 0.7 calls it.</summary>
     [AlwaysInterleave, Alias("Report")]
     Task Report(byte[] positions);
@@ -45,6 +53,15 @@ internal sealed class ArchiveGrain(NodeService node, SiloLocator silos, ILocalSi
     [NoProfiling]
     public async Task<byte[]> Cut(string group, long hold) =>
         JsonSerializer.SerializeToUtf8Bytes(await node.Captures.CutAsync(group, hold), OwnJson.Web);
+
+    /// <inheritdoc/>
+    [NoProfiling]
+    public Task<HoldReply> RelayHold(string leader, string group, int holdMs) =>
+        GrainFactory.GetGrain<IArchiveGrain>(leader).Hold(group, holdMs);
+
+    /// <inheritdoc/>
+    [NoProfiling]
+    public Task<byte[]> RelayCut(string leader, string group, long hold) => GrainFactory.GetGrain<IArchiveGrain>(leader).Cut(group, hold);
 
     /// <inheritdoc/>
     [NoProfiling]

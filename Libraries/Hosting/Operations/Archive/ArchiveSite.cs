@@ -56,6 +56,10 @@ internal sealed partial class ArchiveSite : IDisposable
     public (long Requests, long WrittenBytes, long Failures, long Gaps) Counts =>
         (_storage.Requests, _storage.WrittenBytes, Volatile.Read(ref _failures), Volatile.Read(ref _gaps));
 
+    /// <summary>Whether an error comes from the archive or the store, and so is no fault of the program.</summary>
+    public static bool IsOutage(Exception error) =>
+        error is ArchiveException or ClerkException or TimeoutException or InvalidOperationException;
+
     public bool HasFailed(string work) => _problems.ContainsKey(work);
 
     public void CountGap() => Interlocked.Increment(ref _gaps);
@@ -68,7 +72,7 @@ internal sealed partial class ArchiveSite : IDisposable
     public BackgroundLoop CreateLoop(string name, Func<CancellationToken, Task<TimeSpan>> step) => new(name, step, Time, _logger)
     {
         HasLongSteps = true, LongestRetryPause = LongestRetryPause, Stepped = error => Report(name, error),
-        IsExpected = static e => e is ArchiveException or ClerkException or TimeoutException or InvalidOperationException,
+        IsExpected = IsOutage,
     };
 
     /// <summary>Notes the outcome of some work.</summary>

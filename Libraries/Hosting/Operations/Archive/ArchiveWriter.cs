@@ -12,7 +12,7 @@ internal sealed partial class ArchiveWriter(ArchiveSite site)
 {
     private const int MostFailuresOfAStop = 8;
     private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(250), LastCutTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan AfterFence = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AfterFence = TimeSpan.FromSeconds(2), UsualTakeover = TimeSpan.FromSeconds(1);
     private volatile Tenure? _tenure;
 
     // The times since which the node leads, and of the newest restore point that it has seen since; 0 for none.
@@ -85,9 +85,11 @@ internal sealed partial class ArchiveWriter(ArchiveSite site)
 
         if (_leadsSinceMs == 0) _leadsSinceMs = site.CalendarMs;
         WriterRegistry registry = new(site.Store.Clerk, site.Store.Cluster.Id);
-        Tenure tenure = _tenure = new Tenure(registry, new ArchiveRetention(site, registry));
+        Tenure tenure = _tenure = new Tenure(registry, new ArchiveRetention(site, registry), new SavedCuts(site));
         using CancellationTokenSource leading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        tenure.Takeover = site.CreateLoop("the archive's takeover", stop => WriteAsync(tenure, stop));
+        using CancellationTokenSource takingOver = CancellationTokenSource.CreateLinkedTokenSource(leading.Token);
+        Task cutting = site.RunAsync([CreateEarlyCuts(tenure)], takingOver.Token);
+        tenure.Takeover = site.CreateLoop("the archive's takeover", stop => WriteAsync(tenure, EndEarlyCutsAsync, stop));
         Task writing = site.RunAsync([tenure.Takeover], leading.Token);
         try
         {
@@ -99,21 +101,37 @@ internal sealed partial class ArchiveWriter(ArchiveSite site)
         finally
         {
             leading.Cancel();
-            await writing;
+            await Task.WhenAll(writing, cutting);
             tenure.Feed?.Fence();
             _tenure = null;
             site.Reset();
         }
+
+        Task EndEarlyCutsAsync()
+        {
+            takingOver.Cancel();
+            return cutting;
+        }
     }
 
-    private async Task<TimeSpan> WriteAsync(Tenure tenure, CancellationToken stopping)
+    // A takeover needs the bucket, and a cut does not. The takeover reports it if the store does not answer.
+    private BackgroundLoop CreateEarlyCuts(Tenure tenure) => new(
+        "the archive's restore points before its takeover",
+        stopping => tenure.Registry.IsForeign ? Task.FromResult(AfterFence) : tenure.Saved.CutAsync(stopping), site.Time, site.Logger)
+    {
+        FirstPause = UsualTakeover, HasLongSteps = true, IsExpected = ArchiveSite.IsOutage,
+    };
+
+    private async Task<TimeSpan> WriteAsync(Tenure tenure, Func<Task> endEarlyCuts, CancellationToken stopping)
     {
         if (await TryTakeOverAsync(tenure, stopping) is not { } log) return TimeSpan.FromMilliseconds(Random.Shared.Next(1, 100));
         await tenure.Registry.EndAdoptionAsync(stopping);
+        await endEarlyCuts();
+        Cut[] saved = await tenure.Saved.ReadAsync(stopping);
         site.Report(tenure.Takeover!.Name, null);
         if (tenure.Registry.Reached is { } reached && log.Last.Number <= reached) LogLostEnd(site.Logger, site.Options, reached);
         LogWriting(site.Logger, site.Store.Node, site.Options);
-        ArchiveFeed feed = new(site, log);
+        ArchiveFeed feed = new(site, log, tenure.Saved, saved);
         ArchiveKeeper keeper = new(site, feed, tenure.Retention);
         (tenure.Keeper, tenure.Feed) = (keeper, feed);
         await Task.WhenAll(feed.RunAsync(stopping), keeper.RunAsync(stopping));
@@ -171,7 +189,7 @@ internal sealed partial class ArchiveWriter(ArchiveSite site)
     private static partial void LogLostEnd(ILogger logger, ArchiveOptions location, long segment);
 
     /// <summary>The time from the attempt to take over until the node is fenced or no longer leads.</summary>
-    private sealed record Tenure(WriterRegistry Registry, ArchiveRetention Retention)
+    private sealed record Tenure(WriterRegistry Registry, ArchiveRetention Retention, SavedCuts Saved)
     {
         public Guid Writer { get; } = Guid.NewGuid();
 

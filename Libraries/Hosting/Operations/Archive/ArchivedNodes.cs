@@ -14,7 +14,7 @@ namespace Quorleans.Hosting;
 internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimeProvider time) : IGroupCuts
 {
     private static readonly TimeSpan CutTimeout = TimeSpan.FromSeconds(1), ChangesTimeout = TimeSpan.FromSeconds(5);
-    private readonly CutLeaders _leaders = new(time);
+    private readonly CutLeaders _leaders = new(host.RequireService().Node, time);
     private readonly ConcurrentDictionary<string, bool> _serves = new();
 
     /// <summary>Whether the silo stops, and so can make no grain calls.</summary>
@@ -41,23 +41,25 @@ internal sealed class ArchivedNodes(NodeHost host, IGrainFactory grains, TimePro
     public async Task<GroupCut?> ReadAsync(GroupPlace group, long hold)
     {
         string name = GroupNames.Of(group.Gid);
-        if (hold != 0) return await ReadAtAsync(_leaders.Of(group), name, hold, _leaders.TimeoutOf(group));
+        if (hold != 0) return await ReadAtAsync(_leaders.Of(group), name, hold);
         if (Own.Raft is { } raft && await raft.GetStateAsync(name) is { IsMember: true, Leader: { } known })
             _leaders.Set(group, IsLeaving ? Own.Node : known);
-        return await _leaders.AskAsync(group, (node, timeout) => ReadAtAsync(node, name, hold: 0, timeout));
+        return await _leaders.AskAsync(group, node => ReadAtAsync(new(node), name, hold: 0));
     }
 
     /// <inheritdoc/>
     public Task<long> HoldAsync(GroupPlace group, int holdMs)
     {
         string name = GroupNames.Of(group.Gid);
-        return _leaders.HoldAsync(group, node => CallAsync<HoldReply>(
-            node, CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs), async grain => await grain.Hold(name, holdMs)));
+        return _leaders.HoldAsync(group, route => CallAsync<HoldReply>(
+            route.Node, CutTimeout, async () => await Own.Captures.HoldWritesAsync(name, holdMs),
+            async grain => await (route.Leader is { } leader ? grain.RelayHold(leader, name, holdMs) : grain.Hold(name, holdMs))));
     }
 
-    private Task<GroupCut?> ReadAtAsync(string node, string group, long hold, TimeSpan timeout) => CallAsync(
-        node, timeout, () => Own.Captures.CutAsync(group, hold),
-        async grain => JsonSerializer.Deserialize<GroupCut>(await grain.Cut(group, hold), OwnJson.Web),
+    private Task<GroupCut?> ReadAtAsync(CutRoute route, string group, long hold) => CallAsync(
+        route.Node, CutLeaders.Timeout, () => Own.Captures.CutAsync(group, hold),
+        async grain => JsonSerializer.Deserialize<GroupCut>(
+            await (route.Leader is { } leader ? grain.RelayCut(leader, group, hold) : grain.Cut(group, hold)), OwnJson.Web),
         hold != 0 ? null : async peer => JsonSerializer.Deserialize<GroupCut>(
             await PostAsync(peer, PeerProtocol.CutPath, JsonSerializer.SerializeToUtf8Bytes(group, OwnJson.Web)), PeerProtocol.Json));
 

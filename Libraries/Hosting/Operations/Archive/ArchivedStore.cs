@@ -48,6 +48,8 @@ internal sealed class ArchivedStore : IArchivedStore, IDisposable
 
     public ShardMap? Map { get; private set; }
 
+    public bool HasSeveralGroups => Map is { } map && Cutter.GroupsOf(map).Count > 1;
+
     public (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster =>
         (_host.Description!.ClusterId, _node.Shards, _host.Description.Limits);
 

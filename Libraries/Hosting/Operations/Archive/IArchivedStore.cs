@@ -16,6 +16,9 @@ internal interface IArchivedStore
     /// <summary>The map of shards at the last cut or command; null before the first.</summary>
     ShardMap? Map { get; }
 
+    /// <summary>Whether the shards are in several groups, by that map.</summary>
+    bool HasSeveralGroups { get; }
+
     /// <summary>The cluster's id, shard function and limits.</summary>
     (Guid Id, ShardFunction Shards, KeyValueLimits Limits) Cluster { get; }
 
