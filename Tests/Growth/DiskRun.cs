@@ -37,7 +37,7 @@ internal sealed class DiskRun : IAsyncDisposable
     {
         MountEmptyDisks();
         await _cluster.StartAsync(Nodes[..3]);
-        await AwaitRestorePointAsync(DateTimeOffset.UtcNow, allowedGaps: 0);
+        await AwaitRestorePointAsync(DateTimeOffset.MinValue, allowedGaps: 0);
         while (!await IsFillingAsync()) await StoreAsync(_orders + OrdersOfStep);
         Say("three disks are filling up");
 

@@ -311,6 +311,19 @@ public sealed partial class WriterTests
         }
     });
 
+    // The bound is the number of version 0.10.
+    [Fact]
+    public void StoreWithAWriteInTenSeconds_NeedsNoMoreRequestsThanBefore() => Run(1, static async (world, _) =>
+    {
+        await world.RestAsync(Hour);
+        long before = world.Writer.Site.Counts.Requests;
+        for (long endMs = world.NowMs + (2 * Hour); world.NowMs < endMs; await world.WaitAsync(10 * Second))
+            world.Cluster.Write("key", OperationKind.Put, "value");
+        long requests = (world.Writer.Site.Counts.Requests - before) * 12;
+        TestContext.Current.TestOutputHelper!.WriteLine($"{requests} requests a day");
+        Assert.InRange(requests, Day / (10 * Second), 99_999);
+    });
+
     private static void Run(int seed, Func<World, Operator, Task> test) => Operator.Run(seed, async user =>
     {
         user.World.Cluster.Write("first", OperationKind.Put, "so that the base has a part");
