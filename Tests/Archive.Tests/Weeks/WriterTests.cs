@@ -311,7 +311,7 @@ public sealed partial class WriterTests
         }
     });
 
-    // The bound is the number of version 0.10.
+    // Version 0.10 made 9,888.
     [Fact]
     public void StoreWithAWriteInTenSeconds_NeedsNoMoreRequestsThanBefore() => Run(1, static async (world, _) =>
     {
@@ -321,7 +321,7 @@ public sealed partial class WriterTests
             world.Cluster.Write("key", OperationKind.Put, "value");
         long requests = (world.Writer.Site.Counts.Requests - before) * 12;
         TestContext.Current.TestOutputHelper!.WriteLine($"{requests} requests a day");
-        Assert.InRange(requests, Day / (10 * Second), 99_999);
+        Assert.InRange(requests, Day / (10 * Second), 10_000);
     });
 
     private static void Run(int seed, Func<World, Operator, Task> test) => Operator.Run(seed, async user =>

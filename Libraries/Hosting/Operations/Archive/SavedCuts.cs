@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using Quorleans.Archive;
 using Quorleans.Clerk;
-using Quorleans.KeyValue;
 
 namespace Quorleans.Hosting;
 
