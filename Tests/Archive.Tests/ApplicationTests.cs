@@ -1,5 +1,8 @@
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Quorleans.Clerk;
+using Quorleans.Hosting;
+using Quorleans.KeyValue;
 using Quorleans.Providers;
 using Quorleans.Providers.Indexes;
 using Quorleans.Tests.Shared;
@@ -15,6 +18,25 @@ public sealed class ApplicationTests : IDisposable
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Follower_PassesAHoldAndItsCut_OnToTheLeader()
+    {
+        await using ArchivedApplication shop = new(3, _folder.Path, "shop");
+        await shop.StartAsync();
+        await shop.AwaitPointAsync();
+        IGrainFactory grains = shop.Silos.ServicesOf(0).GetRequiredService<IGrainFactory>();
+        await Eventually.Holds("a follower returns the leader's cut", async () =>
+        {
+            string? leader = (await grains.GetGrain<IArchiveGrain>("n1").Hold("g1", holdMs: 1)).Leader;
+            if (leader is null) return false;
+            IArchiveGrain follower = grains.GetGrain<IArchiveGrain>(leader == "n2" ? "n3" : "n2");
+            long ticket = (await follower.RelayHold(leader, "g1", holdMs: 1_000)).Ticket;
+            if (ticket == 0) return false;
+            byte[] cut = await follower.RelayCut(leader, "g1", ticket);
+            return JsonSerializer.Deserialize<GroupCut>(cut, JsonSerializerOptions.Web) is { Shards.Length: > 0 };
+        });
+    }
 
     [Fact]
     public async Task GrainsAndKeys_ComeBackIntoTheRunningCluster_AndTheRestoreCanBeUndone()

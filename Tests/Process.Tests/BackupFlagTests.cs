@@ -14,7 +14,12 @@ public sealed class BackupFlagTests
         Assert.Null(options.Check());
     }
 
+    [Fact]
+    public async Task Backpressure_ReachesTheArchive() =>
+        Assert.True((await ParseAsync("--archive a --archive-backpressure", new())).ReadArchive()!.Backpressure);
+
     [Theory]
+    [InlineData("--archive-backpressure", "needs --archive")]
     [InlineData("--backup-keep 3", "need --backup-folder")]
     [InlineData("--backup-folder b --backup-keep 0", "Keep is 0")]
     [InlineData("--backup-folder b --backup-every 2000000000", "it must be 1 s to 366 days")]
