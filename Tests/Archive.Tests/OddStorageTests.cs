@@ -72,22 +72,27 @@ public sealed class OddStorageTests
 
     [Theory]
     [InlineData(8)]
-    [InlineData(100_000)]
+    [InlineData(4_000)]
     public async Task Segments_Stay_UntilTheirPackReadsBack(int valueBytes)
     {
         using MemoryStorage storage = new();
         ModelStore store = new(storage);
         await store.TakeOverAsync();
         await store.WriteBaseAsync();
-        store.Change(100, valueBytes: valueBytes);
-        await store.CutAsync();
+        // The larger values make small segments, whose pack is too large to be read whole.
+        for (int i = 0; i < 8; i++)
+        {
+            store.Change(100, valueBytes: valueBytes);
+            await store.CutAsync();
+        }
+
         await store.CutAsync();
         List<string> warnings = [];
         Upkeep upkeep = new(store.Objects, TimeSpan.FromDays(7)) { Warn = warnings.Add };
         await upkeep.PackAsync(await ListAsync(), static () => true, Cancel);
         ArchiveListing packed = await ListAsync();
         string pack = packed.Packs[^1].Text;
-        await store.Objects.OpenAsync(pack, Cancel);
+        Assert.Equal(valueBytes > 8, (await store.Objects.OpenAsync(pack, Cancel)).Length > ArchiveObjects.SmallBytes);
         storage.Objects[pack][^20] ^= 1;
 
         await upkeep.DeleteAsync(packed, store.NowMs, Cancel);

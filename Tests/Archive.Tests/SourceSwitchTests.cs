@@ -43,11 +43,12 @@ public sealed class SourceSwitchTests
         await SwitchAsync();
         Assert.Equal(ChangeCollector.CutEveryMs, _collector.TimeUntilCut(_nowMs));
         await AddCutAsync();
-        Assert.Equal(ChangeCollector.IdleCutEveryMs, _collector.TimeUntilCut(_nowMs));
 
-        // The cut needs no further change, but no shard has shown its chain yet.
+        // The cut needs no further change, but no shard has shown its chain yet. Until then the store does not count as idle.
         Assert.Null(_collector.TrySeal());
+        Assert.Equal(ChangeCollector.CutEveryMs, _collector.TimeUntilCut(_nowMs));
         Assert.NotNull(Collect()?.Header.Chains);
+        Assert.Equal(ChangeCollector.IdleCutEveryMs, _collector.TimeUntilCut(_nowMs));
     }
 
     [Fact]
