@@ -72,7 +72,7 @@ public sealed class OddStorageTests
 
     [Theory]
     [InlineData(8)]
-    [InlineData(4_000)]
+    [InlineData(8_000)]
     public async Task Segments_Stay_UntilTheirPackReadsBack(int valueBytes)
     {
         using MemoryStorage storage = new();
