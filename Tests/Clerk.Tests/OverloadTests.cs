@@ -21,6 +21,29 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public void Refusal_RepeatsTheReasonOfABusyLeader()
+    {
+        CoreDriver driver = new CoreDriver(static options => options.MaxBatchOperations = 1).FindLeader();
+        for (int step = 0; step < 300; step++)
+        {
+            driver.Put($"a{step}");
+            driver.Put($"b{step}");
+            driver.Step();
+            ClerkAttempt[] writes = [.. driver.Sent.Where(static attempt => attempt.Kind == AttemptKind.Write)];
+            driver.Sent.Clear();
+            foreach (ClerkAttempt write in writes)
+            {
+                if (step % 10 < 3) driver.Ok(write);
+                else driver.Busy(write);
+            }
+
+            driver.Pass(50);
+        }
+
+        Assert.Contains(driver.Ended, static put => put.ErrorMessage?.Contains("has said: too much", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
     public void WhateverAReplicaSays_TheWaitIsBounded()
     {
         CoreDriver driver = new CoreDriver().FindLeader();

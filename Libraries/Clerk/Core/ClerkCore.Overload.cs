@@ -22,6 +22,7 @@ public sealed partial class ClerkCore
         GroupState group = shard.Group;
         Lane lane = operation.IsRead ? group.Reads : group.Writes;
         if (lane.Queue.Count == 0) lane.Backlog.OnEmpty(nowMs);
+        if (lane is { Queue.Count: 0, InFlight: 0, Backlog.IsOverloaded: false }) lane.BusyReason = null;
         bool isLimited = lane.Backlog.IsOverloaded && !group.Locator.IsSearching && MayBeRefused(operation);
         if (!isLimited || lane.Backlog.TryAdmit(lane.Queue.Weight, nowMs)) return true;
         return Refuse(operation, ClerkError.Busy, DescribeOverload(group, lane));
@@ -85,5 +86,6 @@ public sealed partial class ClerkCore
 
     private static string DescribeOverload(GroupState group, Lane lane) =>
         $"{group.Name} is overloaded: operations have missed their deadlines in this Clerk's queue, and {lane.Queue.Count} are waiting. "
+        + (lane.BusyReason is { } reason ? $"Its leader has said: {reason} " : "")
         + "Retry after a pause, or start fewer at a time. It did not happen.";
 }

@@ -74,6 +74,7 @@ public sealed partial class ClerkCore
         {
             case RejectionCause.Overloaded:
                 if (replica == locator.Leader) locator.Trust(nowMs);
+                attempt.Group.LaneOf(attempt.Kind)?.BusyReason = reply.Error;
                 Requeue(attempt, problem, nowMs, ClerkError.Busy);
                 if (awaited) BackOff(attempt, reply.RetryAfterMs, nowMs);
                 break;

@@ -12,6 +12,9 @@ internal sealed class Lane(AttemptKind kind, Backlog backlog)
     /// <summary>Limits the queue in an overload.</summary>
     public Backlog Backlog { get; } = backlog;
 
+    /// <summary>The leader's reason for its last rejection as busy; null if it gave none, or the queue has drained since.</summary>
+    public string? BusyReason { get; set; }
+
     /// <summary>The number of unanswered batches that delay further ones.</summary>
     public int InFlight { get; set; }
 
