@@ -15,7 +15,7 @@ internal sealed class HomeNode(NodeHost host) : IHomeNode
     public string? Name => host.Service?.Node;
 
     /// <inheritdoc/>
-    public long CongestionMs => host.Plan.Profile.Memory.HasApplication ? PoolCongestion.OfProcess.ReadExtensionMs() : 0;
+    public long CongestionMs => host.Plan.Profile.SharesThreadPool ? PoolCongestion.OfProcess.ReadExtensionMs() : 0;
 
     private NodeService Service => host.RequireService();
 

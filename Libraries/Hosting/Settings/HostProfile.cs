@@ -39,6 +39,9 @@ internal sealed record HostProfile
     /// <summary>Whether Raft's messages and moves of shards use the peer port while a silo takes no grain calls.</summary>
     public bool FallsBackToPeerPort { get; private init; }
 
+    /// <summary>Whether an application's work can congest the thread pool, so that timeouts follow its queue (decision 0083).</summary>
+    public bool SharesThreadPool { get; private init; }
+
     /// <summary>Whether the silo compares its clock with those of the nodes.</summary>
     public bool ReadsPeerClocks { get; private init; } = true;
 
@@ -69,6 +72,7 @@ internal sealed record HostProfile
         Memory = new(NodeServiceOptions.ProcessHeapBytes, HasApplication: true),
         RegistersNodes = true,
         FallsBackToPeerPort = true,
+        SharesThreadPool = true,
         // The check of users would also refuse the calls of the application's own grains.
         SupportsUsers = false,
         TlsRemedy = $"Give all processes the same {QuorleansOptions.Section}:Secret (`quorleans secret new` makes one).",
