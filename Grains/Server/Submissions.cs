@@ -15,7 +15,7 @@ internal sealed class Submissions(LocalReplicas replicas, StateMachines machines
 {
     private const int VersionRetryMs = 50;
     private const string Forged = "A step of a hand-off or the cluster version cannot be submitted.";
-    private const string ArchiveIsSlow = "The archive is slower than the writes, and ArchiveBackpressure makes them wait for it.";
+    private const string ArchiveIsSlow = "The archive is behind or cannot be written, and ArchiveBackpressure makes writes wait for it.";
     private readonly RoundTrips _writes = new(), _reads = new();
 
     /// <inheritdoc cref="NodeService.DelayOfWrites"/>

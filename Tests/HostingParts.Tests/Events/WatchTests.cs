@@ -171,6 +171,17 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void ForeignArchive_SaysThatWritesFail_OnceItsBacklogIsAtTheLimit()
+    {
+        ArchiveStatus foreign = new("/archive")
+        {
+            IsWriter = true, IsForeign = true, HasBackpressure = true, Backlog = new(Gid: 1, 511 << 20, 512 << 20, LeftMs: 400),
+        };
+
+        Assert.EndsWith("Writes fail as Busy until the archive goes on.", ArchiveAlarms.Find(foreign)!.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Version_IsAnEvent_OnlyWhenItRises()
     {
         LayoutWatch watch = new();

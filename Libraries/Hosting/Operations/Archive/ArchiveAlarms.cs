@@ -41,7 +41,9 @@ internal static class ArchiveAlarms
         {
             { IsWriter: false } => null,
             { IsForeign: true } => new(
-                AlarmKinds.ArchiveForeign, true, $"This cluster does not write the archive {status.Location}. {status.Problem}",
+                AlarmKinds.ArchiveForeign, true,
+                Join($"This cluster does not write the archive {status.Location}.", status.Problem,
+                    status.Backlog is { IsTight: true } ? DescribeBacklog(status) : null),
                 "If this cluster has lost its data, restore it first: stop the nodes, and run `archive restore --archive PLACE --to "
                 + "EMPTY-DIRECTORY --adopt`. Give a copy another archive, or none. Only if this cluster's data shall replace the "
                 + "archived data: archive adopt"),
@@ -79,7 +81,7 @@ internal static class ArchiveAlarms
             $"{backlog.Bytes >> 20} MiB of changes of {GroupNames.Of(backlog.Gid)} wait, and the limit is {backlog.MostBytes >> 20} MiB.");
         return Join(size, (backlog.LeftMs, status.HasBackpressure) switch
         {
-            (0, true) => "Writes fail as Busy until the archive goes on.",
+            (< 1000, true) => "Writes fail as Busy until the archive goes on.",
             (long leftMs, true) => $"Writes slow down near it, which is {BackupAlarms.Format(leftMs)} away at the present rate.",
             (null, true) => "Writes slow down near it.",
             (long leftMs, false) => $"At the present rate, the store drops changes in {BackupAlarms.Format(leftMs)}.",
