@@ -1,6 +1,6 @@
 namespace Quorleans.Providers.Backplanes;
 
-/// <summary>What a <see cref="Backplane"/> knows about another process. The backplane's lock guards it.</summary>
+/// <summary>The state that a <see cref="Backplane"/> keeps for another process. The backplane's lock guards it.</summary>
 /// <param name="address">The address of the process's observer, which no other process ever has.</param>
 /// <param name="queueBytes">The limit of its queue.</param>
 internal sealed class Peer(string address, long queueBytes)
