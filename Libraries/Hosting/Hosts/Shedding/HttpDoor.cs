@@ -23,7 +23,7 @@ internal sealed class HttpDoor(LoadShedder shedder) : MatcherPolicy, IEndpointSe
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(SheddingCore.RequestTimeoutMs);
     private static readonly string[] RetrySeconds = ["1", "2", "3"];
 
-    private readonly ConditionalWeakTable<RouteEndpoint, RouteEndpoint> _copies = [];
+    private readonly ConditionalWeakTable<Endpoint, Endpoint> _copies = [];
 
     /// <summary>After the policies that expand dynamic endpoints.</summary>
     public override int Order => int.MaxValue;
@@ -36,8 +36,8 @@ internal sealed class HttpDoor(LoadShedder shedder) : MatcherPolicy, IEndpointSe
     {
         for (int i = 0; i < candidates.Count; i++)
         {
-            if (!candidates.IsValidCandidate(i) || candidates[i].Endpoint is not RouteEndpoint endpoint) continue;
-            RouteEndpoint copy = _copies.GetOrAdd(endpoint, static (original, door) => door.Guard(original), this);
+            if (!candidates.IsValidCandidate(i)) continue;
+            Endpoint copy = _copies.GetOrAdd(candidates[i].Endpoint, static (original, door) => door.Guard(original), this);
             candidates.ReplaceEndpoint(i, copy, candidates[i].Values);
         }
 
@@ -79,7 +79,7 @@ internal sealed class HttpDoor(LoadShedder shedder) : MatcherPolicy, IEndpointSe
         }
     }
 
-    private RouteEndpoint Guard(RouteEndpoint endpoint)
+    private Endpoint Guard(Endpoint endpoint)
     {
         // A 503 for a poll or a message would end a SignalR connection. New connections are refused when they negotiate.
         bool isOpenConnection = endpoint.Metadata.GetMetadata<HubMetadata>() is not null
@@ -88,7 +88,10 @@ internal sealed class HttpDoor(LoadShedder shedder) : MatcherPolicy, IEndpointSe
         RequestDelegate guarded = IsExempt(endpoint)
             ? http => PassAsync(http, next)
             : http => IsErrorPage(http) ? PassAsync(http, next) : GuardAsync(http, next);
-        return new RouteEndpoint(guarded, endpoint.RoutePattern, endpoint.Order, endpoint.Metadata, endpoint.DisplayName);
+        // The endpoint behind a dynamic route, or behind a fallback to a page, has no route of its own.
+        return endpoint is RouteEndpoint route
+            ? new RouteEndpoint(guarded, route.RoutePattern, route.Order, route.Metadata, route.DisplayName)
+            : new Endpoint(guarded, endpoint.Metadata, endpoint.DisplayName);
     }
 
     private async Task GuardAsync(HttpContext http, RequestDelegate next)
