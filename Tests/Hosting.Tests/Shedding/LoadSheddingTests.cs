@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing.Matching;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quorleans.Clerk;
@@ -118,6 +120,29 @@ public sealed class LoadSheddingTests
         string refused = await FirstRefusedAsync("hasty", key => IsRequestRefusedAsync(silo, HttpMethod.Get, $"/hasty/{key}"));
 
         Assert.DoesNotContain(refused, silo.Probe.Activated.Keys);
+    }
+
+    // A dynamic route, or a fallback to a page, leads to such an endpoint.
+    [Fact]
+    public async Task EndpointWithoutARoute_MeetsTheDoor()
+    {
+        await using SheddingSilo silo = new();
+        await silo.StartAsync();
+        bool isAdmitted = false;
+        Endpoint page = new(RenderAsync, metadata: null, "page");
+        CandidateSet candidates = new([page], [[]], [0]);
+        DefaultHttpContext http = new();
+
+        await new HttpDoor(silo.Shedder).ApplyAsync(http, candidates);
+        await candidates[0].Endpoint.RequestDelegate!(http);
+
+        Assert.True(isAdmitted);
+
+        Task RenderAsync(HttpContext request)
+        {
+            isAdmitted = Admission.CoversCaller;
+            return Task.CompletedTask;
+        }
     }
 
     [Fact]
