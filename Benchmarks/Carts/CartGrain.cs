@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Orleans.Placement;
 using Orleans.Streams;
 using Quorleans.Providers;
@@ -117,7 +118,7 @@ public abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
     }
 
     // The store compresses its files, so a repeated text would cost it less than real events do.
-    private CartEvent NextEvent() => new(++_sent, Random.Shared.GetHexString(EventCharacters));
+    private CartEvent NextEvent() => new(++_sent, Random.Shared.GetHexString(EventCharacters), Stopwatch.GetTimestamp());
 
     private IAsyncStream<CartEvent> StreamOf(string provider) =>
         this.GetStreamProvider(provider).GetStream<CartEvent>(Events.Namespace, this.GetPrimaryKeyString());

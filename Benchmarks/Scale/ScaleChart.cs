@@ -9,6 +9,7 @@ namespace Quorleans.Benchmarks.Scale;
 internal static class ScaleChart
 {
     private const int Width = 640, Height = 300, Left = 20, Right = 400, Top = 56, Bottom = 260, LineHeight = 16;
+    private const string Title = "Grain state writes a second, with a p99 below 1 s and equal CPU quotas";
 
     private static readonly (string Store, Subject Subject, string Label, string Colour)[] Lines =
     [
@@ -19,13 +20,14 @@ internal static class ScaleChart
 
     public static XElement Draw(List<ScalePoint> all)
     {
-        List<ScalePoint> points = all.FindAll(static point => point.Row is { Work: Work.Write, Subject: not Subject.Keys });
+        List<ScalePoint> points = [.. all.Where(IsDrawn).OrderBy(static point => point.Nodes)];
+        if (points is []) throw new InvalidOperationException("The chart needs a usable row of writes.");
         int mostNodes = points.Max(static point => point.Nodes);
         double highest = points.Max(static point => point.Rate);
         List<XElement> shapes =
         [
             Element("rect", null, ("width", Width), ("height", Height), ("fill", "white")),
-            Element("text", "Grain state writes a second, with equal CPU quotas", ("x", Left), ("y", 28), ("font-weight", "bold")),
+            Element("text", Title, ("x", Left), ("y", 28), ("font-weight", "bold")),
             Element("polyline", null, ("points", $"{Left},{Top} {Left},{Bottom} {Right},{Bottom}"), ("fill", "none"), ("stroke", "gray")),
         ];
         foreach (ScalePoint size in points.DistinctBy(static point => point.Nodes))
@@ -48,4 +50,7 @@ internal static class ScaleChart
 
         int Y(ScalePoint point) => Bottom - (int)((Bottom - Top) * point.Rate / highest);
     }
+
+    private static bool IsDrawn(ScalePoint point) =>
+        point is { IsUsable: true, Row: { Work: Work.Write, Subject: not Subject.Keys, HasFewCallers: false } };
 }

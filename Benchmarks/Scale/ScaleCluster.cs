@@ -7,82 +7,122 @@ using Quorleans.Tests.Shared;
 namespace Quorleans.Benchmarks.Scale;
 
 /// <summary>Measures one running cluster.</summary>
+/// <param name="trial">Its storage and its rows.</param>
 /// <param name="carts">Its processes.</param>
-/// <param name="callers">The callers in each process.</param>
+/// <param name="time">The time for which each rate is offered.</param>
 /// <param name="cancellationToken">Gives up.</param>
-internal sealed class ScaleCluster(CartProcesses carts, int callers, CancellationToken cancellationToken)
+internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSpan time, CancellationToken cancellationToken)
 {
+    // An event passes the store three times on its way, so its limit is higher than that of a call.
+    private const double LongestCallMs = 1000, LongestDeliveryMs = 2000;
+    private const int FirstCallers = 32, GrainCallers = 128, KeyCallers = 1024;
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan FillingTime = TimeSpan.FromSeconds(10);
+
+    // Each look takes from the quota of the processes.
+    private static readonly TimeSpan LookForEvents = TimeSpan.FromMilliseconds(400);
 
     private static readonly (string Name, string Metric)[] Counted =
     [
         ("Clerk calls", "quorleans.clerk.calls"), ("Raft messages", "quorleans.raft.messages"), ("syncs", "quorleans.wal.syncs"),
     ];
 
-    // A thread that ends must not take its count out of the sum.
-    private readonly Dictionary<string, double> _wakeUps = [];
+    private string _costs = "";
+
+    public ScaleTrial Trial => trial;
+
+    public IReadOnlyList<int> ProcessIds => carts.ProcessIds;
+
+    private bool IsControl => trial.Store == Store.Redis;
 
     /// <summary>Waits until the autopilot has spread the data and the leaders.</summary>
     public async Task SettleAsync()
     {
         int calmLooks = 0;
-        if (!await Poll.UntilAsync(IsAtRestAsync, Look, Timeout, cancellationToken))
+        if (!IsControl && !await Poll.UntilAsync(IsAtRestAsync, Look, Timeout, cancellationToken))
             throw new InvalidOperationException("The autopilot has not come to rest.");
 
         async Task<bool> IsAtRestAsync()
         {
-            JsonNode? plan = (await carts.GetAsync<JsonNode>(0, "quorleans/status.json", cancellationToken))["autopilot"];
+            JsonNode? plan = (await ReadStatusAsync())["autopilot"];
             bool isCalm = plan?["planner"] is not null && plan["steps"] is JsonArray and [] && plan["waits"] is JsonArray and [];
             calmLooks = isCalm ? calmLooks + 1 : 0;
             return calmLooks == 3;
         }
     }
 
-    /// <summary>Activates the grains of a row, and compiles its code.</summary>
-    public async Task WarmAsync(ScaleRow row)
+    /// <summary>Activates all grains of the rows, and compiles their code.</summary>
+    public async Task WarmAsync()
     {
-        await RunAsync(new ScaleLoad(row.Subject, row.Work, Callers: 1));
-        await RunAsync(new ScaleLoad(row.Subject, row.Work, callers));
+        // A new node allocates the files of its log, and has made no checkpoint yet. Puts get it past that in the least time.
+        if (!IsControl) await RunAsync(new ScaleLoad(Subject.Keys, Work.Write, FillingTime) { Callers = KeyCallers });
+        foreach (ScaleRow row in trial.Rows.DistinctBy(static row => row.Subject))
+            await RunAsync(new ScaleLoad(row.Subject, Work.Write) { Callers = FirstCallers, IsFirst = true });
+        foreach (ScaleRow row in trial.Rows) await RunAsync(new ScaleLoad(row.Subject, row.Work) { Callers = GrainCallers });
     }
 
-    /// <summary>Measures a row, and prints the costs of one operation.</summary>
-    /// <returns>The median rate.</returns>
-    public async Task<double> MeasureAsync(ScaleRow row, int rounds, TimeSpan time)
-    {
-        Dictionary<string, double> before = await CountAsync();
-        List<Latencies> results = [];
-        while (results.Count < rounds) results.Add(await RunAsync(new ScaleLoad(row.Subject, row.Work, callers, time)));
-        Dictionary<string, double> after = await CountAsync();
+    /// <summary>The sum of all groups' terms. Each election adds one.</summary>
+    public async Task<long> CountTermsAsync() => IsControl ? 0
+        : (await ReadStatusAsync())["groups"]!.AsArray().Sum(static group => (long)group!["term"]!);
 
-        double[] rates = [.. results.Select(static round => round.Rate()).Order()];
-        int operations = results.Sum(static round => round.Calls());
-        IEnumerable<string> costs = after.Where(static sum => sum.Value > 0)
-            .Select(sum => Mark.Text((sum.Value - before[sum.Key]) / operations, sum.Key));
-        Turns.Say($"  {row.Name}: {rates[rounds / 2]:F0} a second ({rates[0]:F0} to {rates[^1]:F0}); for each {string.Join(", ", costs)}");
-        return rates[rounds / 2];
+    /// <summary>The percent of a core that a process uses without any load.</summary>
+    public async Task<double> MeasureIdlingAsync()
+    {
+        double before = Usage.CpuSeconds(carts.ProcessIds);
+        await Task.Delay(time, cancellationToken);
+        return 100 * (Usage.CpuSeconds(carts.ProcessIds) - before) / time.TotalSeconds / trial.Nodes;
     }
 
-    private async Task<Latencies> RunAsync(ScaleLoad load)
+    /// <summary>Measures a row, and prints the costs of one operation at the last rate that the cluster kept up with.</summary>
+    public async Task<ScalePoint> MeasureAsync(ScaleRow row, int rounds, int fewCallers)
+    {
+        ScaleLoad load = new(row.Subject, row.Work, time);
+        Func<Task<double>> round = async () => (await RunAsync(load with { Callers = fewCallers })).Rate;
+        if (!row.HasFewCallers) round = new CapacitySearch(KeepsUpAsync, await EstimateAsync(load)).RunRoundAsync;
+
+        // The first round does not count. It compiles the code of an overload, and its steps are coarse.
+        await round();
+        List<double> rates = [];
+        while (rates.Count < rounds) rates.Add(await round());
+
+        ScalePoint point = new(trial.Store, row, trial.Nodes, [.. rates.Order()]);
+        Turns.Say($"  {trial.Name}: {row.Name}: {point.Range}; for each {_costs}");
+        return point;
+
+        async Task<bool> KeepsUpAsync(double rate) => (await RunAsync(load with { PerSecond = rate / trial.Nodes })).KeptUp;
+    }
+
+    private async Task<double> EstimateAsync(ScaleLoad load) =>
+        (await RunAsync(load with { Callers = load.Subject == Subject.Keys ? KeyCallers : GrainCallers, Time = time / 2 })).Rate;
+
+    private async Task<(double Rate, bool KeptUp)> RunAsync(ScaleLoad load)
     {
         bool hasEvents = load.Work == Work.WriteWithOutbox;
         long delivered = hasEvents ? await carts.DeliveredAsync(cancellationToken) : 0;
+        Dictionary<string, double> before = await CountAsync();
         long start = Stopwatch.GetTimestamp();
         Latencies calls = Latencies.Sum(await Task.WhenAll(carts.All.Select(i => carts.PostAsync(i, "scale", load, cancellationToken))));
+        int successes = calls.Calls() - calls.Histogram[^1];
+        if (hasEvents) await carts.AwaitEventsAsync(delivered, successes, LookForEvents, cancellationToken);
+        double rate = successes / Stopwatch.GetElapsedTime(start).TotalSeconds;
 
-        // Each look takes from the quota of the processes.
-        if (hasEvents) await carts.AwaitEventsAsync(delivered, calls.Calls(), TimeSpan.FromMilliseconds(250), cancellationToken);
-        return calls with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds };
+        double deliveryMs = hasEvents ? Latencies.Sum(await GetFromAllAsync<Latencies>("deliveries")).P99Milliseconds() : 0;
+        if (calls.P99Milliseconds() >= LongestCallMs || deliveryMs >= LongestDeliveryMs) return (rate, KeptUp: false);
+        _costs = string.Join(", ", (await CountAsync()).Where(static sum => sum.Value > 0)
+            .Select(sum => FormattableString.Invariant($"{(sum.Value - before[sum.Key]) / successes:0.###} {sum.Key}")));
+        return (rate, KeptUp: true);
     }
 
     private async Task<Dictionary<string, double>> CountAsync()
     {
-        Dictionary<string, long>[] processes =
-            await Task.WhenAll(carts.All.Select(i => carts.GetAsync<Dictionary<string, long>>(i, "counts", cancellationToken)));
+        Dictionary<string, long>[] processes = await GetFromAllAsync<Dictionary<string, long>>("counts");
         Dictionary<string, double> sums =
             Counted.ToDictionary(static one => one.Name, one => processes.Sum(counts => (double)counts.GetValueOrDefault(one.Metric)));
-        foreach ((string thread, double count) in Usage.WakeUps(carts.ProcessIds)) _wakeUps[thread] = count;
-        sums["wake-ups"] = _wakeUps.Values.Sum();
-        sums["µs of CPU time"] = 1e6 * Usage.CpuSeconds(carts.ProcessIds);
+        sums["ms of CPU time"] = 1000 * Usage.CpuSeconds(carts.ProcessIds);
         return sums;
     }
+
+    private Task<JsonNode> ReadStatusAsync() => carts.GetAsync<JsonNode>(0, "quorleans/status.json", cancellationToken);
+
+    private Task<T[]> GetFromAllAsync<T>(string path) => Task.WhenAll(carts.All.Select(i => carts.GetAsync<T>(i, path, cancellationToken)));
 }

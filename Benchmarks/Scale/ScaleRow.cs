@@ -3,29 +3,29 @@ using Quorleans.Benchmarks.Carts;
 namespace Quorleans.Benchmarks.Scale;
 
 /// <summary>A load that is measured at each size.</summary>
-internal sealed record ScaleRow(string Name, Subject Subject, Work Work)
+/// <param name="Name">Its title.</param>
+/// <param name="Subject">The things that it calls.</param>
+/// <param name="Work">The effect of each call.</param>
+/// <param name="Target">The gain of nine nodes over three that is aimed at.</param>
+internal sealed record ScaleRow(string Name, Subject Subject, Work Work, double? Target = null)
 {
+    // Events and puts come last in their clusters, because the checkpoints of their data would slow the next row.
     public static readonly ScaleRow[] All =
     [
-        new("puts", Subject.Keys, Work.Write),
-        new("gets", Subject.Keys, Work.Read),
-        new("writes, grains anywhere", Subject.RandomCarts, Work.Write),
-        new("reads, grains anywhere", Subject.RandomCarts, Work.Read),
-        new("writes, template", Subject.DefaultCarts, Work.Write),
-        new("reads, template", Subject.DefaultCarts, Work.Read),
-        new("writes with an event, template", Subject.DefaultCarts, Work.WriteWithOutbox),
+        new("writes, grains anywhere", Subject.RandomCarts, Work.Write, Target: 2.7),
+        new("reads, grains anywhere", Subject.RandomCarts, Work.Read, Target: 2.5),
+        new("writes by few callers, grains anywhere", Subject.RandomCarts, Work.Write) { HasFewCallers = true },
+        new("gets", Subject.Keys, Work.Read, Target: 2.5),
+        new("puts", Subject.Keys, Work.Write, Target: 2.7),
+        new("writes, template", Subject.DefaultCarts, Work.Write, Target: 2.7),
+        new("reads, template", Subject.DefaultCarts, Work.Read, Target: 2.5),
+        new("writes by few callers, template", Subject.DefaultCarts, Work.Write) { HasFewCallers = true },
+        new("writes with an event, template", Subject.DefaultCarts, Work.WriteWithOutbox, Target: 2),
     ];
 
-    /// <summary>The gain over three nodes that is aimed at; null for a size without a target.</summary>
-    public double? TargetAt(int nodes) => (nodes, Subject) switch
-    {
-        (6, Subject.DefaultCarts) => 1.8,
-        (12, Subject.DefaultCarts) => 3.3,
-        (6, _) => 1.6,
-        (12, _) => 2.5,
-        _ => null,
-    };
-}
+    /// <summary>Whether the row is a closed loop, instead of a search for the capacity.</summary>
+    public bool HasFewCallers { get; init; }
 
-/// <summary>The median rate of a row.</summary>
-internal sealed record ScalePoint(string Store, ScaleRow Row, int Nodes, double Rate);
+    /// <summary>Whether the row needs the template's placement and streams.</summary>
+    public bool IsTemplate => Subject == Subject.DefaultCarts;
+}

@@ -14,4 +14,17 @@ internal enum Subject
 }
 
 /// <summary>The calls that one process makes. Without a time, it uses each of its keys once.</summary>
-internal sealed record ScaleLoad(Subject Subject, Work Work, int Callers, TimeSpan Time = default);
+internal sealed record ScaleLoad(Subject Subject, Work Work, TimeSpan Time = default)
+{
+    /// <summary>The number of keys or carts that each process calls in turn.</summary>
+    public const int Keys = 512;
+
+    /// <summary>The callers of a closed loop. Each makes one call at a time.</summary>
+    public int Callers { get; init; }
+
+    /// <summary>The rate of an open loop, which makes each call when it is due; 0 for a closed loop.</summary>
+    public double PerSecond { get; init; }
+
+    /// <summary>Whether this load activates the grains.</summary>
+    public bool IsFirst { get; init; }
+}

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Orleans.Placement;
 using Quorleans.Clerk;
@@ -8,7 +7,8 @@ namespace Quorleans.Benchmarks.Carts;
 /// <summary>The routes of <c>Benchmarks -- scale</c>. Its callers use carts and keys of the whole cluster.</summary>
 internal static class ScaleRoutes
 {
-    private const int KeysOfCaller = 8, ValueBytes = 256, Lines = 5;
+    private const int ValueBytes = 256, Lines = 5;
+    private static readonly TimeSpan TimeToFindLeaders = TimeSpan.FromSeconds(3);
 
     public static void MapScale(this WebApplication app)
     {
@@ -16,26 +16,21 @@ internal static class ScaleRoutes
         app.Lifetime.ApplicationStopped.Register(counters.Dispose);
         app.MapGet("/counts", counters.Read);
         app.MapPost("/scale", (ScaleLoad load) => RunAsync(load, app.Services));
+        app.MapGet("/deliveries", static (Events events) => events.TakeLatencies());
         if (app.Configuration["Redis"] is null) app.MapQuorleans().RequireAuthorization(static all => all.RequireAssertion(_ => true));
     }
 
     private static async Task<Latencies> RunAsync(ScaleLoad load, IServiceProvider services)
     {
-        int[] histogram = new int[Latencies.Buckets];
-        long start = Stopwatch.GetTimestamp();
-        await Task.WhenAll(Enumerable.Range(0, load.Callers).Select(CallAsync));
-        return new Latencies(Stopwatch.GetElapsedTime(start).TotalSeconds, histogram, Compiled: 0);
-
-        async Task CallAsync(int caller)
+        // A silo asks for the leaders when it places its first grain. Until the answer arrives, it places grains anywhere.
+        if (load is { Subject: Subject.DefaultCarts, IsFirst: true })
         {
-            Func<Task>[] calls = [.. Enumerable.Range(caller * KeysOfCaller, KeysOfCaller).Select(key => CallOf(load, key, services))];
-            for (int next = 0; load.Time == TimeSpan.Zero ? next < calls.Length : Stopwatch.GetElapsedTime(start) < load.Time; next++)
-            {
-                long sent = Stopwatch.GetTimestamp();
-                await calls[next % calls.Length]();
-                Interlocked.Increment(ref histogram[Latencies.BucketOf(Stopwatch.GetElapsedTime(sent))]);
-            }
+            await CallOf(load, ScaleLoad.Keys, services)();
+            await Task.Delay(TimeToFindLeaders);
         }
+
+        Func<Task>[] calls = [.. Enumerable.Range(0, ScaleLoad.Keys).Select(key => CallOf(load, key, services))];
+        return await new ScaleRun(load, calls).RunAsync();
     }
 
     private static Func<Task> CallOf(ScaleLoad load, int number, IServiceProvider services)

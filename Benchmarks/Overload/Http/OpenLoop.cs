@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
+using Quorleans.Benchmarks.Carts;
 
 namespace Quorleans.Benchmarks.Overload;
 
@@ -19,8 +19,8 @@ internal sealed record Outcome(double Due, double Ended, HttpStatusCode? Status)
 /// <param name="urls">The endpoint in each process.</param>
 internal sealed class OpenLoop(Uri[] urls) : IDisposable
 {
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(5);
-    private readonly long _start = Stopwatch.GetTimestamp();
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(100);
+    private readonly Pace _pace = new();
     private readonly ConcurrentQueue<Outcome> _outcomes = [];
 
     // With HTTP/1.1, the waiting requests of a collapsed application would use up the generator's ports.
@@ -32,22 +32,13 @@ internal sealed class OpenLoop(Uri[] urls) : IDisposable
 
     private int _sent;
 
-    public double Now => Stopwatch.GetElapsedTime(_start).TotalSeconds;
+    public double Now => _pace.Now;
 
     public IEnumerable<Outcome> Outcomes => _outcomes;
 
     /// <summary>Sends requests at a rate, and returns without waiting for their responses.</summary>
-    public async Task OfferAsync(double perSecond, double seconds, CancellationToken cancellationToken)
-    {
-        double began = Now;
-        int count = (int)(perSecond * seconds);
-        for (int i = 0; i < count; i++)
-        {
-            double due = began + (i / perSecond);
-            while (Now < due) await Task.Delay(Step, cancellationToken);
-            _ = SendAsync(due);
-        }
-    }
+    public Task OfferAsync(double perSecond, double seconds, CancellationToken cancellationToken) =>
+        _pace.OfferAsync(perSecond, seconds, due => _ = SendAsync(due), cancellationToken);
 
     /// <summary>Lets callers send one request after the other. This closed loop finds the capacity.</summary>
     public Task SaturateAsync(int callers, double seconds, CancellationToken cancellationToken)
@@ -56,7 +47,7 @@ internal sealed class OpenLoop(Uri[] urls) : IDisposable
         return Task.WhenAll(Enumerable.Range(0, callers).Select(async caller =>
         {
             while (Now < end)
-                if (!await SendAsync(Now, caller)) await Task.Delay(20 * Step, cancellationToken);
+                if (!await SendAsync(Now, caller)) await Task.Delay(PauseAfterFailure, cancellationToken);
         }));
     }
 
