@@ -10,8 +10,8 @@ public sealed partial class RaftCore
     internal AdaptiveTimeout? AdaptiveTimeout { get; init; }
 
     /// <summary>
-    /// The ticks that a follower waits longer for its leader, and a leader for its followers. The driver sets them while messages wait in
-    /// its own process. Like the adaptive timeout, they delay only elections.
+    /// The ticks that a follower waits longer for its leader, and a leader for its followers. The driver sets them while its own process is
+    /// congested or stalls. Like the adaptive timeout, they delay only elections.
     /// </summary>
     internal int ExtensionTicks { get; set; }
 

@@ -8,6 +8,8 @@ internal sealed class LoopClock(TimeSpan tick, TimeProvider time)
     private readonly long _tick = (long)(tick.TotalSeconds * time.TimestampFrequency);
     private long _last = time.GetTimestamp();
     private long _next = time.GetTimestamp();
+    private long _wokeAt = time.GetTimestamp();
+    private int _lateTicks;
 
     internal CpuWaits CpuWaits { get; } = new();
 
@@ -22,6 +24,19 @@ internal sealed class LoopClock(TimeSpan tick, TimeProvider time)
         _last += ticks * _tick;
         return (int)Math.Min(ticks, int.MaxValue);
     }
+
+    /// <summary>Called whenever the loop's thread wakes, also without work. So a follower that sleeps for long notices a stall.</summary>
+    /// <param name="longestSleepMs">The longest time for which the thread sleeps.</param>
+    internal void NoteWakeUp(int longestSleepMs)
+    {
+        long now = time.GetTimestamp();
+        long lateTicks = (now - _wokeAt - (longestSleepMs * time.TimestampFrequency / 1000)) / _tick;
+        _wokeAt = now;
+        if (lateTicks > Volatile.Read(ref _lateTicks)) Volatile.Write(ref _lateTicks, (int)Math.Min(lateTicks, int.MaxValue));
+    }
+
+    /// <summary>The longest delay of a wake-up since the last call.</summary>
+    internal int TakeLateTicks() => Interlocked.Exchange(ref _lateTicks, 0);
 
     /// <summary>Sets the next time at which the loop must run: a number of ticks after the last one.</summary>
     internal void Sleep(int ticks) => Volatile.Write(ref _next, _last + ticks * _tick);

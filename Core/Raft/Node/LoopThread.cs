@@ -117,6 +117,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
         lock (_ready)
         {
             if (_disposed) return false;
+            _clock?.NoteWakeUp(MaximumSleepMs);
             int left = Math.Min(_clock?.MillisecondsLeft ?? MaximumSleepMs, MaximumSleepMs);
             if (left == 0 && Volatile.Read(ref _work) is null)
             {

@@ -67,10 +67,12 @@ internal sealed partial class NodeLoop
         // After a pause of the process, do not catch up on all lost ticks, because the messages of that time have not arrived yet. A leader's heartbeat
         // must be due afterwards. The check of its quorum must not be due, because the answers to the last heartbeat may be among these messages.
         (int election, int heartbeat) = (Options.Raft.ElectionTicks, Options.Raft.HeartbeatTicks);
-        int ticks = Math.Min(TakeTicks(), Math.Max(_plannedTicks, Math.Min(_plannedTicks + heartbeat, election - heartbeat)));
+        int passed = TakeTicks();
+        int ticks = Math.Min(passed, Math.Max(_plannedTicks, Math.Min(_plannedTicks + heartbeat, election - heartbeat)));
         Clock.Advance(ticks, lacksCpu: CpuWaits is { Percent: > 0 });
-        if (ticks > 0 && Options.Congestion is { } congestion)
-            Clock.ExtensionTicks = (int)(congestion.ReadExtensionMs() / Options.Raft.TickMilliseconds);
+        if (ticks == 0 || Options.Congestion is not { } congestion) return ticks;
+        int lateTicks = Math.Max(passed - _plannedTicks, _loopClock?.TakeLateTicks() ?? 0);
+        Clock.Extend(congestion.ReadExtensionMs(), lateTicks);
         return ticks;
     }
 

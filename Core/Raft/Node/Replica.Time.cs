@@ -7,7 +7,7 @@ internal sealed partial class Replica
     private long _timedTicks;
     private LogIndex _timeEntry;
 
-    /// <summary>Whether the messages that this replica misses may be waiting in its own process.</summary>
+    /// <summary>Whether the messages that this replica misses may only be late, because the processes are under load.</summary>
     private bool WaitsForOwnProcess => _node.Clock.ExtensionTicks > 0
         && (Core.Role == RaftRole.Leader || (LeaderNode is { } leader && !_node.Options.Congestion!.IsDown(leader)));
 

@@ -6,13 +6,15 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     /// <summary>A turn ends after this time, even if entries or reads are left.</summary>
     internal static readonly TimeSpan TurnLimit = TimeSpan.FromMilliseconds(2);
 
+    private readonly Stalls _stalls = new(options.ElectionTicks);
+
     /// <summary>The number of ticks since the start.</summary>
     internal long Ticks => AdaptiveTimeout.Now;
 
     internal AdaptiveTimeout AdaptiveTimeout { get; } = new(options.ElectionTicks);
 
-    /// <summary>The last result of <see cref="Congestion.ReadExtensionMs"/>, in ticks.</summary>
-    internal int ExtensionTicks { get; set; }
+    /// <summary>The ticks by which messages may be late because of this process's thread pool, or of <see cref="Stalls"/>.</summary>
+    internal int ExtensionTicks { get; private set; }
 
     /// <summary>The timestamp at which this turn began.</summary>
     internal long TurnStarted { get; private set; }
@@ -28,6 +30,14 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     internal void BeginTurn() => TurnStarted = time.GetTimestamp();
 
     internal void Advance(int ticks, bool lacksCpu = false) => AdaptiveTimeout.Advance(ticks, lacksCpu);
+
+    /// <param name="congestionMs">The result of <see cref="Congestion.ReadExtensionMs"/>.</param>
+    /// <param name="lateTicks">The longest time by which the loop or its thread has run late since the last call.</param>
+    internal void Extend(long congestionMs, int lateTicks)
+    {
+        _stalls.Advance(Ticks, lateTicks);
+        ExtensionTicks = Math.Max((int)(congestionMs / options.TickMilliseconds), _stalls.ExtensionTicks);
+    }
 
     internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);
 

@@ -225,8 +225,8 @@ internal sealed partial class NodeHost
         // The next writer of the archive must find the changes that were made during a failover.
         if (Plan.Archive is not null)
             options = options with { WatchWindowBytes = Math.Min(ArchiveWindowBytes, options.MemoryBudgetBytes / 8) };
-        if (Plan.Profile.SharesThreadPool)
-            options = options with { Congestion = (PoolCongestion.OfProcess.ReadExtensionMs, _transport.IsDown) };
+        Func<long> readCongestionMs = Plan.Profile.SharesThreadPool ? PoolCongestion.OfProcess.ReadExtensionMs : static () => 0;
+        options = options with { Congestion = (readCongestionMs, _transport.IsDown) };
         options = Plan.ConfigureNode?.Invoke(options) ?? options;
         NodeService service = await NodeService.OpenAsync(options, store, _transport, _logger).ConfigureAwait(false);
         service.IsRemoved = node => Peers.Configuration.Removed.Contains(node);

@@ -34,7 +34,8 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
     /// <summary>Wakes the loop for its next tick, as <see cref="LoopThread"/> does.</summary>
     private void Wake()
     {
-        int leftMs = Math.Min(_ticks!.MillisecondsLeft, LoopThread.MaximumSleepMs);
+        _ticks!.NoteWakeUp(LoopThread.MaximumSleepMs);
+        int leftMs = Math.Min(_ticks.MillisecondsLeft, LoopThread.MaximumSleepMs);
         if (leftMs == 0) _wake!();
         node.After(node.Elapsing(Math.Max(1, leftMs) * 1000L), Wake);
     }

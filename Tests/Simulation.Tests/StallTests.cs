@@ -1,0 +1,70 @@
+using Quorleans.Raft;
+using Xunit;
+
+namespace Quorleans.Simulation.Tests;
+
+/// <summary>A node whose own process stalls waits longer for the others (decision 0068). All times are virtual.</summary>
+public sealed class StallTests
+{
+    private const int ShortStallMs = 200, UsualFailoverMs = 1_200;
+
+    public static TheoryData<int> Seeds { get; } = [.. Enumerable.Range(1, 10)];
+
+    [Theory, MemberData(nameof(Seeds))]
+    public void ProcessesAtTheirCpuLimit_KeepTheirLeader(int seed)
+    {
+        Random random = new(seed);
+        LivenessCluster cluster = new((ulong)seed, leases: seed % 2 == 0, pulses: seed % 3 == 0);
+        Term term = cluster.Leader.Core("g1")!.Term;
+        foreach (SimulatedNode node in cluster.Nodes) Stall(cluster, node, ShortStallMs);
+
+        // Most stalls are short, but a full garbage collection outlasts the election timeout.
+        for (int i = 0; i < 200; i++)
+            Stall(cluster, cluster.Nodes[random.Next(3)], i % 10 == 0 ? random.Next(600, 1_500) : random.Next(60, ShortStallMs));
+
+        Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Core("g1")!.Term));
+    }
+
+    [Theory, MemberData(nameof(Seeds))]
+    public void LeaderWhoseProcessHasEnded_IsReplacedAsQuicklyAsEver(int seed)
+    {
+        LivenessCluster cluster = AfterStalls(seed);
+        SimulatedNode old = cluster.Leader;
+        foreach (SimulatedNode node in cluster.Nodes) node.KnownDown = old.Name;
+
+        old.Crash(UnsyncedFate.Kept);
+
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, 0, UsualFailoverMs);
+    }
+
+    [Theory]
+    [InlineData(0, 2_200, 2_240 + UsualFailoverMs)]
+    [InlineData(21_000, 0, UsualFailoverMs)]
+    public void FrozenLeader_IsReplacedLater_UntilTheStallsAreForgotten(int calmMs, int leastMs, int mostMs)
+    {
+        LivenessCluster cluster = AfterStalls(seed: 1);
+        cluster.Run(calmMs);
+        SimulatedNode old = cluster.Leader;
+
+        old.Pause();
+
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, leastMs, mostMs);
+    }
+
+    // A node also lengthens its adaptive timeout after a silence, but that ends 10 s after its start.
+    private static LivenessCluster AfterStalls(int seed)
+    {
+        LivenessCluster cluster = new((ulong)seed, pulses: false);
+        foreach (SimulatedNode node in cluster.Followers) Stall(cluster, node, 1_000);
+        cluster.Run(8_000);
+        return cluster;
+    }
+
+    private static void Stall(LivenessCluster cluster, SimulatedNode node, int ms)
+    {
+        node.Pause();
+        cluster.Run(ms);
+        node.Resume();
+        cluster.Run(100);
+    }
+}
