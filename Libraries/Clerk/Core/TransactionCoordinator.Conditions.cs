@@ -65,13 +65,6 @@ internal sealed partial class TransactionCoordinator
         }
     }
 
-    private static void PutSuspectLast(TransactionRun run)
-    {
-        ShardWork suspect = run.Works.Find(work => work.Shard == run.Suspect)!;
-        run.Works.Remove(suspect);
-        run.Works.Add(suspect);
-    }
-
     private void TrySuspect(TransactionRun run, long nowMs)
     {
         if (run.Asked < run.Works.Count)

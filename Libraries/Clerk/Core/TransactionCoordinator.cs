@@ -4,7 +4,8 @@ using static System.Runtime.InteropServices.CollectionsMarshal;
 namespace Quorleans.Clerk;
 
 /// <summary>
-/// Transactions over several shards: two-phase commit (<see cref="CommitPhase"/>). The shard with the highest number is the primary.
+/// Transactions over several shards: two-phase commit (<see cref="CommitPhase"/>). The shard with the highest number is the primary,
+/// unless the transaction names a <see cref="HotShard"/>.
 /// </summary>
 /// <remarks>
 /// <para><b>Deadlocks</b> are impossible. A transaction that waits for a lock holds only locks in shards with lower numbers, so one of the
@@ -78,7 +79,8 @@ internal sealed partial class TransactionCoordinator(ClerkCore clerk, ClerkOptio
         }
 
         run.Works.Sort(static (left, right) => left.Shard.Id.Value.CompareTo(right.Shard.Id.Value));
-        if (run.Suspect is not null) PutSuspectLast(run);
+        if (transaction.Hot is { } hot) PutLast(run, ShardOf(hot.Key));
+        if (run.Suspect is { } suspect) PutLast(run, suspect);
         ShardWork primary = run.Works[^1];
         GroupState group = primary.Shard.Group;
         if (run.Works.Count > 1 && !group.KnowsLogTime)
@@ -132,8 +134,24 @@ internal sealed partial class TransactionCoordinator(ClerkCore clerk, ClerkOptio
         ShardId[] others = new ShardId[run.Works.Count - 1];
         for (int i = 0; i < others.Length; i++) others[i] = run.Works[i].Shard.Id;
         ShardWork primary = run.Works[^1];
+        if (run is { Transaction.Hot: { } hot, Unmet: null }) Renew(primary, hot.Renew());
         byte[] step = CommitStep.Encode(run.Id, others, Encode(primary));
         Send(run, primary, new TransactionPart(CommitPhase.Decide, KeyOf(primary.Shard), step) { Whole = run, Work = primary }, nowMs);
+    }
+
+    private void Renew(ShardWork primary, Txn renewed)
+    {
+        primary.Compares.Clear();
+        foreach (ref readonly TransactionCompare compare in renewed.Compares)
+            if (ShardOf(compare.Key) == primary.Shard) primary.Compares.Add(compare);
+        for (int i = 0; i < primary.Steps.Count; i++) primary.Steps[i] = renewed.ThenSteps[primary.Positions[i]];
+    }
+
+    private static void PutLast(TransactionRun run, ShardState shard)
+    {
+        if (run.Works.Find(work => work.Shard == shard) is not { } last) return;
+        run.Works.Remove(last);
+        run.Works.Add(last);
     }
 
     private void Prepare(TransactionRun run, CommitPhase phase, long nowMs)

@@ -123,7 +123,7 @@ internal sealed class TransactionRun(ClerkOperation whole)
     /// <summary>The id of this round.</summary>
     public TransactionId Id { get; set; }
 
-    /// <summary>The shards of this round by number, except that the suspect is last. The last one is the primary.</summary>
+    /// <summary>The shards of this round by number, except that a hot shard or the suspect is last. The last one is the primary.</summary>
     public List<ShardWork> Works { get; } = [];
 
     /// <summary>The unanswered requests.</summary>

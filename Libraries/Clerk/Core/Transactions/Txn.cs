@@ -62,6 +62,11 @@ public sealed class Txn
 
     internal bool HasVersions { get; private init; } = true;
 
+    internal HotShard? Hot { get; private init; }
+
+    /// <summary>The same, complete transaction with a primary of the caller's choice.</summary>
+    internal Txn DecidedIn(HotShard shard) => new(_compares, _then, _else) { HasVersions = HasVersions, Hot = shard };
+
     internal byte[] Encode() => _encoded ??= TransactionCodec.Encode(_compares, _then, _else);
 
     private static bool OnlyReads(TransactionStep[] steps)

@@ -61,6 +61,27 @@ internal sealed class MovePlanner(QueueOutbox outbox, KeyValueLimits limits, Tim
         return TimeSpan.FromTicks(Math.Clamp(youngest.Ticks / 4, OutboxRelay.LockedPause.Ticks, LongestPause.Ticks));
     }
 
+    /// <summary>
+    /// Divides a page into chains of transactions. The chains may run at the same time, because a grain's entries are all in one of them.
+    /// </summary>
+    /// <param name="entries">Entries in the order of their keys, in which those of a grain are adjacent.</param>
+    public IEnumerable<List<List<OutboxEntry>>> Chain(List<OutboxEntry> entries)
+    {
+        for (int first = 0; first < entries.Count;)
+        {
+            // A chain is one full transaction of whole grains, or else all transactions of its first grain.
+            int end = first + Split(entries[first..]).First().Count;
+            while (end > first && ContinuesGrain(end)) end--;
+            if (end == first) end++;
+            while (ContinuesGrain(end)) end++;
+            yield return [.. Split(entries[first..end])];
+            first = end;
+        }
+
+        bool ContinuesGrain(int at) => at > 0 && at < entries.Count
+            && entries[at].Key.Span.StartsWith(QueueOutbox.GrainOf(entries[at - 1].Key).Span);
+    }
+
     /// <summary>Fills transactions. An entry takes a comparison and a deletion, and each of its records two puts.</summary>
     public IEnumerable<List<OutboxEntry>> Split(List<OutboxEntry> entries)
     {

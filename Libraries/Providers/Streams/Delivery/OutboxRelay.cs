@@ -62,15 +62,24 @@ internal sealed class OutboxRelay : IRelay
         bool isFirst = _from.Length == 0;
         (List<OutboxEntry> entries, byte[]? next) = await _outbox.ReadAsync(_from, shards, cancellationToken).ConfigureAwait(false);
         await CountAsync(isFirst && next is null ? entries : null, shards, cancellationToken).ConfigureAwait(false);
-        foreach (List<OutboxEntry> move in _planner.Split(await TakeReadyAsync(entries, cancellationToken).ConfigureAwait(false)))
-        {
-            if (!await _outbox.MoveAsync(move, epoch, cancellationToken).ConfigureAwait(false)) return LockedPause;
-            Interlocked.Add(ref _waiting, -move.Sum(static entry => entry.Records!.Count));
-        }
+        List<OutboxEntry> ready = await TakeReadyAsync(entries, cancellationToken).ConfigureAwait(false);
+        IEnumerable<Task<bool>> chains = _planner.Chain(ready).Select(chain => MoveAsync(chain, epoch, cancellationToken));
+        if ((await Task.WhenAll(chains).ConfigureAwait(false)).Contains(false)) return LockedPause;
 
         _from = next ?? [];
         if (next is not null) return entries.Count == 0 ? LockedPause : TimeSpan.Zero;
         return _planner.EndPass() ?? (isFirst ? Timeout.InfiniteTimeSpan : TimeSpan.Zero);
+    }
+
+    private async Task<bool> MoveAsync(List<List<OutboxEntry>> chain, long epoch, CancellationToken cancellationToken)
+    {
+        foreach (List<OutboxEntry> move in chain)
+        {
+            if (!await _outbox.MoveAsync(move, epoch, cancellationToken).ConfigureAwait(false)) return false;
+            Interlocked.Add(ref _waiting, -move.Sum(static entry => entry.Records!.Count));
+        }
+
+        return true;
     }
 
     // An entry that must wait holds up the later ones of its grain.

@@ -131,7 +131,7 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
 
     private static long ParseCount(ReadOnlySpan<byte> value) => value.IsEmpty ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
 
-    /// <summary>Appends records and changes other keys, in one transaction. One call at a time.</summary>
+    /// <summary>Appends records and changes other keys, in one transaction. Calls that overlap have no order.</summary>
     /// <param name="records">The records.</param>
     /// <param name="conditions">The conditions that show that no other process has appended them.</param>
     /// <param name="changes">Make the conditions false.</param>
@@ -143,9 +143,12 @@ internal sealed partial class QueueLog(IClerk clerk, string provider, int number
     {
         for (int collisions = 0; collisions < MostCollisions; collisions++)
         {
-            long first = _clock.Take(records.Count, collisions);
-            TxnResult result = await clerk.TransactAsync(Append(records, first, conditions, changes), cancellationToken)
-                .ConfigureAwait(false);
+            long first = 0;
+            Txn Number() => Append(records, first = _clock.Take(records.Count, collisions), conditions, changes);
+
+            // Other appends may pass this one while it locks the other keys. So it takes new numbers when it is decided.
+            Txn append = changes.Length == 0 ? Number() : Number().DecidedIn(new HotShard(_keys.Tail, Number));
+            TxnResult result = await clerk.TransactAsync(append, cancellationToken).ConfigureAwait(false);
             if (result.Succeeded) return true;
             if (!result.Steps[0].Found) await CreateAsync(cancellationToken).ConfigureAwait(false);
             else if (QueuePosition.FromHex(result.Steps[0].Value.Span) is var tail && tail >= first) _clock.Observe(tail);

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Quorleans.Clerk;
@@ -13,7 +12,6 @@ namespace Quorleans.Providers.Streams.Queues;
 /// An entry's key is <c>$outbox/SERVICE/PROVIDER/QUEUE/{GRAIN}/NUMBER-RANDOM</c>. Its tag puts it into the shard of the grain's states,
 /// and its number orders the entries of a grain. One transaction deletes entries and appends their records, so that happens exactly once.
 /// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
 internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
 {
     /// <summary>The length of the random end of an entry's key. An <see cref="OutboxHold"/> has its id there.</summary>
@@ -27,9 +25,8 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
     private const byte Format = 1;
     private readonly QueueKeys _keys = new(store.Name, number);
 
-    // An instance makes one append at a time, and the producers have the other one.
+    // The producers have another instance, whose appends follow each other.
     private readonly QueueLog _appends = new(clerk, store.Name, number, store.Time);
-    private readonly SemaphoreSlim _moving = new(1);
 
     /// <summary>The beginning of all entries' keys.</summary>
     public ReadOnlyMemory<byte> Prefix { get; } = Encoding.ASCII.GetBytes(FormattableString.Invariant($"$outbox/{store.Name}/{number}/"));
@@ -143,12 +140,12 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
         return ([.. page.Items.Select(Decode)], page.Continuation is null ? null : next);
     }
 
-    /// <summary>Moves entries to the end of the queue, in one step.</summary>
+    /// <summary>Moves entries to the end of the queue, in one step. Moves may overlap if they share no grain.</summary>
     /// <param name="entries">Entries with records, in their order.</param>
     /// <param name="epoch">The queue's <see cref="QueueHead.Epoch"/>. A restore that has begun since refuses the move.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>False if another reader has moved one of them.</returns>
-    public async Task<bool> MoveAsync(List<OutboxEntry> entries, long epoch, CancellationToken cancellationToken)
+    public Task<bool> MoveAsync(List<OutboxEntry> entries, long epoch, CancellationToken cancellationToken)
     {
         StreamRecord[] records = [.. entries.SelectMany(static entry => entry.Records!)];
         TransactionStep[] deletions = [.. entries.Select(static entry => Do.Delete(entry.Key))];
@@ -157,17 +154,7 @@ internal sealed class QueueOutbox(IClerk clerk, StreamStore store, int number)
             When.Version(_keys.State, CompareOperator.Equal, epoch),
             .. entries.Select(static entry => When.Version(entry.Key, CompareOperator.Equal, entry.Version)),
         ];
-
-        // Each move locks the queue's tail, so the relays of several groups would only refuse each other.
-        await _moving.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            return await _appends.AppendAsync(records, areUnchanged, deletions, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _moving.Release();
-        }
+        return _appends.AppendAsync(records, areUnchanged, deletions, cancellationToken);
     }
 
     /// <summary>Reads the hold of an entry; null if it has none.</summary>

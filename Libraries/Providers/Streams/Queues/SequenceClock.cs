@@ -4,11 +4,12 @@ namespace Quorleans.Providers.Streams.Queues;
 /// <remarks>
 /// An append succeeds if its numbers are above the queue's tail. With a counter, concurrent writers would always collide; with times they
 /// collide only if one overtakes another. A restored cluster does not repeat the numbers of lost records either, so a token that is newer
-/// than the backup skips no new record.
+/// than the backup skips no new record. Thread-safe.
 /// </remarks>
 internal sealed class SequenceClock(TimeProvider time)
 {
     private const long Second = 1_000_000, FirstLead = 500;
+    private readonly Lock _lock = new();
     private long _last;
     private long _offset;
     private long _offsetUntil;
@@ -24,18 +25,24 @@ internal sealed class SequenceClock(TimeProvider time)
     {
         long now = At(time.GetUtcNow());
         long lead = collisions < 2 ? 0 : Math.Min(FirstLead << Math.Min(collisions - 2, 20), Second);
-        long first = Math.Max(_last + 1, now + (now < _offsetUntil ? _offset : 0) + lead);
-        _last = first + count - 1;
-        return first;
+        lock (_lock)
+        {
+            long first = Math.Max(_last + 1, now + (now < _offsetUntil ? _offset : 0) + lead);
+            _last = first + count - 1;
+            return first;
+        }
     }
 
     /// <summary>Makes all later numbers higher than one of another writer.</summary>
-    public void Pass(long number) => _last = Math.Max(_last, number);
+    public void Pass(long number)
+    {
+        lock (_lock) _last = Math.Max(_last, number);
+    }
 
     /// <summary>Learns the tail after a collision, and follows a faster clock for a while.</summary>
     public void Observe(long tail)
     {
         long now = At(time.GetUtcNow());
-        (_last, _offset, _offsetUntil) = (Math.Max(_last, tail), Math.Max(0, tail - now), now + Second);
+        lock (_lock) (_last, _offset, _offsetUntil) = (Math.Max(_last, tail), Math.Max(0, tail - now), now + Second);
     }
 }
