@@ -86,7 +86,8 @@ internal sealed class SavedCuts(ArchiveSite site)
 
     private bool IsUseful(Cut cut) => cut.Digests is not null && site.Store.HasSeveralGroups;
 
-    private sealed record Record(Cut Cut, long[]? Changed)
+    /// <summary>The value of a key.</summary>
+    internal sealed record Record(Cut Cut, long[]? Changed)
     {
         public static Cut Decode(ReadOnlySpan<byte> value)
         {
