@@ -15,6 +15,10 @@ public sealed class Numbers
 
     [Id(1)]
     public List<Note> Notes { get; set; } = [.. Enumerable.Range(0, NoteCount).Select(static _ => new Note())];
+
+    /// <summary>A member that only the first write of a list sets, so no later one could hide its loss.</summary>
+    [Id(2)]
+    public long? First { get; set; }
 }
 
 [GenerateSerializer]
@@ -30,5 +34,9 @@ internal static class NumberRoutes
     public static void MapNumbers(this IEndpointRouteBuilder routes) =>
         routes.MapPost("/stored/{type}", static async (string type, GrainStates states) => await states
             .ListAllAsync<Numbers>(GrainType.Create(type), Numbers.StateName)
-            .ToDictionaryAsync(static stored => stored.GrainId.Key.ToString(), static stored => stored.State.Items));
+            .ToDictionaryAsync(static stored => stored.GrainId.Key.ToString(), stored => type != "list" || IsWhole(stored.State)
+                ? stored.State.Items
+                : throw new InvalidDataException($"{stored.GrainId} has lost a member.")));
+
+    private static bool IsWhole(Numbers list) => list.First == list.Items[0] && list.Notes.Count == new Numbers().Notes.Count;
 }

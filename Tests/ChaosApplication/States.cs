@@ -11,6 +11,7 @@ public sealed class ListGrain([PersistentState(Numbers.StateName)] IPersistentSt
     public async Task<int> Append(long number)
     {
         if (plant.IsOn && number % 3 == 0) return list.State.Items.Count;
+        if (list.State.Items is []) list.State.First = number;
         list.State.Items.Add(number);
 
         // This renumbers all objects. Every fourth list grows until it is stored in parts.

@@ -26,7 +26,7 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         string secret = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         _cluster = new(folder, places)
         {
-            Environment = _ => new Dictionary<string, string> { ["Orleans__Quorleans__Secret"] = secret },
+            Environment = _ => new Dictionary<string, string> { ["Orleans__Quorleans__Secret"] = secret, ["BesideData"] = "true" },
             Command = place =>
             [
                 _upgraded.Contains(place.Name) ? Programs.ChaosApplication : earlier,
@@ -35,6 +35,9 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         };
         (_all, _first) = (new([.. _cluster.Nodes.Select(_cluster.Http)], Recovery, _log), new([_cluster.Http("n1")], Recovery, _log));
     }
+
+    /// <summary>Whether the earlier version opens the newest data, so that all silos can return to it in the end.</summary>
+    public bool GoesBack { get; init; }
 
     // Six processes with the load of three leave a starting one no CPU time.
     private int Slowness => _cluster.Nodes.Count > 3 ? 5 : 1;
@@ -47,6 +50,7 @@ internal sealed class ApplicationUpgrade : IAsyncDisposable
         Start(new Events(_all, Clients, _log));
         await WorkAsync("all silos run the earlier version", stop);
         await (_cluster.Nodes.Count > 3 ? UpgradeGroupsAsync(stop) : UpgradeThreeAsync(stop));
+        foreach (string node in GoesBack ? _cluster.Nodes : []) await ReplaceAsync($"-{node}", kills: false, stop);
 
         await _end.CancelAsync();
         await Task.WhenAll(_clients);

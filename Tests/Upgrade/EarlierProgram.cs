@@ -36,17 +36,19 @@ internal sealed record EarlierProgram(string Silo, string Client)
         string source = await ExtractAsync(commit, folder);
         string project = Directory.CreateDirectory(Path.Combine(source, "Tests", "Upgraded")).FullName;
         // Before 0.10, the libraries were at the root.
-        bool hasLayers = Directory.Exists(Path.Combine(source, "Libraries"));
+        bool hasLayers = Directory.Exists(Path.Combine(source, "Libraries")), hasPlacement = HasPlacement(folder);
         string providers = Path.Combine(source, hasLayers ? "Libraries" : "", "Providers");
         bool hasOutbox = Directory.Exists(Path.Combine(providers, "Outbox"));
         bool hasTimedEvents = File.Exists(Path.Combine(providers, "Streams", "Queues", "TimedOutbox.cs"));
+        bool hasShedding = Directory.Exists(Path.Combine(source, "Libraries", "Hosting", "Hosts", "Shedding"));
         foreach (FileInfo file in new DirectoryInfo(Path.Combine(Repository, "Tests", "ChaosApplication")).EnumerateFiles())
         {
             if (!hasOutbox && file.Name == "Transfers.cs") continue;
             if (!hasTimedEvents && file.Name == "Deadlines.cs") continue;
             IEnumerable<string> lines = File.ReadLines(file.FullName).Where(line => hasOutbox || !Array.Exists(SinceOutbox, line.Contains));
             if (!hasTimedEvents) lines = lines.Where(static line => !line.Contains("MapDeadlines()", StringComparison.Ordinal));
-            lines = lines.Where(static line => !line.Contains("UseQuorleansPlacement()", StringComparison.Ordinal));
+            if (!hasPlacement) lines = lines.Where(static line => !line.Contains("UseQuorleansPlacement()", StringComparison.Ordinal));
+            if (!hasShedding) lines = lines.Where(static line => !line.Contains("UseQuorleansLoadShedding()", StringComparison.Ordinal));
             if (!hasLayers) lines = lines.Select(static line => line.Replace("../Libraries/", "../", StringComparison.Ordinal));
             await File.WriteAllLinesAsync(Path.Combine(project, file.Name), lines);
         }
@@ -54,6 +56,10 @@ internal sealed record EarlierProgram(string Silo, string Client)
         await PublishAsync(project, program);
         return program;
     }
+
+    /// <summary>Whether the build in a folder has <c>UseQuorleansPlacement</c>, as version 0.10 and later ones do.</summary>
+    public static bool HasPlacement(string folder) =>
+        File.Exists(Path.Combine(folder, "source", "Libraries", "Hosting", "Hosts", "Placement", "DataPlacement.cs"));
 
     /// <summary>Runs a console command on the cluster.</summary>
     /// <param name="cluster">The cluster.</param>

@@ -11,7 +11,8 @@ internal static class UpgradeCommand
         Option<bool> six = new("--six") { Description = "Upgrade six processes of the application, from 0.9 or later, while events wait" };
         Option<string?> from = new("--from")
         {
-            Description = "The commit of the earlier program [default: ee343fb; 3f8c6d94 for an application]", HelpName = "COMMIT",
+            Description = "The commit of the earlier program [default: ee343fb; 3f8c6d94 for an application; 6db819d8 for six]",
+            HelpName = "COMMIT",
         };
         Option<string?> programs = new("--programs") { Description = "A folder with that program, built before: silo/ and client/. It is built there when it is missing [default: a temporary folder]", HelpName = "DIR" };
         RootCommand root = new(
@@ -25,7 +26,7 @@ internal static class UpgradeCommand
             {
                 bool isLarge = parsed.GetValue(six);
                 bool isApplication = isLarge || parsed.GetValue(application);
-                string commit = parsed.GetValue(from) ?? (isLarge ? "72fc5c52" : isApplication ? "3f8c6d94" : "ee343fb");
+                string commit = parsed.GetValue(from) ?? (isLarge ? "6db819d8" : isApplication ? "3f8c6d94" : "ee343fb");
                 await UpgradeRun.RunAsync(commit, parsed.GetValue(programs), isApplication, isLarge ? 6 : 3, stop);
                 return 0;
             }

@@ -38,7 +38,8 @@ internal sealed class UpgradeRun
             programs = Path.GetFullPath(programs ?? Path.Combine(folder, "programs"));
             if (isApplication)
             {
-                await using ApplicationUpgrade upgrade = new(await EarlierProgram.BuildApplicationAsync(commit, programs), folder, places);
+                string earlier = await EarlierProgram.BuildApplicationAsync(commit, programs);
+                await using ApplicationUpgrade upgrade = new(earlier, folder, places) { GoesBack = EarlierProgram.HasPlacement(programs) };
                 await upgrade.RunAsync(stop);
             }
             else
