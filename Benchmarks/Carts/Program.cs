@@ -38,19 +38,10 @@ builder.UseOrleans(silo =>
         if (hasStreams) silo.AddQuorleansStreams(Events.Durable);
         if (isScale) silo.Services.Configure<StreamPubSubOptions>(Events.Durable, all => all.PubSubType = StreamPubSubType.ImplicitOnly);
         if (hasStreams && !isScale) silo.AddMemoryStreams(Events.Memory);
-        if (settings.GetValue("FailureDetection", defaultValue: true)) silo.UseQuorleansFailureDetection();
-#if !BEFORE_0_9
-        silo.UseQuorleansStrictClasses();
-        silo.UseQuorleansHeapLimit();
-#endif
-#if !BEFORE_0_10
-        if (settings.GetValue("BesideData", defaultValue: true)) silo.UseQuorleansPlacement();
-#endif
-#if !BEFORE_0_11
-        if (settings.GetValue("LoadShedding", defaultValue: true)) silo.UseQuorleansLoadShedding();
-#endif
+        silo.UseTemplateSettings(settings);
     }
 
+    // The other stores and the earlier versions get the cache of the defaults, too.
     long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
 

@@ -5,8 +5,8 @@ using Quorleans.Samples.Shop.Grains;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.UseOrleans(silo =>
 {
-    // Clustering, grain states and reminders: all in this process, on its own disk.
-    silo.UseQuorleans();
+    // Clustering, grain states and reminders: all in this process, on its own disk. The defaults are those for production.
+    silo.UseQuorleans().UseQuorleansDefaults(QuorleansDefaults.V0_11);
     silo.AddQuorleansIndex(OrderGrain.ByCustomer);
     silo.AddQuorleansIndex(OrderList.Recent);
 
@@ -15,9 +15,6 @@ builder.UseOrleans(silo =>
 
     // The streams are on the same disks, so they need no broker. With implicit subscribers only, Orleans keeps no state for each stream.
     silo.AddQuorleansStreams(Orders.Provider, configureOrleans: orleans => orleans.ConfigureStreamPubSub(StreamPubSubType.ImplicitOnly));
-
-    // The grains of a frozen process come back within seconds. A breakpoint would freeze one, too.
-    if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();
 });
 
 // A grain in any process reaches the pages that are connected to any other.

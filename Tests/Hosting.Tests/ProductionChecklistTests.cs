@@ -13,13 +13,14 @@ public sealed class ProductionChecklistTests
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux lists its mounts in a file.");
         string secret = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         await using ApplicationSilos silos = new(1);
-        await silos.StartAsync(0, static _ => { });
+        await silos.StartAsync(0, static _ => { }, static silo => silo.Configure<GrainDirectoryOptions>(
+            static cache => cache.CacheSize = 1_000_001));
+        string[] parts = ["slow-detection", "no-placement", "no-load-shedding", "no-heap-limit", "large-directory-cache"];
         Assert.Equal(
-            ["few-machines", "no-tls", "service-id", "temporary-data", "no-backups", "slow-detection", "inferred-classes"],
-            await FindAsync());
+            ["few-machines", "no-tls", "service-id", "temporary-data", "no-backups", .. parts, "inferred-classes"], await FindAsync());
         await silos.StartAsync(
             0, options => (options.Secret, options.Backup.Folder) = (secret, "backups"),
-            static silo => silo.UseQuorleansFailureDetection().UseQuorleansStrictClasses()
+            static silo => silo.UseQuorleansDefaults(QuorleansDefaults.V0_11).UseQuorleansStrictClasses()
                 .Configure<ClusterOptions>(static ids => ids.ServiceId = "shop"));
         Assert.Equal(["few-machines", "temporary-data", "local-backups"], await FindAsync());
 

@@ -106,7 +106,7 @@ step_build() {
   [ "${QUORLEANS_KUBE_OLD_PACKAGES:-}" ] || return 0
   cp -r . ../Old && cd ../Old && rm -rf bin obj
   sed -i -E '/uorleans.*ersion/s/"0\.[0-9]+\.[0-9*]+"/"'"$(old_version)"'"/' Shop.csproj Dockerfile
-  sed -i -E '/UseQuorleans(StrictClasses|HeapLimit|Placement)/d' Program.cs
+  sed -i 's/UseQuorleansDefaults(.*)/UseQuorleansPlacement().UseQuorleansHeapLimit().UseQuorleansFailureDetection()/' Program.cs
   docker build --build-context "packages=$QUORLEANS_KUBE_OLD_PACKAGES" -t "$QUORLEANS_KUBE_REGISTRY/shop:old" .
   docker push "$QUORLEANS_KUBE_REGISTRY/shop:old"
 }

@@ -42,7 +42,7 @@ sed -i '1i using Quorleans.Clerk;
   /^app.Run/i app.MapGet("/stored", (IClerk clerk) => clerk.ScanAllAsync(new ScanRequest { Prefix = "$grains/"u8.ToArray() })\
     .Select(item => System.Text.Encoding.Latin1.GetString(item.Value.Span)));' Program.cs
 # All processes share this machine's CPUs, and have no supervisor. Fast failure detection would end one that is slow to start.
-sed -i /UseQuorleansFailureDetection/d Program.cs
+sed -i 's/V0_11/& with { FailureDetection = false }/' Program.cs
 fails '+ id 1 Passport: string' check --no-restore
 release first --no-build
 git merge-file -q ../branch.txt ../common.txt Tests/classes.txt || true

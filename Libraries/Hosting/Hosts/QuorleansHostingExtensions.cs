@@ -16,7 +16,6 @@ using Quorleans.Hosting;
 using Quorleans.Hosting.Shedding;
 using Quorleans.KeyValue;
 using Quorleans.Providers.Configuration;
-using Quorleans.Providers.Storage;
 using Quorleans.Providers.Streams;
 
 namespace Orleans.Hosting;
@@ -106,7 +105,7 @@ public static class QuorleansHostingExtensions
     public static ISiloBuilder UseQuorleansFailureDetection(this ISiloBuilder silo)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        silo.SetFailureDetection(longestProbe: TimeSpan.FromSeconds(2));
+        FailureDetection.Configure(silo, FailureDetection.LongestProbe);
         BusySilos.AddTo(silo.Services);
         return silo;
     }
@@ -121,8 +120,7 @@ public static class QuorleansHostingExtensions
     public static ISiloBuilder UseQuorleansHeapLimit(this ISiloBuilder silo)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        ContainerHeap.FitProcess();
-        WriteLimiter.OfProcess ??= new WriteLimiter(ContainerHeap.OfProcess.LimitBytes);
+        ContainerHeap.Protect(silo.Services, keepsLimit: false);
         return silo;
     }
 

@@ -66,7 +66,7 @@ public static class QuorleansSiloExtensions
             options.GatewayPort = node.GatewayPort;
             if (node.GatewayListeningAddress is { } address) options.GatewayListeningEndpoint = new(address, node.GatewayPort);
         });
-        silo.SetFailureDetection(longestProbe: null);
+        FailureDetection.Configure(silo, longestProbe: null);
         silo.Configure<ClusterMembershipOptions>(static options => options.MaxJoinAttemptTime = TimeSpan.FromSeconds(60));
         silo.Configure<SiloMessagingOptions>(SetMessaging);
         SetIdlePace(silo);
@@ -106,28 +106,6 @@ public static class QuorleansSiloExtensions
         silo.AddNodePlacement();
         StateLeaderPlacement.AddTo(silo.Services);
         silo.Services.AddSingleton<Providers.Streams.Appending.IAppenderDirectory, AppenderDirectory>();
-    }
-
-    /// <summary>Decides how long the addresses of a dead silo remain in use. Raft's own timers detect a dead leader.</summary>
-    /// <param name="silo">The silo's builder.</param>
-    /// <param name="longestProbe">
-    /// The longest timeout of a probe; null for Orleans' 4 s. Orleans evicts no silo that has sent a message within twice this time.
-    /// </param>
-    internal static void SetFailureDetection(this ISiloBuilder silo, TimeSpan? longestProbe)
-    {
-        silo.Configure<ClusterMembershipOptions>(options =>
-        {
-            // Orleans adapts the interval to the round trips. Its lower limit would double the number of probes.
-            options.MinProbeTimeout = options.ProbeTimeout = TimeSpan.FromSeconds(1);
-            if (longestProbe is { } longest) options.MaxProbeTimeout = longest;
-            options.NumMissedProbesLimit = 2;
-            // A single silo with a problem must not evict the others.
-            options.NumVotesForDeathDeclaration = 2;
-            options.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-            options.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(2);
-        });
-        // Reconnect to a restarted peer soon.
-        silo.Configure<ConnectionOptions>(static options => options.ConnectionRetryDelay = TimeSpan.FromMilliseconds(200));
     }
 
     // Periodic work of Orleans that a store does not need every second: each round wakes threads on all silos.

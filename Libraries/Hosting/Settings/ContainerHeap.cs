@@ -1,3 +1,7 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Quorleans.Providers.Storage;
+
 namespace Quorleans.Hosting;
 
 /// <summary>The limit of an application's heap, in relation to its container (decision 0064).</summary>
@@ -7,6 +11,9 @@ internal readonly record struct ContainerHeap(long LimitBytes, long HighLoadByte
 {
     // The compiled code, type data and native buffers of a web application with a silo.
     private const long NativeBytes = 150 << 20;
+
+    // An entry of the grain directory's cache takes up to 450 bytes. Orleans' default is a million entries.
+    private const int HeapBytesForDirectoryEntry = 10_000, MostDirectoryEntries = 1_000_000;
 
     public static ContainerHeap OfProcess
     {
@@ -19,6 +26,17 @@ internal readonly record struct ContainerHeap(long LimitBytes, long HighLoadByte
             };
         }
     }
+
+    /// <summary>Whether a variable or the runtime's configuration sets the limit of this process's heap.</summary>
+    public static bool IsLimitConfigured =>
+        (from suffix in (string[])["", "Percent", "SOH", "SOHPercent"]
+         let name = $"HeapHardLimit{suffix}"
+         select AppContext.GetData($"System.GC.{name}") ?? AppContext.GetData($"GC{name}")
+            ?? Environment.GetEnvironmentVariable($"DOTNET_GC{name}") ?? Environment.GetEnvironmentVariable($"COMPlus_GC{name}"))
+        .Any(static value => value is not (null or ""));
+
+    /// <summary>The size of the grain directory's cache that takes at most 5 % of the heap.</summary>
+    public int DirectoryEntries => (int)Math.Min(LimitBytes / HeapBytesForDirectoryEntry, MostDirectoryEntries);
 
     /// <summary>Whether a setting or a container has given the limit, however high it is.</summary>
     public bool HasHardLimit { get; init; }
@@ -37,9 +55,17 @@ internal readonly record struct ContainerHeap(long LimitBytes, long HighLoadByte
     /// <summary>Whether the container has no room for a full heap beside the native memory.</summary>
     public bool RisksKill => SafeLimitBytes is not null && LimitBytes + NativeBytes > HighLoadBytes / 9 * 10;
 
-    /// <summary>Lowers the limit of this process's heap to <see cref="SafeLimitBytes"/>.</summary>
+    /// <summary>Lowers the limit of this process's heap to <see cref="SafeLimitBytes"/>, and limits the states being written.</summary>
+    /// <param name="silo">The services of the silo that asks for it.</param>
+    /// <param name="keepsLimit">Whether the heap's limit stays.</param>
     /// <exception cref="ClusterException">The heap is larger already.</exception>
-    public static void FitProcess()
+    public static void Protect(IServiceCollection silo, bool keepsLimit)
+    {
+        if (!keepsLimit) FitProcess();
+        silo.TryAddSingleton(WriteLimiter.OfProcess ??= new WriteLimiter(OfProcess.LimitBytes));
+    }
+
+    private static void FitProcess()
     {
         if (OfProcess.SafeLimitBytes is not { } bytes) return;
         AppContext.SetData("GCHeapHardLimit", (ulong)bytes);

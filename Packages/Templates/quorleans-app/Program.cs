@@ -2,7 +2,6 @@ using Company.App;
 #if (kubernetes)
 using OpenTelemetry.Metrics;
 #endif
-using Orleans.Configuration;
 
 // To reload appsettings.json, ASP.NET would watch all files below this folder, and wake up at each write of the store.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(["--hostBuilder:reloadConfigOnChange=false", .. args]);
@@ -11,24 +10,11 @@ builder.UseOrleans(silo =>
     // The data is in ./quorleans. Properties/launchSettings.json sets the archive, so that tests do not write to it.
     silo.UseQuorleans();
 
+    // The settings that version 0.11 recommends for production, such as load shedding. Your own settings win.
+    silo.UseQuorleansDefaults(QuorleansDefaults.V0_11);
+
     // After a change of a class, only names and attributes decide where a stored value belongs. Tests/ClassTests.cs checks them.
     silo.UseQuorleansStrictClasses();
-
-    // From the fourth node on, each grain runs on the silo that leads its data.
-    silo.UseQuorleansPlacement();
-
-    // In a peak of traffic, excess requests get 503 before they take CPU time and memory from the others.
-    silo.UseQuorleansLoadShedding();
-
-    // In a small container, .NET's limit for the heap leaves too little for the rest of the process.
-    silo.UseQuorleansHeapLimit();
-
-    // Orleans would cache the addresses of a million grains, which alone can fill a small container. These take 5 % of the heap.
-    long heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-    silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = (int)Math.Min(heapBytes / 10_000, 1_000_000));
-
-    // Moves the grains of a frozen process within seconds. It would also end a process that waits at a breakpoint.
-    if (!builder.Environment.IsDevelopment()) silo.UseQuorleansFailureDetection();
 });
 builder.Services.AddHealthChecks().AddQuorleans().AddQuorleansMayStop();
 #if (kubernetes)

@@ -2,6 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Metadata;
+using Orleans.Placement.Rebalancing;
+using Orleans.Placement.Repartitioning;
 using Orleans.Runtime.Placement;
 using Quorleans.Clerk;
 using Quorleans.Providers;
@@ -17,6 +19,34 @@ internal sealed class DataPlacement : PlacementStrategy
     private const string Property = "quorleans-beside-data";
 
     public static void AddTo(IServiceCollection services)
+    {
+        services.Replace(ServiceDescriptor.Singleton(new Choice(IsWanted: true)));
+        AddServices(services);
+    }
+
+    /// <summary>Adds the placement unless the application has, or will have, a placement of its own for all classes.</summary>
+    public static void AddAsDefaultTo(IServiceCollection services)
+    {
+        // The resolvers themselves cannot be asked for, because they depend on the properties that this choice decides.
+        services.TryAddSingleton(_ => new Choice(IsWanted: !HasOwnPlacement(services)));
+        AddServices(services);
+    }
+
+    /// <summary>Whether a silo has called for this placement, also if its own one has won.</summary>
+    public static bool IsAddedTo(IServiceProvider silo) => silo.GetService<Choice>() is not null;
+
+    private static bool HasOwnPlacement(IServiceCollection services)
+    {
+        ILookup<Type, Type?> classes = services.Where(static service => !service.IsKeyedService)
+            .ToLookup(static service => service.ServiceType, static service => service.ImplementationType);
+        bool hasStrategy = !classes[typeof(PlacementStrategy)].SequenceEqual([typeof(ResourceOptimizedPlacement)]);
+        bool hasResolver = classes[typeof(IPlacementStrategyResolver)].Any(static resolver =>
+            resolver?.Assembly != typeof(PlacementStrategyResolver).Assembly && resolver?.Assembly != typeof(DataPlacement).Assembly);
+        bool movesGrains = classes.Contains(typeof(IActivationRebalancer)) || classes.Contains(typeof(IImbalanceToleranceRule));
+        return hasStrategy || hasResolver || movesGrains;
+    }
+
+    private static void AddServices(IServiceCollection services)
     {
         services.TryAddSingleton<ShardLeaders>();
         services.TryAddKeyedSingleton<IPlacementDirector, Director>(typeof(DataPlacement));
@@ -35,12 +65,14 @@ internal sealed class DataPlacement : PlacementStrategy
     public static bool IsUsed(IServiceProvider silo) => silo.GetRequiredService<IClusterManifestProvider>().Current.AllGrainManifests
         .Any(static manifest => manifest.Grains.Values.Any(IsOn));
 
+    private sealed record Choice(bool IsWanted);
+
     // A grain without such a state has no data to be near, and a move would lose what it keeps in memory.
-    private sealed class Marker(IServiceProviderIsKeyedService services) : IGrainPropertiesProvider
+    private sealed class Marker(Choice choice, IServiceProviderIsKeyedService services) : IGrainPropertiesProvider
     {
         public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
         {
-            if (GrainClasses.IsOfOrleans(grainClass)) return;
+            if (!choice.IsWanted || GrainClasses.IsOfOrleans(grainClass)) return;
             IEnumerable<string> providers = GrainClasses.DeclarationsOf(grainClass).Select(static state => state.Provider);
             if (providers.Any(name => services.IsKeyedService(typeof(RegisteredStorage), name))) properties[Property] = "1";
         }

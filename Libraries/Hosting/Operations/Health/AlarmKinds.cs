@@ -75,6 +75,10 @@ internal static class AlarmKinds
     public static AlarmKind OpenBrowser { get; } = Add("open-browser", AlarmSource.Doctor, AlarmScope.Other);
     public static AlarmKind SlowDetection { get; } = Add("slow-detection", AlarmSource.Doctor, AlarmScope.Other);
     public static AlarmKind InferredClasses { get; } = Add("inferred-classes", AlarmSource.Advice, AlarmScope.Other);
+    public static AlarmKind NoPlacement { get; } = Add("no-placement", AlarmSource.Advice, AlarmScope.Other);
+    public static AlarmKind NoLoadShedding { get; } = Add("no-load-shedding", AlarmSource.Advice, AlarmScope.Other);
+    public static AlarmKind NoHeapLimit { get; } = Add("no-heap-limit", AlarmSource.Advice, AlarmScope.Other);
+    public static AlarmKind LargeDirectoryCache { get; } = Add("large-directory-cache", AlarmSource.Advice, AlarmScope.Other);
     public static AlarmKind InMemory { get; } = Add("in-memory", AlarmSource.Advice, AlarmScope.Other);
 
     /// <summary>All rows.</summary>

@@ -4,10 +4,12 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Quorleans.Archive;
 using Quorleans.GrainInterfaces;
+using Quorleans.Hosting.Shedding;
 using Quorleans.Providers;
 using Quorleans.Providers.Configuration;
 using Quorleans.Providers.Indexes;
 using Quorleans.Providers.Shapes;
+using Quorleans.Providers.Storage;
 using Quorleans.Providers.Storage.Json;
 
 namespace Quorleans.Hosting;
@@ -17,6 +19,7 @@ namespace Quorleans.Hosting;
 /// </summary>
 internal static class ProductionChecklist
 {
+    private const string CallDefaults = "Call UseQuorleansDefaults(QuorleansDefaults.V0_11) on all silos";
     private static readonly TimeSpan SlowDetection = TimeSpan.FromSeconds(10);
 
     private static readonly (AlarmKind Kind, Func<Setup, bool> IsUnmet, string Problem, string Action)[] Items =
@@ -40,7 +43,18 @@ internal static class ProductionChecklist
         (AlarmKinds.OpenBrowser, static node => node.Host.HasOpenBrowser, "the browser shows all data to every signed-in user",
             "Call RequireAuthorization on the result of MapQuorleansBrowser, with a policy that asks for a role or a claim."),
         (AlarmKinds.SlowDetection, static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
-            "Orleans is slow to move the grains of a frozen host", "Call UseQuorleansFailureDetection on all silos."),
+            "Orleans is slow to move the grains of a frozen host",
+            $"{CallDefaults}, outside the environment Development, or only UseQuorleansFailureDetection."),
+        (AlarmKinds.NoPlacement, static node => node.IsApplication && !DataPlacement.IsAddedTo(node.Silo),
+            "grains do not run beside their data, which matters from the fourth node on",
+            $"{CallDefaults}, or only UseQuorleansPlacement."),
+        (AlarmKinds.NoLoadShedding, static node => node.Lacks<LoadShedder>(),
+            "nothing refuses excess requests in a peak of traffic", $"{CallDefaults}, or only UseQuorleansLoadShedding."),
+        (AlarmKinds.NoHeapLimit, static node => node.Lacks<WriteLimiter>(),
+            "a burst of large writes can fill the heap, and the heap a small container", $"{CallDefaults}, or only UseQuorleansHeapLimit."),
+        (AlarmKinds.LargeDirectoryCache, static node => node.HasLargeDirectoryCache,
+            "the cache of Orleans' grain directory can take more than 5 % of the heap",
+            $"{CallDefaults}, or lower GrainDirectoryOptions.CacheSize."),
         (AlarmKinds.InferredClasses, static node => node.InfersClasses,
             "changed state classes are read with inferences, which can be wrong",
             "Call UseQuorleansStrictClasses on all silos; docs/classes.md has the steps."),
@@ -121,6 +135,11 @@ internal static class ProductionChecklist
 
         public ClusterMembershipOptions Probes => Silo.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value;
 
+        public bool IsApplication => Host.Plan.Profile.Memory.HasApplication;
+
+        public bool HasLargeDirectoryCache => IsApplication
+            && Silo.GetRequiredService<IOptions<GrainDirectoryOptions>>().Value.CacheSize > ContainerHeap.OfProcess.DirectoryEntries;
+
         public bool LacksServiceId =>
             ServiceId == ClusterOptions.DefaultServiceId && Silo.GetService<IConfiguration>()?["Orleans:ServiceId"] is null;
 
@@ -139,6 +158,8 @@ internal static class ProductionChecklist
             Host.Plan.Archive?.Location is { } folder && ArchiveLocation.IsFolder(folder) && SharesDevice(folder);
 
         private string Data => Host.Self!.Data;
+
+        public bool Lacks<TService>() => IsApplication && !Silo.GetRequiredService<IServiceProviderIsService>().IsService(typeof(TService));
 
         private bool SharesDevice(string folder) => MountOf(folder) is [var device, ..] && device == MountOf(Data)?[0];
 
