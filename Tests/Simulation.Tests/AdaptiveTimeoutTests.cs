@@ -87,7 +87,11 @@ public sealed class AdaptiveTimeoutTests
 
         SimulatedNode old = cluster.Leader;
         old.Crash(UnsyncedFate.Kept);
-        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalSeconds, 0, 9.1);
+
+        // The bound is that of the first election. With seed 2, both followers campaign in the same tick, so a second one follows.
+        bool HasElection() => cluster.Nodes.Any(node => node != old && node.Core("g1")!.Term > term);
+        Assert.True(cluster.World.RunUntil(HasElection, TimeSpan.FromSeconds(9.1)));
+        Assert.InRange(cluster.AwaitSuccessorOf(old).TotalSeconds, 0, 4.5);
     }
 
     [Theory]

@@ -6,7 +6,7 @@ namespace Quorleans.Simulation.Tests;
 /// <summary>A node whose own process stalls waits longer for the others (decision 0068). All times are virtual.</summary>
 public sealed class StallTests
 {
-    private const int ShortStallMs = 200, UsualFailoverMs = 1_200;
+    private const int StartMs = 10_000, ShortStallMs = 200, UsualFailoverMs = 1_200;
 
     public static TheoryData<int> Seeds { get; } = [.. Enumerable.Range(1, 10)];
 
@@ -15,6 +15,7 @@ public sealed class StallTests
     {
         Random random = new(seed);
         LivenessCluster cluster = new((ulong)seed, leases: seed % 2 == 0, pulses: seed % 3 == 0);
+        cluster.Run(StartMs);
         Term term = cluster.Leader.Core("g1")!.Term;
         foreach (SimulatedNode node in cluster.Nodes) Stall(cluster, node, ShortStallMs);
 
@@ -51,12 +52,12 @@ public sealed class StallTests
         Assert.InRange(cluster.AwaitSuccessorOf(old).TotalMilliseconds, leastMs, mostMs);
     }
 
-    // A node also lengthens its adaptive timeout after a silence, but that ends 10 s after its start.
+    // A node forgets the stalls of its start. These come later, and are too short for the adaptive timeout to notice.
     private static LivenessCluster AfterStalls(int seed)
     {
         LivenessCluster cluster = new((ulong)seed, pulses: false);
-        foreach (SimulatedNode node in cluster.Followers) Stall(cluster, node, 1_000);
-        cluster.Run(8_000);
+        cluster.Run(StartMs);
+        foreach (SimulatedNode node in cluster.Followers) Stall(cluster, node, ShortStallMs);
         return cluster;
     }
 

@@ -11,8 +11,11 @@ namespace Quorleans.Raft;
 /// <param name="electionTicks">The configured election timeout, which a calm node uses.</param>
 internal sealed class AdaptiveTimeout(int electionTicks)
 {
-    // With the default options, a node at the largest multiplier waits for at least 2.2 s, and it is calm again after 20 s.
-    private const int LargestMultiplier = 8, CalmAfterTimeouts = 72, Margin = 3;
+    /// <summary>With the default options, a node at this multiplier waits for at least 2.2 s.</summary>
+    public const int LargestMultiplier = 8;
+
+    // With the default options, a node is calm again after 20 s.
+    private const int CalmAfterTimeouts = 72, Margin = 3;
 
     // A new process is slow while it compiles its code. A timeout that grew in the first 10 s ends then, so it delays no later failover.
     private const int StartTimeouts = 36;
@@ -37,6 +40,9 @@ internal sealed class AdaptiveTimeout(int electionTicks)
     /// </summary>
     public bool IsStarved => Now < _lacksCpuUntil && Multiplier == LargestMultiplier && Now >= StartedAt;
 
+    /// <summary>The time at which a node forgets a slowness that it meets now.</summary>
+    public long ForgetsAt => Now < StartedAt ? StartedAt : Now + (Starvation * CalmTicks);
+
     private long StartedAt => (long)StartTimeouts * electionTicks;
 
     private long CalmTicks => (long)CalmAfterTimeouts * electionTicks;
@@ -60,6 +66,6 @@ internal sealed class AdaptiveTimeout(int electionTicks)
         bool wasOutage = ticks > 2L * Starvation * LargestMultiplier * electionTicks;
         if (ticks < electionTicks || wasOutage) return;
         Multiplier = (int)Math.Clamp(Margin * ticks / electionTicks, Multiplier, LargestMultiplier);
-        _calmAt = Now < StartedAt ? StartedAt : Now + (Starvation * CalmTicks);
+        _calmAt = ForgetsAt;
     }
 }

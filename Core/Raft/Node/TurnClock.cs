@@ -35,8 +35,11 @@ internal sealed class TurnClock(RaftOptions options, TimeProvider time)
     /// <param name="lateTicks">The longest time by which the loop or its thread has run late since the last call.</param>
     internal void Extend(long congestionMs, int lateTicks)
     {
-        _stalls.Advance(Ticks, lateTicks);
-        ExtensionTicks = Math.Max((int)(congestionMs / options.TickMilliseconds), _stalls.ExtensionTicks);
+        _stalls.Advance(AdaptiveTimeout, lateTicks);
+
+        // The adaptive timeout may have grown for the same stalls, and the two must not add up.
+        int stallTicks = _stalls.ExtensionTicks - ((AdaptiveTimeout.SilenceMultiplier - 1) * ElectionTicks);
+        ExtensionTicks = Math.Max((int)(congestionMs / options.TickMilliseconds), stallTicks);
     }
 
     internal long TickAfter(long ms) => Ticks + (ms / options.TickMilliseconds);

@@ -12,9 +12,6 @@ internal sealed class Stalls(int electionTicks)
 
     // The longest stall of a loaded process is about ten times its usual one, and a message meets the stalls of two processes.
     private const int TicksPerStalledTick = 16;
-
-    // The bound and the memory are those of the adaptive timeout: 2.2 s and 20 s.
-    private const int LongestTimeouts = 8, RememberedTimeouts = 72;
     private readonly int _leastTicks = Math.Max(2, electionTicks / StallsInTimeout);
     private long _forgetsAt;
 
@@ -22,14 +19,14 @@ internal sealed class Stalls(int electionTicks)
     public int ExtensionTicks { get; private set; }
 
     /// <summary>Called in each turn.</summary>
-    /// <param name="now">The node's ticks since its start.</param>
+    /// <param name="timeout">The node's adaptive timeout, whose clock, bound and memory apply.</param>
     /// <param name="lateTicks">The longest time by which the loop or its thread has run late since the last call.</param>
-    public void Advance(long now, int lateTicks)
+    public void Advance(AdaptiveTimeout timeout, int lateTicks)
     {
-        if (now >= _forgetsAt) ExtensionTicks = 0;
+        if (timeout.Now >= _forgetsAt) ExtensionTicks = 0;
         if (lateTicks < _leastTicks) return;
-        long wanted = Math.Min((long)TicksPerStalledTick * lateTicks, (long)LongestTimeouts * electionTicks);
+        long wanted = Math.Min((long)TicksPerStalledTick * lateTicks, (long)AdaptiveTimeout.LargestMultiplier * electionTicks);
         ExtensionTicks = Math.Max(ExtensionTicks, (int)wanted);
-        _forgetsAt = now + ((long)RememberedTimeouts * electionTicks);
+        _forgetsAt = timeout.ForgetsAt;
     }
 }
