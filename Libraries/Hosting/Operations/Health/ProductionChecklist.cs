@@ -44,7 +44,8 @@ internal static class ProductionChecklist
             "Call RequireAuthorization on the result of MapQuorleansBrowser, with a policy that asks for a role or a claim."),
         (AlarmKinds.SlowDetection, static node => node.Probes.ProbeTimeout * node.Probes.NumMissedProbesLimit > SlowDetection,
             "Orleans is slow to move the grains of a frozen host",
-            $"{CallDefaults}, outside the environment Development, or only UseQuorleansFailureDetection."),
+            $"{CallDefaults}, or only UseQuorleansFailureDetection. "
+            + "The defaults leave it out in the environment Development, and keep your own ProbeTimeout and NumMissedProbesLimit."),
         (AlarmKinds.NoPlacement, static node => node.IsApplication && !DataPlacement.IsAddedTo(node.Silo),
             "grains do not run beside their data, which matters from the fourth node on",
             $"{CallDefaults}, or only UseQuorleansPlacement."),
