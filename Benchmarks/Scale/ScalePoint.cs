@@ -7,7 +7,7 @@ namespace Quorleans.Benchmarks.Scale;
 /// <param name="Rates">The operations a second in each round, in ascending order.</param>
 internal sealed record ScalePoint(string Store, ScaleRow Row, int Nodes, double[] Rates)
 {
-    private const double WidestRange = 1.25;
+    public const double WidestRange = 1.25;
 
     public double Rate => Rates[Rates.Length / 2];
 

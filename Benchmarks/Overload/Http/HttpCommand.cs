@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quorleans.Benchmarks.Application;
 using Quorleans.Benchmarks.Peers;
+using static System.FormattableString;
 using static Quorleans.Benchmarks.Application.ApplicationCommand;
 
 namespace Quorleans.Benchmarks.Overload;
@@ -13,35 +14,41 @@ internal sealed class HttpCommand : Command
 
     private readonly Option<int> _quota = Number("--quota", "The percent of a core for each process.", 25, 5);
     private readonly Option<int> _seconds = Number("--seconds", "Seconds of a peak, and the longest wait for the recovery.", 40, 4);
+    private readonly Option<int> _rounds = Number("--rounds", "How often each store's curve is measured, with new processes.", 1, 1);
     private readonly Option<FileInfo> _chart = new("--chart") { Description = "Draws the curve into this SVG file.", HelpName = "FILE" };
     private readonly Option<FileInfo> _program = NewProgramOption();
     private readonly Option<bool> _alone = new("--without-redis") { Description = "Measure only Quorleans." };
     private readonly Option<DirectoryInfo> _folder = DataFolder.NewOption();
 
     public HttpCommand()
-        : base("http", "Offer a web application 0.5 to 5 times its capacity in an open loop, beside Redis: about 10 minutes. "
-            + "It needs root on Linux.")
+        : base("http", "Offer a web application 0.5 to 5 times its capacity in an open loop, beside Redis: about 10 minutes "
+            + "for each round. It needs root on Linux.")
     {
-        foreach (Option option in (Option[])[_quota, _seconds, _chart, _program, _alone, _folder]) Add(option);
+        foreach (Option option in (Option[])[_quota, _seconds, _rounds, _chart, _program, _alone, _folder]) Add(option);
         SetAction(parsed => DataFolder.MeasureInAsync(parsed.GetValue(_folder), (folder, stop) => RunAsync(parsed, folder, stop)));
     }
 
-    private static IEnumerable<Mark> Judge(LoadPoint point, int seconds)
+    private static IEnumerable<Mark> Judge(LoadRounds point, int seconds)
     {
-        string what = FormattableString.Invariant($"{point.Store}, {point.Times} × {point.Capacity:F0} a second");
+        string what = Invariant($"{point.Store}, {point.Times} × {point.Capacity:F0} a second");
+        string successes = Invariant($"{what}: successes ({point.Rounds[0].Share:F2} to {point.Rounds[^1].Share:F2})");
         Mark[] ofPeak =
         [
-            Mark.AtLeast($"{what}: successes", point.Successes / point.Capacity, 0.8, "×"),
-            point.P99Seconds is { } p99 ? Mark.AtMost($"{what}: p99", p99, 2, "s") : new($"{what}: p99", "no success", "≤ 2 s", false),
+            Mark.AtLeast(successes, point.Median.Share, 0.8, "×"),
+            point.WorstP99Seconds is { } p99
+                ? Mark.AtMost($"{what}: p99", p99, 2, "s")
+                : new($"{what}: p99", "no success", "≤ 2 s", false),
         ];
-        bool isOurs = point.Store == Store.Quorleans;
-        foreach (Mark mark in ofPeak) yield return isOurs && point.IsPeak ? mark : Mark.Beside(mark.What, mark.Measured);
-        if (isOurs && point.Times < 1) yield return new($"{what}: refusals", $"{point.Refused}", "0", point.Refused == 0);
-        if (!point.IsPeak) yield break;
+        bool isOurs = point.Store == Store.Quorleans, isPeak = point.Median.IsPeak;
+        foreach (Mark mark in ofPeak) yield return isOurs && isPeak ? mark : Mark.Beside(mark.What, mark.Measured);
+        if (isOurs && !point.Agree) yield return new Mark(successes, "unusable", "rounds within a quarter", Met: false);
+        int refused = point.Rounds.Sum(static round => round.Refused);
+        if (isOurs && point.Times < 1) yield return new($"{what}: refusals", $"{refused}", "0", refused == 0);
+        if (!isPeak) yield break;
 
-        string recovery = point.RecoverySeconds is { } after ? $"{after} s" : $"over {seconds} s";
+        string recovery = point.WorstRecoverySeconds is { } after ? $"{after} s" : $"over {seconds} s";
         yield return isOurs
-            ? new($"{what}: recovery", recovery, "≤ 10 s", point.RecoverySeconds <= 10)
+            ? new($"{what}: recovery", recovery, "≤ 10 s", point.WorstRecoverySeconds <= 10)
             : Mark.Beside($"{what}: recovery", recovery);
     }
 
@@ -58,13 +65,17 @@ internal sealed class HttpCommand : Command
         if (Stage.Missing(Store.Redis, redis: null) is { } missing) Turns.Say(missing);
         else if (!parsed.GetValue(_alone)) stores.Add(Store.Redis);
 
-        List<LoadPoint> points = [];
-        foreach (string store in stores)
+        List<LoadPoint> measured = [];
+        for (int round = 0; round < parsed.GetValue(_rounds); round++)
         {
-            LoadCurve curve = new(setup, store, quota, seconds, cancellationToken);
-            points.AddRange((await curve.MeasureAsync(Multiples)).OrderBy(static point => point.Times));
+            foreach (string store in stores)
+            {
+                LoadCurve curve = new(setup, store, quota, seconds, cancellationToken);
+                measured.AddRange(await curve.MeasureAsync(Multiples));
+            }
         }
 
+        List<LoadRounds> points = LoadRounds.Of(measured);
         if (parsed.GetValue(_chart) is { } chart)
             await File.WriteAllTextAsync(chart.FullName, LoadChart.Draw(points) + "\n", cancellationToken);
         return Report.End([.. points.SelectMany(point => Judge(point, seconds))]);

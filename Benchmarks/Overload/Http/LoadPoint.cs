@@ -11,6 +11,9 @@ internal sealed record LoadPoint(string Store, double Capacity, double Times, do
 {
     public bool IsPeak => Times > 1;
 
+    /// <summary>The successes, as a share of the capacity.</summary>
+    public double Share => Successes / Capacity;
+
     /// <summary>The seconds from the end of a peak to normal service; null if that did not return in time.</summary>
     public int? RecoverySeconds { get; init; }
 }
