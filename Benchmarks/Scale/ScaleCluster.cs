@@ -17,7 +17,9 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
     private const double LongestCallMs = 1000, LongestDeliveryMs = 2000;
     private const int FirstCallers = 32, GrainCallers = 128, KeyCallers = 1024;
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan FillingTime = TimeSpan.FromSeconds(10);
+
+    // A cluster has up to one group for each node. This many puts take each group through about three checkpoints.
+    private const int FillingPutsForEachNode = 300_000;
 
     // Each look takes from the quota of the processes.
     private static readonly TimeSpan LookForEvents = TimeSpan.FromMilliseconds(400);
@@ -54,8 +56,7 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
     /// <summary>Activates all grains of the rows, and compiles their code.</summary>
     public async Task WarmAsync()
     {
-        // A new node allocates the files of its log, and has made no checkpoint yet. Puts get it past that in the least time.
-        if (!IsControl) await RunAsync(new ScaleLoad(Subject.Keys, Work.Write, FillingTime) { Callers = KeyCallers });
+        if (!IsControl) await FillLogsAsync();
         foreach (ScaleRow row in trial.Rows.DistinctBy(static row => row.Subject))
             await RunAsync(new ScaleLoad(row.Subject, Work.Write) { Callers = FirstCallers, IsFirst = true });
         foreach (ScaleRow row in trial.Rows) await RunAsync(new ScaleLoad(row.Subject, row.Work) { Callers = GrainCallers });
@@ -90,6 +91,19 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         return point;
 
         async Task<bool> KeepsUpAsync(double rate) => (await RunAsync(load with { PerSecond = rate / trial.Nodes })).KeptUp;
+    }
+
+    /// <summary>A new node allocates the files of its log, and has made no checkpoint yet. Puts get it past that fastest.</summary>
+    private async Task FillLogsAsync()
+    {
+        ScaleLoad puts = new(Subject.Keys, Work.Write, time) { Callers = KeyCallers };
+        double missing = FillingPutsForEachNode * trial.Nodes;
+        while (missing > 0)
+        {
+            double rate = (await RunAsync(puts)).Rate;
+            if (rate == 0) throw new InvalidOperationException($"{trial.Name}: no put succeeds.");
+            missing -= rate * time.TotalSeconds;
+        }
     }
 
     private async Task<double> EstimateAsync(ScaleLoad load) =>
