@@ -1,24 +1,34 @@
 namespace Quorleans.Benchmarks.Scale;
 
-/// <summary>Finds the highest rate that a cluster keeps up with, several times.</summary>
-/// <param name="keepsUp">Offers a rate for a while, and judges the result.</param>
+/// <summary>Chooses the rates to offer a cluster: a higher one after it has kept up, and a lower one after it has fallen behind.</summary>
 /// <param name="firstRate">A rate near the capacity.</param>
-internal sealed class CapacitySearch(Func<double, Task<bool>> keepsUp, double firstRate)
+internal sealed class CapacitySearch(double firstRate)
 {
     // A rate far above the capacity would leave a backlog and a full heap, which slow the next trials.
     private const double FirstStep = 1.2, Step = 1.07, LeastRate = 10;
-    private double? _passed;
+    private bool _hasFallenBehind;
 
-    /// <summary>Raises the rate until the cluster falls behind, and lowers it until the cluster keeps up again.</summary>
-    /// <returns>That rate; 0 if there is none.</returns>
-    public async Task<double> RunRoundAsync()
+    /// <summary>The rate of the next trial.</summary>
+    public double Rate { get; private set; } = firstRate;
+
+    /// <summary>The highest rate that the cluster has kept up with in this round; 0 if even the least one is too high.</summary>
+    /// <remarks>It is null until the cluster has fallen behind once, and has then kept up in this round.</remarks>
+    public double? Capacity { get; private set; }
+
+    public void BeginRound() => Capacity = null;
+
+    /// <summary>Takes the result of a trial at <see cref="Rate"/>.</summary>
+    public void Record(bool keptUp)
     {
-        double step = _passed is null ? FirstStep : Step;
-        double rate = _passed * step ?? firstRate;
-        while (await keepsUp(rate)) rate *= step;
-        do rate /= Step;
-        while (rate >= LeastRate && !await keepsUp(rate));
-        _passed = rate;
-        return rate >= LeastRate ? rate : 0;
+        if (keptUp)
+        {
+            if (_hasFallenBehind) Capacity = Math.Max(Capacity ?? 0, Rate);
+            Rate *= _hasFallenBehind ? Step : FirstStep;
+            return;
+        }
+
+        _hasFallenBehind = true;
+        if (Rate <= LeastRate) Capacity ??= 0;
+        Rate = Math.Max(LeastRate, Rate / Step);
     }
 }

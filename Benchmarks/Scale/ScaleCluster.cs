@@ -29,7 +29,8 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         ("Clerk calls", "quorleans.clerk.calls"), ("Raft messages", "quorleans.raft.messages"), ("syncs", "quorleans.wal.syncs"),
     ];
 
-    private string _costs = "";
+    /// <summary>The costs of one operation, in the last load that the cluster kept up with.</summary>
+    public string Costs { get; private set; } = "";
 
     public ScaleTrial Trial => trial;
 
@@ -74,24 +75,20 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         return 100 * (Usage.CpuSeconds(carts.ProcessIds) - before) / time.TotalSeconds / trial.Nodes;
     }
 
-    /// <summary>Measures a row, and prints the costs of one operation at the last rate that the cluster kept up with.</summary>
-    public async Task<ScalePoint> MeasureAsync(ScaleRow row, int rounds, int fewCallers)
+    /// <summary>The rate of a short closed loop, which is near the capacity.</summary>
+    public async Task<double> EstimateAsync(ScaleRow row)
     {
-        ScaleLoad load = new(row.Subject, row.Work, time);
-        Func<Task<double>> round = async () => (await RunAsync(load with { Callers = fewCallers })).Rate;
-        if (!row.HasFewCallers) round = new CapacitySearch(KeepsUpAsync, await EstimateAsync(load)).RunRoundAsync;
-
-        // The first round does not count. It compiles the code of an overload, and its steps are coarse.
-        await round();
-        List<double> rates = [];
-        while (rates.Count < rounds) rates.Add(await round());
-
-        ScalePoint point = new(trial.Store, row, trial.Nodes, [.. rates.Order()]);
-        Turns.Say($"  {trial.Name}: {row.Name}: {point.Range}; for each {_costs}");
-        return point;
-
-        async Task<bool> KeepsUpAsync(double rate) => (await RunAsync(load with { PerSecond = rate / trial.Nodes })).KeptUp;
+        int callers = row.Subject == Subject.Keys ? KeyCallers : GrainCallers;
+        return (await RunAsync(new ScaleLoad(row.Subject, row.Work, time / 2) { Callers = callers })).Rate;
     }
+
+    /// <summary>The rate of a closed loop with so many callers in each process.</summary>
+    public async Task<double> RunCallersAsync(ScaleRow row, int callers) =>
+        (await RunAsync(new ScaleLoad(row.Subject, row.Work, time) { Callers = callers })).Rate;
+
+    /// <summary>Offers the cluster a rate, and judges its latencies.</summary>
+    public async Task<bool> KeepsUpAsync(ScaleRow row, double rate) =>
+        (await RunAsync(new ScaleLoad(row.Subject, row.Work, time) { PerSecond = rate / trial.Nodes })).KeptUp;
 
     /// <summary>A new node allocates the files of its log, and has made no checkpoint yet. Puts get it past that fastest.</summary>
     private async Task FillLogsAsync()
@@ -106,9 +103,6 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         }
     }
 
-    private async Task<double> EstimateAsync(ScaleLoad load) =>
-        (await RunAsync(load with { Callers = load.Subject == Subject.Keys ? KeyCallers : GrainCallers, Time = time / 2 })).Rate;
-
     private async Task<(double Rate, bool KeptUp)> RunAsync(ScaleLoad load)
     {
         bool hasEvents = load.Work == Work.WriteWithOutbox;
@@ -122,7 +116,7 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
 
         double deliveryMs = hasEvents ? Latencies.Sum(await GetFromAllAsync<Latencies>("deliveries")).P99Milliseconds() : 0;
         if (calls.P99Milliseconds() >= LongestCallMs || deliveryMs >= LongestDeliveryMs) return (rate, KeptUp: false);
-        _costs = string.Join(", ", (await CountAsync()).Where(static sum => sum.Value > 0)
+        Costs = string.Join(", ", (await CountAsync()).Where(static sum => sum.Value > 0)
             .Select(sum => FormattableString.Invariant($"{(sum.Value - before[sum.Key]) / successes:0.###} {sum.Key}")));
         return (rate, KeptUp: true);
     }

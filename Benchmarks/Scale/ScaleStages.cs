@@ -10,7 +10,7 @@ internal sealed record ScaleTrial(string Store, int Nodes, ScaleRow[] Rows)
     public string Name => $"{Store}, {Nodes} nodes{(Rows[0].IsTemplate ? ", template" : "")}";
 }
 
-/// <summary>Starts and measures clusters. Small ones run together, so that the machine is about equally busy for all sizes.</summary>
+/// <summary>Starts and measures clusters. The machine's speed drifts, so only clusters that run together are compared.</summary>
 /// <param name="setup">The programs and the folder.</param>
 /// <param name="cancellationToken">Gives up.</param>
 internal sealed class ScaleStages(Setup setup, CancellationToken cancellationToken)
@@ -39,26 +39,14 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
     /// <summary>The program of <see cref="ScaleTrial.Baseline"/>.</summary>
     public string? Baseline { get; init; }
 
-    public List<ScalePoint> Points { get; } = [];
+    public List<ScaleGain> Gains { get; } = [];
 
     /// <summary>The figures of whole clusters.</summary>
     public List<Mark> Marks { get; } = [];
 
-    /// <summary>Measures trials in their order, as many at a time as the machine has room for.</summary>
-    public async Task MeasureAsync(ScaleTrial[] trials, int mostProcesses)
-    {
-        for (int first = 0, end; first < trials.Length; first = end)
-        {
-            for (end = first + 1; end < trials.Length && Fit(trials[first..(end + 1)]);) end++;
-            await MeasureTogetherAsync(trials[first..end]);
-        }
-
-        // Redis' server takes CPU time outside of the quotas.
-        bool Fit(ScaleTrial[] together) => together.Sum(static trial => trial.Nodes) <= mostProcesses
-            && together.DistinctBy(static trial => trial.Store == Store.Redis).Count() == 1;
-    }
-
-    private async Task MeasureTogetherAsync(ScaleTrial[] trials)
+    /// <summary>Measures clusters with the same rows at the same time.</summary>
+    /// <param name="trials">The first one has the smallest size, and is compared with each of the others.</param>
+    public async Task MeasureAsync(ScaleTrial[] trials)
     {
         Turns.Say(string.Join("; ", trials.Select(static trial => trial.Name)));
         using CpuQuota quota = new(trials.Sum(static trial => trial.Nodes));
@@ -68,11 +56,11 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         await Task.WhenAll(clusters.Select(static cluster => cluster.SettleAsync()));
         await Task.WhenAll(clusters.Select(static cluster => cluster.WarmAsync()));
         quota.Limit(clusters.SelectMany(static cluster => cluster.ProcessIds), Quota);
-        foreach ((ScalePoint[] points, Mark[] marks) in await Task.WhenAll(clusters.Select(MeasureAsync)))
-        {
-            Points.AddRange(points);
-            Marks.AddRange(marks);
-        }
+        long[] termsBefore = await Task.WhenAll(clusters.Select(static cluster => cluster.CountTermsAsync()));
+        double[] idlePercents = await Task.WhenAll(clusters.Select(static cluster => cluster.MeasureIdlingAsync()));
+        foreach (ScaleRow row in trials[0].Rows) await MeasureRowAsync(clusters, row);
+        for (int i = 0; i < clusters.Count; i++)
+            AddMarks(trials[i], idlePercents[i], elections: await clusters[i].CountTermsAsync() - termsBefore[i]);
     }
 
     private async Task<ScaleCluster> StartAsync(ScaleTrial trial, Stage owner)
@@ -84,23 +72,22 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         return new ScaleCluster(trial, running.Carts, Time, cancellationToken);
     }
 
-    private async Task<(ScalePoint[] Points, Mark[] Marks)> MeasureAsync(ScaleCluster cluster)
+    private async Task MeasureRowAsync(List<ScaleCluster> clusters, ScaleRow row)
     {
-        ScaleTrial trial = cluster.Trial;
-        long termsBefore = await cluster.CountTermsAsync();
-        double idlePercent = await cluster.MeasureIdlingAsync();
-        List<ScalePoint> points = [];
-        foreach (ScaleRow row in trial.Rows) points.Add(await cluster.MeasureAsync(row, Rounds, Callers));
-        long elections = await cluster.CountTermsAsync() - termsBefore;
-        Turns.Say($"  {trial.Name}: {elections} elections");
+        ScalePoint[] points = await new ScaleRounds(clusters, row, Callers).MeasureAsync(Rounds);
+        foreach ((ScaleCluster cluster, ScalePoint point) in clusters.Zip(points))
+            Turns.Say($"  {cluster.Trial.Name}: {row.Name}: {point.Range}; for each {cluster.Costs}");
+        foreach (ScalePoint point in points[1..])
+            Gains.Add(point.Trial.Store == ScaleTrial.Baseline ? new ScaleGain(points[0], point) : new ScaleGain(point, points[0]));
+    }
 
-        Mark idling = Mark.Beside($"{trial.Name}: the share of the quota that idling takes", Mark.Text(100 * idlePercent / Quota, "%"));
+    private void AddMarks(ScaleTrial trial, double idlePercent, long elections)
+    {
+        Marks.Add(Mark.Beside($"{trial.Name}: the share of the quota that idling takes", Mark.Text(100 * idlePercent / Quota, "%")));
+        if (trial.Store == Store.Redis) return;
+
+        Turns.Say($"  {trial.Name}: {elections} elections");
         Mark calm = new($"{trial.Name}: elections", $"{elections}", "0", elections == 0);
-        return ([.. points], trial.Store switch
-        {
-            Store.Redis => [idling],
-            ScaleTrial.Baseline => [idling, Mark.Beside(calm.What, calm.Measured)],
-            _ => [idling, calm],
-        });
+        Marks.Add(trial.Store == ScaleTrial.Baseline ? Mark.Beside(calm.What, calm.Measured) : calm);
     }
 }

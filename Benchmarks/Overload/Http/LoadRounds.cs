@@ -24,7 +24,7 @@ internal sealed record LoadRounds(LoadPoint[] Rounds)
         Rounds.Any(static round => round.RecoverySeconds is null) ? null : Rounds.Max(static round => round.RecoverySeconds);
 
     /// <summary>Whether the shares of the rounds differ by at most a quarter.</summary>
-    public bool Agree => Rounds[0].Share > 0 && Rounds[^1].Share <= ScalePoint.WidestRange * Rounds[0].Share;
+    public bool Agree => Rounds[0].Share > 0 && Rounds[^1].Share <= ScaleGain.WidestRange * Rounds[0].Share;
 
     /// <summary>Groups the points by store and load, with the lowest load first.</summary>
     public static List<LoadRounds> Of(IEnumerable<LoadPoint> points) =>
