@@ -13,13 +13,15 @@ namespace Quorleans.Benchmarks.Scale;
 /// <param name="cancellationToken">Gives up.</param>
 internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSpan time, CancellationToken cancellationToken)
 {
-    // An event passes the store three times on its way, so its limit is higher than that of a call.
-    private const double LongestCallMs = 1000, LongestDeliveryMs = 2000;
+    private const double LongestCallMs = 1000;
     private const int FirstCallers = 32, GrainCallers = 128, KeyCallers = 1024;
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromMinutes(10);
 
     // A cluster has up to one group for each node. This many puts take each group through about three checkpoints.
     private const int FillingPutsForEachNode = 300_000;
+
+    // A load with events lasts until the last one has arrived, and that wait must be a small part of it.
+    private const int TimesForEvents = 3;
 
     // Each look takes from the quota of the processes.
     private static readonly TimeSpan LookForEvents = TimeSpan.FromMilliseconds(400);
@@ -29,7 +31,7 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         ("Clerk calls", "quorleans.clerk.calls"), ("Raft messages", "quorleans.raft.messages"), ("syncs", "quorleans.wal.syncs"),
     ];
 
-    /// <summary>The costs of one operation, in the last load that the cluster kept up with.</summary>
+    /// <summary>The costs of one operation, in the last closed loop, or in the last open loop that the cluster kept up with.</summary>
     public string Costs { get; private set; } = "";
 
     public ScaleTrial Trial => trial;
@@ -84,7 +86,11 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
 
     /// <summary>The rate of a closed loop with so many callers in each process.</summary>
     public async Task<double> RunCallersAsync(ScaleRow row, int callers) =>
-        (await RunAsync(new ScaleLoad(row.Subject, row.Work, time) { Callers = callers })).Rate;
+        (await RunAsync(new ScaleLoad(row.Subject, row.Work, 2 * time) { Callers = callers })).Rate;
+
+    /// <summary>The rate of a closed loop with many callers, until the last of its events has arrived.</summary>
+    public async Task<double> DeliverEventsAsync(ScaleRow row) =>
+        (await RunAsync(new ScaleLoad(row.Subject, row.Work, TimesForEvents * time) { Callers = GrainCallers })).Rate;
 
     /// <summary>Offers the cluster a rate, and judges its latencies.</summary>
     public async Task<bool> KeepsUpAsync(ScaleRow row, double rate) =>
@@ -114,11 +120,17 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         if (hasEvents) await carts.AwaitEventsAsync(delivered, successes, LookForEvents, cancellationToken);
         double rate = successes / Stopwatch.GetElapsedTime(start).TotalSeconds;
 
-        double deliveryMs = hasEvents ? Latencies.Sum(await GetFromAllAsync<Latencies>("deliveries")).P99Milliseconds() : 0;
-        if (calls.P99Milliseconds() >= LongestCallMs || deliveryMs >= LongestDeliveryMs) return (rate, KeptUp: false);
+        if (load.PerSecond > 0 && calls.P99Milliseconds() >= LongestCallMs) return (rate, KeptUp: false);
         Costs = string.Join(", ", (await CountAsync()).Where(static sum => sum.Value > 0)
             .Select(sum => FormattableString.Invariant($"{(sum.Value - before[sum.Key]) / successes:0.###} {sum.Key}")));
+        if (hasEvents) Costs += await DescribeDeliveriesAsync();
         return (rate, KeptUp: true);
+    }
+
+    private async Task<string> DescribeDeliveriesAsync()
+    {
+        Latencies deliveries = Latencies.Sum(await GetFromAllAsync<Latencies>("deliveries"));
+        return FormattableString.Invariant($"; the p99 of the deliveries is {deliveries.P99Milliseconds() / 1000:F1} s");
     }
 
     private async Task<Dictionary<string, double>> CountAsync()

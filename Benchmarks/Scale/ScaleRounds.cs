@@ -11,7 +11,7 @@ internal sealed class ScaleRounds(IReadOnlyList<ScaleCluster> clusters, ScaleRow
     /// <returns>A point for each cluster.</returns>
     public async Task<ScalePoint[]> MeasureAsync(int rounds)
     {
-        CapacitySearch[]? searches = row.HasFewCallers ? null : await Task.WhenAll(clusters.Select(BeginSearchAsync));
+        CapacitySearch[]? searches = row.IsClosedLoop ? null : await Task.WhenAll(clusters.Select(BeginSearchAsync));
 
         // The first round does not count. It compiles the code of an overload, and its steps are coarse.
         await RunRoundAsync(searches);
@@ -24,13 +24,16 @@ internal sealed class ScaleRounds(IReadOnlyList<ScaleCluster> clusters, ScaleRow
 
     private async Task<double[]> RunRoundAsync(CapacitySearch[]? searches)
     {
-        if (searches is null) return await Task.WhenAll(clusters.Select(cluster => cluster.RunCallersAsync(row, fewCallers)));
+        if (searches is null) return await Task.WhenAll(clusters.Select(RunClosedLoopAsync));
 
         foreach (CapacitySearch search in searches) search.BeginRound();
         for (int trials = 0; trials < TrialsOfRound || searches.Any(static search => search.Capacity is null); trials++)
             await Task.WhenAll(clusters.Zip(searches, TryAsync));
         return [.. searches.Select(static search => search.Capacity!.Value)];
     }
+
+    private Task<double> RunClosedLoopAsync(ScaleCluster cluster) =>
+        row.HasFewCallers ? cluster.RunCallersAsync(row, fewCallers) : cluster.DeliverEventsAsync(row);
 
     private async Task TryAsync(ScaleCluster cluster, CapacitySearch search) => search.Record(await cluster.KeepsUpAsync(row, search.Rate));
 }

@@ -23,8 +23,14 @@ internal sealed record ScaleRow(string Name, Subject Subject, Work Work, double?
         new("writes with an event, template", Subject.DefaultCarts, Work.WriteWithOutbox, Target: 2),
     ];
 
-    /// <summary>Whether the row is a closed loop, instead of a search for the capacity.</summary>
     public bool HasFewCallers { get; init; }
+
+    /// <summary>Whether the row is a closed loop, instead of a search for the capacity.</summary>
+    /// <remarks>
+    /// The relays of events use up a small quota at any rate, in smaller or larger batches. The latency then hardly depends on the rate,
+    /// so a limit for it finds no capacity.
+    /// </remarks>
+    public bool IsClosedLoop => HasFewCallers || Work == Work.WriteWithOutbox;
 
     /// <summary>Whether the row needs the template's placement and streams.</summary>
     public bool IsTemplate => Subject == Subject.DefaultCarts;
