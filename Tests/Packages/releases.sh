@@ -34,6 +34,8 @@ prepare() {
   omit
   sed -i -E '/<ProjectReference Include="\.\.\/\.\.\// {
     /\/Samples\//b
+    /\/Client\/.*"StartedProgram"/ { /ReferenceOutputAssembly/! i <Reference Include="'"$cli"'" />
+    }
     s#<.*/Client/.*"StartedProgram".*#<StartedProgram Include="'"$folder"'/tools/Quorleans.Client.dll" />#; t
     s#<.*/Aspire/.*#<Product Include="Quorleans.Aspire.Hosting" />#; t
     s#<.*/MapReduce/Interfaces/.*#<Product Include="Quorleans.MapReduce" />#; t
@@ -65,6 +67,8 @@ samples() {
 
 dotnet tool install quorleans --version "$version" --source "$packages" --tool-path "$folder/tools" > /dev/null
 ln -s quorleans "$folder/tools/Quorleans.Client"
+# From 0.10 on, tests also link the CLI, and run its commands in their own process.
+cli=$(find "$folder/tools/.store" -name Quorleans.Client.dll -print -quit)
 failed=
 for commit in $commits; do
   cd "$(mktemp -d -p "$folder")"
