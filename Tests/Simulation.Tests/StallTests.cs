@@ -1,4 +1,6 @@
+using Quorleans.KeyValue;
 using Quorleans.Raft;
+using Quorleans.Raft.Node;
 using Xunit;
 
 namespace Quorleans.Simulation.Tests;
@@ -24,6 +26,22 @@ public sealed class StallTests
             Stall(cluster, cluster.Nodes[random.Next(3)], i % 10 == 0 ? random.Next(600, 1_500) : random.Next(60, ShortStallMs));
 
         Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Core("g1")!.Term));
+    }
+
+    // A request may make a tick due while the loop's thread still sleeps. Each node then ticks late, although nothing has stalled.
+    [Theory, MemberData(nameof(Seeds))]
+    public void OccasionalWrites_AreNoStalls(int seed)
+    {
+        Random random = new(seed);
+        LivenessCluster cluster = new((ulong)seed, pulses: seed % 2 == 0);
+        cluster.Run(StartMs);
+
+        for (int i = 0; i < 200; i++)
+        {
+            cluster.Leader.Submit("g1", isQuery: false, RaiseVersion.Encode(4), static _ => { });
+            cluster.Run(random.Next(1, 200));
+            Assert.All(cluster.Nodes, static node => Assert.Equal(0, ((NodeLoop)node.Raft!.Loop).Clock.ExtensionTicks));
+        }
     }
 
     [Theory, MemberData(nameof(Seeds))]

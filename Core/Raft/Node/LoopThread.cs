@@ -126,6 +126,7 @@ internal sealed class LoopThread : IDisposable, IThreadPoolWorkItem
                 if (Volatile.Read(ref _work) is null) left = BusyMs;
             }
 
+            _clock?.NoteSleep(left);
             if (left > 0) Sleep(TimeSpan.FromMilliseconds(left));
             if (_disposed) return false;
         }

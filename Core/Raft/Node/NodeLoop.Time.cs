@@ -71,7 +71,8 @@ internal sealed partial class NodeLoop
         int ticks = Math.Min(passed, Math.Max(_plannedTicks, Math.Min(_plannedTicks + heartbeat, election - heartbeat)));
         Clock.Advance(ticks, lacksCpu: CpuWaits is { Percent: > 0 });
         if (ticks == 0 || Options.Congestion is not { } congestion) return ticks;
-        int lateTicks = Math.Max(passed - _plannedTicks, _loopClock?.TakeLateTicks() ?? 0);
+        int expectedTicks = _plannedTicks + (_loopClock?.OversleptTicks ?? 0);
+        int lateTicks = Math.Max(passed - expectedTicks, _loopClock?.TakeLateTicks() ?? 0);
         Clock.Extend(congestion.ReadExtensionMs(), lateTicks);
         return ticks;
     }

@@ -37,6 +37,7 @@ internal sealed class NodeScheduler(World world, SimulatedNode node, NodeClock c
         _ticks!.NoteWakeUp(LoopThread.MaximumSleepMs);
         int leftMs = Math.Min(_ticks.MillisecondsLeft, LoopThread.MaximumSleepMs);
         if (leftMs == 0) _wake!();
+        _ticks.NoteSleep(leftMs);
         node.After(node.Elapsing(Math.Max(1, leftMs) * 1000L), Wake);
     }
 
