@@ -242,6 +242,29 @@ public sealed partial class ApplicationTests
         else Assert.Empty(db.Warnings);
     }
 
+    [Theory]
+    [InlineData("map_keys(Pairs)[1] = @now", 0, true)]
+    [InlineData("map_keys(Pairs)[1] = @now::date", 1, false)]
+    [InlineData("map_keys(Pairs)[1] = @today", 1, false)]
+    [InlineData("map_keys(Pairs)[1]::date = @now", 1, false)]
+    [InlineData("Computed in (@now, @now)", 0, true)]
+    [InlineData("@now <> Computed", 1, true)]
+    [InlineData("Computed = @now", 0, true)]
+    [InlineData("Computed = @today", 1, false)]
+    [InlineData("Plain = @now and cardinality(Pairs) = 1", 1, false)]
+    public async Task TimeBesideADateAsText_FindsItsDay_OrWarns(string condition, int expected, bool warns)
+    {
+        DateOnly day = DateOnly.FromDateTime(Noon);
+        Sample<DateOnly> state = new() { Plain = day, Added = day, Pairs = { [day] = day } };
+        await app.WriteAsync(Application.IdOf("ofday", 0), state);
+        await using GrainDatabase db = await app.States.OpenSqlAsync(["ofday"], cancellationToken: Cancel);
+        string query = $"select count(*) from ofday where _key = 0 and {condition}";
+
+        Assert.Equal(expected, db.Connection.ExecuteScalar<int>(query, new { now = Noon, today = Noon.Date }));
+        if (warns) Assert.Contains("to compare days", Assert.Single(db.Warnings));
+        else Assert.Empty(db.Warnings);
+    }
+
     [Fact]
     public async Task ReportOf07_WithAMixedLabelAndAHugeSum_KeepsWorking()
     {

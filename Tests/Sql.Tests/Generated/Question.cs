@@ -80,6 +80,8 @@ internal sealed class Question<T> where T : notnull
     public string Sql => $"with v as (select k, {Advice ?? "x"} as x from (select _key k, {Position} x from {_domain.Table}) "
         + $"where x is not null) {_query.Replace("{a}", Write("a", _a)).Replace("{b}", Write("b", _b))}";
 
+    private bool IsText => _a is Version || (_a is not Enum && Position is "Computed" or "unnest(map_keys(Pairs))");
+
     /// <summary>Changes the query as an error says.</summary>
     /// <returns>False if the error is not allowed here, or names no expression.</returns>
     public bool Follow(string error)
@@ -92,8 +94,7 @@ internal sealed class Question<T> where T : notnull
         }
 
         bool isUnnamed = _a is Enum && !(Enum.IsDefined(typeof(T), _a) && Enum.IsDefined(typeof(T), _b));
-        bool isText = _a is Version || (_a is not Enum && Position is "Computed" or "unnest(map_keys(Pairs))");
-        if (Advice is not null || !(isUnnamed || isText)) return false;
+        if (Advice is not null || !(isUnnamed || IsText)) return false;
         Match named = Regex.Match(error, @"(?<=; use ).*?(?= for )|enum_number\(x\)");
         Advice = named.Success ? named.Value : null;
 
@@ -107,10 +108,11 @@ internal sealed class Question<T> where T : notnull
     public override string ToString() => $"{Sql} with {Literal(_a)}, {Literal(_b)}";
 
     // The parameter c lies between a and the next value. A date equals each time of its day, but is ordered as its midnight.
+    // A date that is held as text always counts as its midnight, with a warning.
     private int CompareWithBetween(T x, string sign)
     {
         int order = Order.Compare(x, _a);
-        bool comparesDays = x is DateOnly && sign is "=" or "<>";
+        bool comparesDays = x is DateOnly && !IsText && sign is "=" or "<>";
         if (comparesDays) return order;
         return order > 0 ? 1 : -1;
     }

@@ -37,7 +37,7 @@ internal sealed class Round<T>(Application app, Domain<T> domain, Random random)
         return Questions + compared + await AskCommandAsync("Computed");
     }
 
-    // The manual promises this warning when a date is ordered beside a time of day, which only the parameter c has.
+    // The manual promises this warning when a date counts as its midnight beside a time of day, which only the parameter c has.
     private static bool IsExpected(string warning) =>
         typeof(T) == typeof(DateOnly) && warning[1..].StartsWith("c has a time of day", StringComparison.Ordinal);
 

@@ -10,14 +10,18 @@ internal static class DayComparisons
     public static bool AreDays(PlanNode[] operands) =>
         operands.Any(IsDay) && operands.All(static one => IsDay(one) || !one.Has("type", "BOUND_REF"));
 
+    /// <summary>Whether a comparison has text that may be a date. The plan does not show which column a text comes from.</summary>
+    public static bool MayBeDays(PlanNode[] operands, Column[] columns) =>
+        operands.Any(static one => !one.IsConstant && one.Type["id"].Text == "VARCHAR") && columns.Any(static one => one.Texts.HasDays);
+
     /// <summary>Lets a parameter stand for its date in a test for equality, and warns of any other use.</summary>
     /// <returns>Whether the token has changed.</returns>
-    public static bool Adapt(Token token, bool isEquality, Action<string> warn)
+    public static bool Adapt(Token token, bool isEqualityOfDays, Action<string> warn)
     {
         if (token.Argument is not { IsConverted: true } time || !time.Values.Any(HasTimeOfDay)) return false;
 
         // An instant has two dates: that of its offset, and that of UTC.
-        if (!isEquality || time.Values.OfType<DateTimeOffset>().Any())
+        if (!isEqualityOfDays || time.Values.OfType<DateTimeOffset>().Any())
         {
             warn($"{token.Written} has a time of day, and the date beside it counts as midnight; "
                 + $"to compare days, write {token.Written}::date");

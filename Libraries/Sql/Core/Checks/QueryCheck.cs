@@ -203,10 +203,11 @@ internal sealed partial class QueryCheck(GrainDatabase database, Action<string> 
     {
         if (!Search().IsMatch(node.Kind)) return false;
         PlanNode[] operands = Array.ConvertAll(node.Operands, operand => operand.AsWritten(_text));
-        if (!DayComparisons.AreDays(operands)) return false;
-        bool isEquality = WrongOrder.OrderedBy(node) is [];
+        bool areDays = DayComparisons.AreDays(operands);
+        if (!areDays && !DayComparisons.MayBeDays(operands, Columns)) return false;
+        bool isEqualityOfDays = areDays && WrongOrder.OrderedBy(node) is [];
         Token[] changed = [.. operands.SelectMany(ConstantsOf).Select(constant => _text.At(constant.Position)).OfType<Token>()
-            .Where(token => DayComparisons.Adapt(token, isEquality, warn))];
+            .Where(token => DayComparisons.Adapt(token, isEqualityOfDays, warn))];
         _typed.UnionWith(changed);
         return changed.Length > 0;
     }

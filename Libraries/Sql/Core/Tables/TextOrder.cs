@@ -25,6 +25,9 @@ internal sealed class TextOrder
     /// <summary>Whether the texts differ only in digits at equal positions. They are then in order among themselves.</summary>
     public bool IsUniform => !_hasSeveralPatterns && _enum is null;
 
+    /// <summary>Whether the column has dates as text, such as the keys of a dictionary or a computed property.</summary>
+    public bool HasDays { get; private set; }
+
     public void Add(EnumType type) => _isMixed |= (_enum ??= type) != type;
 
     /// <summary>Notes a value that stays text.</summary>
@@ -35,6 +38,7 @@ internal sealed class TextOrder
 
         // If one time has a zone, those without count as UTC.
         (_hasPlainText, _advice) = (advice is null, _advice == AsInstant ? AsInstant : advice);
+        if (_hasPlainText) HasDays = type.Form != Form.Text && HaveOnePattern("2000-01-01"u8, text);
         if (!_hasPlainText && !_hasSeveralPatterns) _hasSeveralPatterns = !HaveOnePattern(_first ??= text.ToArray(), text);
     }
 
