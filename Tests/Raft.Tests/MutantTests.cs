@@ -30,6 +30,26 @@ public sealed class MutantTests
         Assert.Empty(wrong);
     }
 
+    // In a fresh clone, the gate has only the test programs that its own project builds.
+    [Fact]
+    public void EachTestProjectThatHunts_IsBuiltWithTheGate()
+    {
+        const string prefix = "tests:";
+        string gate = Path.Combine(Root(), "Tests", "Mutation");
+        string references = File.ReadAllText(Path.Combine(gate, "Quorleans.Mutation.csproj"));
+        string[] projects =
+        [
+            .. Mutant.ReadAll(Path.Combine(gate, "mutants"))
+                .SelectMany(static mutant => mutant.Hunt)
+                .Where(static hunter => hunter.StartsWith(prefix, StringComparison.Ordinal) && hunter.Contains('/'))
+                .Select(static hunter => hunter[prefix.Length..].Split('/')[0])
+                .Distinct(),
+        ];
+
+        Assert.NotEmpty(projects);
+        Assert.All(projects, project => Assert.Contains($"Include=\"../{project}/", references, StringComparison.Ordinal));
+    }
+
     private static string Root()
     {
         string? folder = AppContext.BaseDirectory;
