@@ -14,7 +14,7 @@ internal static class DayComparisons
     public static bool MayBeDays(PlanNode[] operands, Column[] columns) =>
         operands.Any(static one => !one.IsConstant && one.Type["id"].Text == "VARCHAR") && columns.Any(static one => one.Texts.HasDays);
 
-    /// <summary>Lets a parameter stand for its date in a test for equality, and warns of any other use.</summary>
+    /// <summary>Lets a parameter stand for its date in a test for equality with a DATE, and warns of any other use.</summary>
     /// <returns>Whether the token has changed.</returns>
     public static bool Adapt(Token token, bool isEqualityOfDays, Action<string> warn)
     {

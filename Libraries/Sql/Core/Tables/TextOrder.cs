@@ -26,6 +26,7 @@ internal sealed class TextOrder
     public bool IsUniform => !_hasSeveralPatterns && _enum is null;
 
     /// <summary>Whether the column has dates as text, such as the keys of a dictionary or a computed property.</summary>
+    /// <remarks>A computed property may have no declared type, so the first text decides. That only causes a warning.</remarks>
     public bool HasDays { get; private set; }
 
     public void Add(EnumType type) => _isMixed |= (_enum ??= type) != type;
