@@ -28,6 +28,14 @@ public sealed class BindingTests
     }
 
     [Fact]
+    public void Bytes_AreEmpty_OnlyForAnEmptyJsonString()
+    {
+        Assert.Empty(Read<Outer<byte[]?>>("""{"inner":""}""").Inner!);
+        Assert.Null(Read<Outer<byte[]?>>("""{"inner":null}""").Inner);
+        Assert.Null(Read<Outer<byte[]?>>("Inner,Other\n,1\n", "csv").Inner);
+    }
+
+    [Fact]
     public void Property_GetsItsColumn_OrAWarning()
     {
         Assert.Equal(2, Read<Tipped>("City,Amount,Tip\nBerlin,10,2\n", "csv").Tip);

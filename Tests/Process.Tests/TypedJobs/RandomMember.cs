@@ -45,6 +45,8 @@ internal sealed record RandomMember(int Number, FieldType Type, bool IsParameter
         if (!isText && random.OneIn(100)) return Sample.Quoted(null, "n/a");
         if (!LacksValue(random)) return Type.Next(random);
         Sample empty = Sample.Quoted(isText ? "\"\"" : Fallback, "");
+        // A JSON string for bytes is Base64, in which the empty string is the empty array.
+        if (isJson && Type.Name == "byte[]") empty = empty with { Code = "[]" };
         string? absent = IsLenient ? empty.Code : Fallback;
         return isJson ? random.Pick(empty, Missing with { Code = absent }, Sample.Raw(absent, "null")) : empty;
     }
