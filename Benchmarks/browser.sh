@@ -2,7 +2,7 @@
 # browser.sh [STATES [CONFIGURATION]]   Times each view of the browser in one process of the Shop with an archive. Build the Shop and the
 # CLI first. Defaults: a million orders, Release. The status is 1 if a median is above 500 ms or a response above 200 kB.
 set -euo pipefail
-root=$(cd "$(dirname "$0")/.." && pwd) states=${1:-1000000} bin=bin/${2:-Release}/net10.0 port=${PORT:-21500}
+root=$(cd "$(dirname "$0")/.." && pwd) states=${1:-1000000} bin=bin/${2:-Release}/net11.0 port=${PORT:-21500}
 folder=$(mktemp -d "${TMPDIR:-/var/tmp}/browser.XXXXXX")
 page=http://127.0.0.1:$port/quorleans/browser orders='service=shop&type=order'
 "$root/Samples/Shop/$bin/Quorleans.Samples.Shop" --contentRoot "$folder" --environment Development --urls "http://127.0.0.1:$port" \

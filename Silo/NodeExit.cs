@@ -24,7 +24,8 @@ internal static class NodeExit
         if (await Task.WhenAny(stopping, Task.Delay(Server.StopTimeout + Grace, CancellationToken.None)) != stopping)
         {
             await Console.Error.WriteLineAsync($"quorleans: node '{node.Node.Name}' did not stop within "
-                + $"{Server.StopTimeout.TotalSeconds:F0} s, so the process ends now. All acknowledged writes are on its disk.");
+                + $"{Server.StopTimeout.TotalSeconds:F0} s, so the process ends now. All acknowledged writes are on its disk.",
+                CancellationToken.None);
             Environment.Exit(status);
         }
 

@@ -82,7 +82,7 @@ internal static class Server
         // The disk may fail while the node waits.
         if (process is not null && await Task.WhenAny(starting, process.Ended) != starting) return await NodeExit.EndAsync(process);
         await starting;
-        await Console.Out.WriteLineAsync(Banner.Of(nodes, options, Stopwatch.GetElapsedTime(start)));
+        await Console.Out.WriteLineAsync(Banner.Of(nodes, options, Stopwatch.GetElapsedTime(start)), CancellationToken.None);
 
         if (process is not null) return await NodeExit.WaitAsync(process, app, stop);
         await app.WaitForShutdownAsync(stop);

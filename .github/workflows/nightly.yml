@@ -24,6 +24,9 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       # .ci/prepare installs MinIO with it, and the other programs with apt and npm.
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
 using System.Security.Cryptography;
 using Quorleans.Benchmarks.Carts;
 using Quorleans.Benchmarks.Peers.Servers;

@@ -19,8 +19,10 @@ internal sealed partial class LoadPart(string program, DirectoryInfo folder, Tim
     public static async Task<List<double>> SampleAgesAsync(Func<Task<long>> readNewestMs, Task work)
     {
         List<double> ages = [];
-        while (await Task.WhenAny(work, Task.Delay(Look)) != work)
+        while (true)
         {
+            await work.WaitAsync(Look).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompleted) break;
             long newestMs = await readNewestMs();
             ages.Add((NowMs - newestMs) / 1000.0);
         }

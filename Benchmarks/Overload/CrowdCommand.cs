@@ -33,7 +33,7 @@ internal sealed class CrowdCommand : Command
         {
             CrowdPlan plan = JsonSerializer.Deserialize<CrowdPlan>(line) ?? throw new JsonException("A plan is missing.");
             CrowdResult result = await new ClientCrowd((OrleansCluster)client, plan).RunAsync(() => Console.Out.WriteLineAsync(Counting), cancellationToken);
-            await Console.Out.WriteLineAsync(JsonSerializer.Serialize(result));
+            await Console.Out.WriteLineAsync(JsonSerializer.Serialize(result), CancellationToken.None);
             // The next round must not pay for this round's garbage.
             GC.Collect();
         }

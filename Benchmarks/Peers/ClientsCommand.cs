@@ -33,7 +33,7 @@ internal sealed class ClientsCommand : Command
         while (await Console.In.ReadLineAsync(cancellationToken) is { } line)
         {
             CellPlan plan = JsonSerializer.Deserialize<CellPlan>(line) ?? throw new JsonException("A plan is missing.");
-            await Console.Out.WriteLineAsync(JsonSerializer.Serialize(await loop.RunAsync(plan)));
+            await Console.Out.WriteLineAsync(JsonSerializer.Serialize(await loop.RunAsync(plan)), CancellationToken.None);
         }
 
         return 0;

@@ -202,7 +202,8 @@ internal sealed class UserRemoveCommand : UserAdminCommand
         if (removed.WasLast)
         {
             await Output.Error.WriteLineAsync(
-                "warning: that was the last user. Every client with a certificate may do everything until you add one.");
+                "warning: that was the last user. Every client with a certificate may do everything until you add one.",
+                CancellationToken.None);
         }
 
         return ExitCode.Ok;

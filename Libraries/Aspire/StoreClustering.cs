@@ -49,6 +49,9 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
     private static bool IsSilo(IResource resource) =>
         resource.Annotations.OfType<EndpointAnnotation>().Any(static endpoint => endpoint.Name == "orleans-silo");
 
+    // AddProject and AddDotnetProject make resources of unrelated classes.
+    private static bool IsProject(IResource resource) => resource.HasAnnotationOfType<IProjectMetadata>();
+
     // The application's own WithEnvironment has run before, and wins.
     private static void Set(IResource resource, string name, object value) => resource.Annotations.Add(
         new EnvironmentCallbackAnnotation(context => context.EnvironmentVariables.TryAdd(name, value)));
@@ -96,7 +99,7 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
         LocalStore store = new(Path.GetFullPath(path, orleans.Builder.AppHostDirectory));
         await store.WaitUntilUnusedAsync(() => LogInUse(logger, store.Path), cancellationToken).ConfigureAwait(false);
         int replicas = silos.Sum(static silo => silo.GetReplicaCount()), nodes = store.CountNodes();
-        if (nodes > replicas && silos.OfType<ProjectResource>().FirstOrDefault() is { } project)
+        if (nodes > replicas && Array.Find(silos, IsProject) is { } project)
         {
             SetReplicas(project, project.GetReplicaCount() + nodes - replicas);
             LogMoreReplicas(logger, store.Path, nodes, project.Name, project.GetReplicaCount());
@@ -129,7 +132,7 @@ internal sealed partial class StoreClustering(OrleansService orleans, QuorleansH
     }
 
     // Aspire names the instances ahead of this event, and again if their list is missing.
-    private static void SetReplicas(ProjectResource project, int count)
+    private static void SetReplicas(IResource project, int count)
     {
         IResourceAnnotation[] earlier =
             [.. project.Annotations.Where(static one => one is ReplicaAnnotation || one.GetType().Name == "DcpInstancesAnnotation")];

@@ -5,7 +5,7 @@ IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(ar
 
 // The replicas keep the carts in .quorleans/shop, beside this file.
 OrleansService orleans = builder.AddOrleans("shop").WithQuorleans();
-builder.AddProject<Projects.Shop>("web")
+builder.AddDotnetProject("web", "../Shop")
     .WithHttpEndpoint()
     .WithReference(orleans)
     .WithReplicas(builder.Configuration.GetValue("Replicas", 3));

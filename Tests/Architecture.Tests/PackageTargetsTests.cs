@@ -30,7 +30,7 @@ public sealed class PackageTargetsTests
             string targets = Path.Combine(DocumentTests.Root, "Packages", "Quorleans", "Quorleans.targets"), project = Path.Combine(folder.FullName, "Application.csproj");
             await File.WriteAllTextAsync(project, $"""
                 <Project Sdk="Microsoft.NET.Sdk.Web">
-                  <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+                  <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
                   <Import Project="{targets}" />
                 </Project>
                 """, TestContext.Current.CancellationToken);

@@ -132,6 +132,7 @@ public sealed class TxnCommandTests : IDisposable
         await _client.RunAsync("txn", "--then", "get a");
         Assert.Contains(new string('x', 500), _client.Out, StringComparison.Ordinal);
         await _client.RunAsync("txn", "--then", "get a", "--json");
-        Assert.Equal(500, JsonDocument.Parse(_client.Out.Split('\n')[^2]).RootElement.GetProperty("results")[0].GetProperty("value").GetString()!.Length);
+        JsonElement results = JsonElement.Parse(_client.Out.Split('\n')[^2]).GetProperty("results");
+        Assert.Equal(500, results[0].GetProperty("value").GetString()!.Length);
     }
 }

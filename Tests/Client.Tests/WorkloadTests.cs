@@ -224,7 +224,7 @@ public sealed partial class WorkloadTests : IDisposable
     private Task<int> RunAsync(params string[] options) =>
         _client.RunAsync([.. (string[])["workload", "--history", _history, "--seconds", "1"], .. options]);
 
-    private Operation[] Read() => [.. File.ReadLines(_history).Select(line => new Operation(JsonDocument.Parse(line).RootElement))];
+    private Operation[] Read() => [.. File.ReadLines(_history).Select(line => new Operation(JsonElement.Parse(line)))];
 
     private sealed record Operation(JsonElement Json)
     {

@@ -57,7 +57,7 @@ internal static class Preludes
 
             {{Members(page)}}
         }
-        """ + (page.Contains("aspire", StringComparison.OrdinalIgnoreCase) ? Projects : "");
+        """;
 
     private const string RaftUsings = """
         global using System.Collections.Immutable;
@@ -65,14 +65,6 @@ internal static class Preludes
         global using Quorleans.Raft;
         global using Quorleans.Raft.Node;
         global using Quorleans.Raft.Storage;
-        """;
-
-    private const string Projects = """
-        namespace Projects
-        {
-            public class Shop : IProjectMetadata { public string ProjectPath => ""; }
-            public class Web : Shop;
-        }
         """;
 
     private static string Members(string page) => page switch

@@ -111,7 +111,7 @@ internal sealed class Hunt(string root, int seeds, TimeSpan limit)
     private (int Status, string Output, TimeSpan Took) Run(string project, string assembly, string mutant, IReadOnlyList<string> arguments)
     {
         string place = Path.Combine(mutant, project);
-        string built = Path.Combine(root, "Tests", project, "bin", "Release", "net10.0");
+        string built = Path.Combine(root, "Tests", project, "bin", "Release", "net11.0");
         if (!File.Exists(Path.Combine(built, assembly + ".dll"))) throw new MutationException($"{built} is not built; run the gate with -c Release.");
         Directory.CreateDirectory(place); // and with it the mutant's folder, which is empty for a control
         foreach (string file in Directory.EnumerateFiles(built)) File.Copy(file, Path.Combine(place, Path.GetFileName(file)), overwrite: true);

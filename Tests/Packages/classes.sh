@@ -25,7 +25,7 @@ check() { dotnet test --project Tests "$@" --filter-class '*.ClassTests' > ../ou
 accept() { check -e QUORLEANS_ACCEPT_CLASSES=1 "$@"; }
 # fails TEXT COMMAND...
 fails() { ! "${@:2}" && grep -qF "$1" ../output || fail "The test should fail with: $1"; }
-release() { accept "${@:2}" || fail "The build '$1' is not accepted."; cp -r bin/Debug/net10.0 "../$1"; }
+release() { accept "${@:2}" || fail "The build '$1' is not accepted."; cp -r bin/Debug/net11.0 "../$1"; }
 member() { sed -i "/\[Id(0)/a $1" Cart.cs; }
 on_add() { sed -i "/await cart.WriteStateAsync/i $1" Cart.cs; }
 

@@ -30,9 +30,9 @@ PROJECT
 }
 fail() { echo "$1"; cat "$folder/log"; exit 1; }
 
-for framework in net8.0 net9.0; do
+for framework in net8.0 net10.0; do
   ! restore $framework 'Quorleans@*' || fail "Quorleans installs for $framework."
   grep -q 'NU1202: Package Quorleans [0-9]' "$folder/log" || fail "Quorleans does not fail with NU1202 for $framework."
 done
-restore net10.0 'Quorleans@*' 'SharpCompress@0.50.*' || fail "An application that uses SharpCompress 0.50 cannot restore Quorleans."
-echo "The packages restore for .NET 10 only, also beside SharpCompress 0.50."
+restore net11.0 'Quorleans@*' 'SharpCompress@0.51.*' || fail "An application that uses SharpCompress 0.51 cannot restore Quorleans."
+echo "The packages restore for .NET 11 only, also beside SharpCompress 0.51."

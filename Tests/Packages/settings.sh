@@ -12,7 +12,7 @@ mkdir "$folder/app" && cd "$folder/app"
 cat > App.csproj <<PROJECT
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <JsonSerializerIsReflectionEnabledByDefault>false</JsonSerializerIsReflectionEnabledByDefault>
     <QuorleansRuntimeSettings>true</QuorleansRuntimeSettings>
@@ -23,8 +23,8 @@ cat > App.csproj <<PROJECT
   </PropertyGroup>
   <ItemGroup>
     <PackageReference Include="Quorleans" Version="*-*" />
-    <PackageReference Include="Microsoft.AspNetCore.OpenApi" Version="10.0.15" />
-    <PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="10.0.15" />
+    <PackageReference Include="Microsoft.AspNetCore.OpenApi" Version="11.0.1" />
+    <PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="11.0.1" />
   </ItemGroup>
 </Project>
 PROJECT
@@ -61,10 +61,10 @@ public sealed class WordsGrain([PersistentState("words")] IPersistentState<List<
 }
 PROGRAM
 dotnet build -v q > log 2>&1 || fail "The application does not build."
-grep -q 'TieredPGO": false' bin/Debug/net10.0/App.runtimeconfig.json || fail "QuorleansRuntimeSettings leaves TieredPGO on."
+grep -q 'TieredPGO": false' bin/Debug/net11.0/App.runtimeconfig.json || fail "QuorleansRuntimeSettings leaves TieredPGO on."
 [ -s obj/App.json ] || fail "The build has generated no OpenAPI document."
 [ ! -e ../data ] && [ ! -e ../backups ] && [ ! -e quorleans ] || fail "The build has used the application's store."
-timeout 120 dotnet bin/Debug/net10.0/App.dll --environment Development > log 2>&1 && [ -d ../data ] ||
+timeout 120 dotnet bin/Debug/net11.0/App.dll --environment Development > log 2>&1 && [ -d ../data ] ||
   fail "The application fails without JSON by reflection."
 ! grep -q '^fail:\|Reflection-based' log || fail "The application logs an error without JSON by reflection."
 ! grep -h 'id="Microsoft\.Orleans' ../cache/quorleans*/*/*.nuspec | grep -v ', 11\.0\.0)"' > log || fail "A package allows Orleans 11."

@@ -41,7 +41,7 @@ mkdir Shop && cp -r "$root"/Samples/Shop/{*.cs,Grains} Shop
 cat > Shop/Shop.csproj <<PROJECT
 <Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <NuGetAudit>false</NuGetAudit>

@@ -100,7 +100,7 @@ kill_in_turn() {
 # The backups need another file system than the data.
 backups=$(mktemp -d -p /dev/shm)
 follow 'dotnet publish'
-cd bin/Release/net10.0/publish
+cd bin/Release/net11.0/publish
 [ ! -e quorleans ] && [ ! -e quorleans-archive ] || fail "The published application contains data."
 [ "$(grep -cE 'TieredPGO": true|CallCountThreshold": 1000|SpinLimit": 0' Shop.runtimeconfig.json)" = 3 ] || fail "No runtime settings."
 mkdir "$folder/shop-1" && mv "$folder/single" "$folder/shop-1/data"

@@ -19,7 +19,7 @@ mkdir Failures && cp "$root"/Tests/Testing.Tests/*.cs "$root"/Tests/Shared/Launc
 cat > Failures/Failures.csproj <<PROJECT
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <OutputType>Exe</OutputType>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>

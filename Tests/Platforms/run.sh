@@ -29,7 +29,7 @@ if [ "${rid:-}" ]; then
   # A restore for a self-contained program fetches the platform's runtime.
   dotnet new web --no-restore -o packs >/dev/null
   dotnet restore packs -r "$rid" -p:SelfContained=true -v q
-  pack() { ls -dv "$(dotnet nuget locals global-packages -l | cut -d' ' -f2-)/${1,,}.$rid"/10.* | tail -n 1; }
+  pack() { ls -dv "$(dotnet nuget locals global-packages -l | cut -d' ' -f2-)/${1,,}.$rid"/11.* | tail -n 1; }
   for name in Microsoft.AspNetCore.App Microsoft.NETCore.App; do
     from=$(pack "$name.runtime") && to=$RUNTIME/shared/$name/${from##*/} && mkdir -p "$to"
     find "$from/runtimes/$rid" -type f -exec cp -t "$to" {} +
@@ -44,7 +44,7 @@ fi
 # Runs dotnet with the packages. NuGet's own cache may have earlier ones of the same version.
 sdk() { NUGET_PACKAGES=$folder/cache DOTNET_CLI_HOME=$folder/home dotnet "$@" > output 2>&1 || fail "dotnet $1 has failed."; }
 # Copies the Release build of a project of this repository.
-copy() { dotnet build "$root/$1" -c Release -v q > output 2>&1 || fail "$1 does not build."; cp -r "$root/$1/bin/Release/net10.0" "$2"; }
+copy() { dotnet build "$root/$1" -c Release -v q > output 2>&1 || fail "$1 does not build."; cp -r "$root/$1/bin/Release/net11.0" "$2"; }
 mkdir home
 sdk new nugetconfig
 sdk nuget add source "$packages" --configfile nuget.config
@@ -102,7 +102,7 @@ job() {
   sdk new quorleans-job -o WordCounts
   sdk build WordCounts/WordCounts.csproj
   printf 'one two\ntwo\n' > notes.txt
-  for app in wordcount WordCounts/bin/Debug/net10.0/WordCounts.dll; do
+  for app in wordcount WordCounts/bin/Debug/net11.0/WordCounts.dll; do
     diff <(printf 'one 1\ntwo 2\n') <("$launch" "$cli" mr run --local --app $app --input notes.txt --output-file -)
   done
 }

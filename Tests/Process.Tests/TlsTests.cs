@@ -221,7 +221,7 @@ public sealed class TlsTests : IDisposable
     {
         ClientRun run = await RunAsync(cluster, by, ["user", "add", name, "--role", role, "--json", .. options]);
         Assert.True(run.Status == 0, run.Error);
-        return $"{name}:{JsonDocument.Parse(run.Output).RootElement.GetProperty("password").GetString()}";
+        return $"{name}:{JsonElement.Parse(run.Output).GetProperty("password").GetString()}";
     }
 
     private static async Task AllowsAsync(HostedCluster cluster, string user, params string[][] commands)

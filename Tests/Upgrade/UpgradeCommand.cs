@@ -32,7 +32,7 @@ internal static class UpgradeCommand
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                await Console.Error.WriteLineAsync($"upgrade: {e}");
+                await Console.Error.WriteLineAsync($"upgrade: {e}", CancellationToken.None);
                 return 1;
             }
         });

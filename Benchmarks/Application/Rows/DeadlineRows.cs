@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Quorleans.Tests.Shared;
 
 namespace Quorleans.Benchmarks.Application;

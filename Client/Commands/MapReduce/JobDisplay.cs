@@ -24,7 +24,12 @@ internal sealed class JobDisplay(ClientOutput output, Func<JobFigures> figures, 
 
         await output.Ansi.Live(Render()).AutoClear(true).StartAsync(async live =>
         {
-            while (await Task.WhenAny(job, Task.Delay(RefreshEvery, time)) != job) live.UpdateTarget(Render());
+            while (true)
+            {
+                await job.WaitAsync(RefreshEvery, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (job.IsCompleted) return;
+                live.UpdateTarget(Render());
+            }
         });
     }
 

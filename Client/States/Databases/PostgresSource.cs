@@ -1,4 +1,5 @@
 using System.Data;
+using System.Data.Common;
 using System.Runtime.CompilerServices;
 using Npgsql;
 using Quorleans.Providers.States;
@@ -10,6 +11,11 @@ internal sealed class PostgresSource : DatabaseSource
 {
     private const string States = "OrleansStorage", Reminders = "OrleansRemindersTable";
     private const int BatchRows = 1000, LeastTimeoutSeconds = 600;
+
+    // Npgsql 11 refuses these settings, but the application that is being left may have them in its connection string.
+    private static readonly string[] FormerSettings =
+        ["Multiplexing", "Write Coalescing Buffer Threshold Bytes", "WriteCoalescingBufferThresholdBytes"];
+
     private readonly NpgsqlConnectionStringBuilder _settings;
     private readonly SqlLayout _layout;
 
@@ -26,7 +32,7 @@ internal sealed class PostgresSource : DatabaseSource
             ? settings
             : throw ClientException.Usage(
                 "--postgres needs the provider's connection string, such as \"Host=…;Database=…;Username=…;Password=…\"");
-        (_settings.Pooling, _settings.Multiplexing) = (false, false);
+        _settings.Pooling = false;
         if (_settings.CommandTimeout != 0) _settings.CommandTimeout = Math.Max(_settings.CommandTimeout, LeastTimeoutSeconds);
         _layout = layout;
         Name = GrainText.Escape($"PostgreSQL at {_settings.Host} (database {_settings.Database ?? _settings.Username})");
@@ -65,7 +71,9 @@ internal sealed class PostgresSource : DatabaseSource
     {
         try
         {
-            return new NpgsqlConnectionStringBuilder(connection);
+            DbConnectionStringBuilder settings = new() { ConnectionString = connection };
+            foreach (string former in FormerSettings) settings.Remove(former);
+            return new NpgsqlConnectionStringBuilder(settings.ConnectionString);
         }
         catch (Exception e) when (e is ArgumentException or FormatException or OverflowException or KeyNotFoundException)
         {

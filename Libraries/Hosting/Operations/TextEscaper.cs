@@ -55,7 +55,7 @@ internal static partial class TextEscaper
         {
             // Valid JSON has control characters of ASCII only as white space.
             if (rune.Value < 0x7F) text.Append((char)rune.Value);
-            else if (IsHarmless(rune)) text.Append(rune.ToString());
+            else if (IsHarmless(rune)) text.Append(rune);
             else foreach (char half in rune.ToString()) text.Append(CultureInfo.InvariantCulture, $"\\u{(int)half:x4}");
         }
 
@@ -79,7 +79,7 @@ internal static partial class TextEscaper
             case '\\': text.Append("\\\\"); return;
         }
 
-        if (IsHarmless(rune)) text.Append(rune.ToString());
+        if (IsHarmless(rune)) text.Append(rune);
         else if (rune.Value < 0x80) text.Append(CultureInfo.InvariantCulture, $"\\x{rune.Value:x2}");
         else text.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:x4}");
     }

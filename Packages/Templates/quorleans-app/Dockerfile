@@ -2,7 +2,7 @@
 # The context "packages" is the folder with Quorleans' packages. Leave it out if a nuget.config in this folder names a feed with them.
 FROM scratch AS packages
 
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 COPY --from=packages / /packages/
 WORKDIR /source
 COPY . .
@@ -11,7 +11,7 @@ RUN dotnet publish *.csproj -c Release -o /out/app -p:PublishReadyToRun=true -p:
 # The chart's jobs run the CLI.
 RUN dotnet tool install quorleans --version "0.11.*" --add-source /packages --tool-path /out/cli
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 COPY --from=build /out/cli /usr/local/bin
 COPY --from=build /out/app /app
 WORKDIR /app

@@ -57,7 +57,7 @@ internal sealed class ClientHarness : IDisposable
         new CommandConsole(Context, Application, interrupts ?? Interrupts.None()).RunScriptAsync(new MemoryStream(script));
 
     public JsonElement[] JsonLines() =>
-        [.. Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)];
+        [.. Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))];
 
     public void Dispose()
     {

@@ -16,7 +16,7 @@ internal sealed record Ran(int Status, byte[] Bytes, string Error)
 
     public string[] Lines => Out.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    public JsonElement[] Json => [.. Lines.Select(static line => JsonDocument.Parse(line).RootElement)];
+    public JsonElement[] Json => [.. Lines.Select(static line => JsonElement.Parse(line))];
 
     /// <summary>Runs a command line with a console of its own.</summary>
     public static async Task<Ran> OfAsync(

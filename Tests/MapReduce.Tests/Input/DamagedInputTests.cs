@@ -60,7 +60,10 @@ public sealed class DamagedInputTests : IDisposable
     public void XzFileWithoutOneOfItsBlocks_IsAnError()
     {
         byte[] file = Convert.FromBase64String(Files["xz --block-size=8"]);
-        Assert.Null(Read([.. file[..44], .. file[76..]]));
+        byte[] incomplete = [.. file[..44], .. file[76..]];
+        Assert.Null(Read(incomplete));
+        Assert.Null(Read([.. incomplete, .. file]));
+        Assert.Null(Read([.. file, .. incomplete]));
     }
 
     [Theory]

@@ -33,7 +33,7 @@ public static class Corpus
             {
                 if (Rune.IsLetter(rune))
                 {
-                    word.Append(rune.ToString());
+                    word.Append(rune);
                 }
                 else if (word.Length > 0)
                 {

@@ -27,7 +27,7 @@ public sealed record WorkerProgram(string File, IReadOnlyList<string> Arguments)
                 throw new FileNotFoundException($"users' assemblies run in {Name}, but {needed} is missing: publish the whole folder of the program", needed);
         }
 
-        // …/shared/Microsoft.NETCore.App/10.0.0/ → …/dotnet. A self-contained program has executables instead.
+        // …/shared/Microsoft.NETCore.App/11.0.0/ → …/dotnet. A self-contained program has executables instead.
         string executable = OperatingSystem.IsWindows() ? ".exe" : "";
         string dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", "..", "dotnet" + executable));
         if (System.IO.File.Exists(dotnet)) return new WorkerProgram(dotnet, ["exec", assembly]);

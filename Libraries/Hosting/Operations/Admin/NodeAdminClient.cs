@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Net.Http.Json;
 
 namespace Quorleans.Hosting;
 

@@ -109,6 +109,17 @@ public sealed class DatabaseImportTests : IDisposable
         Assert.DoesNotContain("hunter2", ran.Error + ran.Out, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Multiplexing=true")]
+    [InlineData("write coalescing buffer threshold bytes=2000")]
+    [InlineData("WriteCoalescingBufferThresholdBytes=2000")]
+    public void ConnectionString_WithASettingOfNpgsql10_IsAccepted(string setting)
+    {
+        PostgresSource source = new($"Host=127.0.0.1;{setting};Database='a;b'", new("shop", GrainBench.Shop, 1), new([], []));
+
+        Assert.Equal("PostgreSQL at 127.0.0.1 (database a;b)", source.Name);
+    }
+
     public void Dispose() => _store.Dispose();
 
     private static async Task HalfReadAsync(DatabaseServer server, Func<DatabaseSelection, IImportSource> open, Func<Task> interrupt)

@@ -16,8 +16,7 @@ internal sealed record FileSignature(string Name, Func<Stream, InputReading, Str
     private const int TarMarkAt = 257;
     private static readonly FileSignature GZip = new("a gzip file", static (file, _) => new GZipInput(file));
     private static readonly FileSignature BZip2 = new("a bzip2 file", static (file, _) => new PaddedMembers(file, OpenBZip2));
-    private static readonly FileSignature Xz =
-        new("an xz file", static (file, _) => new PaddedMembers(file, static xz => new XzMember(xz)));
+    private static readonly FileSignature Xz = new("an xz file", static (file, _) => new PaddedMembers(file, XzMember.Open));
     private static readonly FileSignature Zstandard = new("a Zstandard file", OpenZstandard);
 
     private static readonly (byte[] Start, string Name)[] Refused =

@@ -2,25 +2,33 @@ using SharpCompress.Compressors.Xz;
 
 namespace Quorleans.MapReduce.Engine;
 
-/// <summary>One stream of an xz file. The library verifies each block, but not that all blocks of the index were there.</summary>
-internal sealed class XzMember(Stream file) : ReadOnlyStream
+/// <summary>The bytes of one stream of an xz file, as the library gets them: they end with that stream's footer.</summary>
+/// <remarks>
+/// The library would go on to the next stream itself. But it takes a damaged header for the file's end, and silently drops the rest.
+/// </remarks>
+internal sealed class XzMember : ReadOnlyStream
 {
-    private readonly XZStream _blocks = new(file);
-    private ulong _bytes;
+    private readonly Stream _file;
+    private XZStream? _decoder;
 
-    public override int Read(Span<byte> buffer)
+    private XzMember(Stream file) => _file = file;
+
+    public override long Position
     {
-        if (buffer.IsEmpty) return 0;
-        int read = _blocks.Read(buffer);
-        _bytes += (ulong)read;
-        if (read == 0 && _blocks.Index.Records.Aggregate(0UL, static (sum, block) => sum + block.UncompressedSize) != _bytes)
-            throw new InvalidDataException("the blocks differ from the index");
-        return read;
+        get => _file.Position;
+        set => throw new NotSupportedException();
     }
 
-    protected override void Dispose(bool disposing)
+    private bool HasEnded => _decoder?.Footer is not null;
+
+    /// <summary>Decompresses the stream that begins at the file's position.</summary>
+    public static Stream Open(Stream file)
     {
-        if (disposing) _blocks.Dispose();
-        base.Dispose(disposing);
+        XzMember member = new(file);
+        return member._decoder = new XZStream(member);
     }
+
+    public override int Read(Span<byte> buffer) => HasEnded ? 0 : _file.Read(buffer);
+
+    public override int ReadByte() => HasEnded ? -1 : _file.ReadByte();
 }
