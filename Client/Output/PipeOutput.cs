@@ -9,7 +9,11 @@ internal sealed partial class PipeOutput(Stream inner, int descriptor) : Stream
 {
     /// <summary>The descriptor of standard output.</summary>
     public const int StandardOutput = 1;
-    private const short NoReader = 8;
+    private const short Writable = 4, NoReader = 8;
+    private const int Eintr = 4, Eagain = 11;
+
+    /// <summary>On Linux, a duplicate of the descriptor that gets the bytes while the descriptor itself leads elsewhere.</summary>
+    public int? Duplicate { get; set; }
 
     public override bool CanRead => false;
 
@@ -29,6 +33,12 @@ internal sealed partial class PipeOutput(Stream inner, int descriptor) : Stream
     /// <exception cref="IOException">Nobody reads the pipe.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        if (Duplicate is { } duplicate)
+        {
+            WriteAll(duplicate, buffer);
+            return;
+        }
+
         inner.Write(buffer);
         Polled pipe = new() { Descriptor = descriptor };
         if (!OperatingSystem.IsWindows() && Poll(ref pipe, 1, 0) > 0 && (pipe.Events & NoReader) != 0) throw new IOException("Broken pipe");
@@ -49,6 +59,27 @@ internal sealed partial class PipeOutput(Stream inner, int descriptor) : Stream
         if (disposing) inner.Dispose();
         base.Dispose(disposing);
     }
+
+    // A FileStream would not advance the position of a file that the shell shares with later commands.
+    private static void WriteAll(int file, ReadOnlySpan<byte> rest)
+    {
+        while (!rest.IsEmpty)
+        {
+            nint written = WriteSome(file, rest, (nuint)rest.Length);
+            if (written >= 0)
+            {
+                rest = rest[(int)written..];
+                continue;
+            }
+
+            if (Marshal.GetLastPInvokeError() is not (Eintr or Eagain)) throw new IOException(Marshal.GetLastPInvokeErrorMessage());
+            Polled room = new() { Descriptor = file, Asked = Writable };
+            _ = Poll(ref room, 1, Timeout.Infinite);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
+    private static partial nint WriteSome(int file, ReadOnlySpan<byte> bytes, nuint count);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(ref Polled files, nuint count, int milliseconds);

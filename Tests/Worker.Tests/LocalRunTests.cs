@@ -39,6 +39,21 @@ public sealed class LocalRunTests : IDisposable
         foreach (string print in (string[])["printed to standard output", "written to the stream", "by another program"]) Assert.Contains(print, run.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Records_InAFileThatTheShellShares_StayBetweenTheOtherCommandsOutput()
+    {
+        _bench.Add("a", "good\nbad\n");
+        string file = Path.Combine(_bench.Root, "shared");
+        string[] job = ["--app", $"{JobBench.Applications}:Misbehaving", "--input", _bench.Inputs, "--reducers", "1", "--arg", "how=print"];
+        string shell = $"{{ echo before; \"$@\"; echo after; }} > '{file}'";
+
+        await using ChildProcess run = await ChildProcess.StartAsync(
+            "/bin/sh", ["-c", shell, "sh", Programs.Client, "mr", "run", "--local", "--output-file", "-", .. job]);
+
+        Assert.True(await run.WaitAsync() == 0, run.ToString());
+        Assert.Equal("before\nbad 1\ngood 1\nafter\n", await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken));
+    }
+
     // A shell without job control lets programs in the background ignore the signal.
     [Theory]
     [InlineData("exec \"$@\"")]

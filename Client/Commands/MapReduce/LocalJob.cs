@@ -22,7 +22,8 @@ internal sealed class LocalJob(ClientContext context, MergedOutput? merged)
         JobProgress progress = new();
         LocalRunner runner = new(progress);
         using NativeExit? nativeExit = isBuiltIn ? null : new NativeExit();
-        using PrintsAside? aside = !isBuiltIn && (json || merged?.Target == MergedOutput.StandardOutput) ? new PrintsAside() : null;
+        bool needsStandardOutput = json || merged?.Target == MergedOutput.StandardOutput;
+        using PrintsAside? aside = !isBuiltIn && needsStandardOutput ? new PrintsAside(context.Output) : null;
         AppDomain.CurrentDomain.ProcessExit += Fail;
         try
         {

@@ -5,22 +5,26 @@ namespace Quorleans.Client.Commands;
 /// <summary>
 /// While an instance exists, standard error gets what user code writes to standard output. This includes native code and other processes that it starts.
 /// </summary>
-/// <remarks>The console's own output is not affected: .NET duplicated the file descriptor when <see cref="ClientOutput"/> opened it.</remarks>
+/// <remarks>The console's own output meanwhile goes to a duplicate of the original file descriptor.</remarks>
 internal sealed partial class PrintsAside : IDisposable
 {
     private const int StandardOutput = 1;
     private const int StandardError = 2;
     private const int DuplicateAndCloseOnExec = 1030;
     private readonly TextWriter _out = Console.Out;
+    private readonly PipeOutput? _own;
     private readonly int _file = -1;
 
     /// <summary>Begins.</summary>
-    public PrintsAside()
+    public PrintsAside(ClientOutput output)
     {
         Console.SetOut(Console.Error);
         if (!OperatingSystem.IsLinux()) return;
         _file = Control(StandardOutput, DuplicateAndCloseOnExec, StandardError + 1);
-        if (_file >= 0) _ = Replace(StandardError, StandardOutput);
+        if (_file < 0) return;
+        _own = output.Raw as PipeOutput;
+        _own?.Duplicate = _file;
+        _ = Replace(StandardError, StandardOutput);
     }
 
     /// <inheritdoc/>
@@ -29,6 +33,7 @@ internal sealed partial class PrintsAside : IDisposable
         Console.SetOut(_out);
         if (_file < 0) return;
         _ = Replace(_file, StandardOutput);
+        _own?.Duplicate = null;
         _ = Close(_file);
     }
 
