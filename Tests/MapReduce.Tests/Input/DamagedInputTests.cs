@@ -20,6 +20,8 @@ public sealed class DamagedInputTests : IDisposable
             + "QBBK6kjNGJtLmgEAAAAAClla",
         ["xz --block-size=8"] = "/Td6WFoAAATm1rRGAgAhARYAAAB0L+WjAQAHYW5uLDEwMAoAG8E/BgXnNi0CACEBFgAAAHQv5aMBAAdib2IsMjUwCgCW4D/O/w+J"
             + "KgACIAggCAAAMX5Aa7HEZ/sCAAAAAARZWg==",
+        ["xz with the filter 12"] = "/Td6WFoAAATm1rRGAgEMACEBFgBgBGbzAQAPYW5uLDEwMApib2IsMjUwCgC9OCNNR414pAABKBDlC2xgH7bzfQEAAAAABFla",
+        ["xz --arm64 --lzma2"] = "/Td6WFoAAATm1rRGAgEKACEBFgB95z8lAQAPYW5uLDEwMApib2IsMjUwCgC9OCNNR414pAABKBDlC2xgH7bzfQEAAAAABFla",
         ["xz --delta --lzma2"] = "/Td6WFoAAATm1rRGAgEDAQAhARZ5IMTuAQAPYQ0AvgX/ANpYDfPKBgP72gC9OCNNR414pAABKBDlC2xgH7bzfQEAAAAABFla",
         ["zstd"] = "KLUv/QRYgQAAYW5uLDEwMApib2IsMjUwCshwJvQ=",
         ["zstd --long=28"] = "KLUv/QSQgQAAYW5uLDEwMApib2IsMjUwCshwJvQ=",
@@ -28,7 +30,8 @@ public sealed class DamagedInputTests : IDisposable
 
     private readonly JobFolder _folder = new();
 
-    public static TheoryData<string> Commands => ["gzip", "bzip2", "xz", "xz -C crc32", "xz -C sha256", "xz --block-size=8", "zstd"];
+    public static TheoryData<string> Commands =>
+        ["gzip", "bzip2", "xz", "xz -C crc32", "xz -C sha256", "xz --block-size=8", "xz --delta --lzma2", "xz --arm64 --lzma2", "zstd"];
 
     public void Dispose() => _folder.Dispose();
 
@@ -78,7 +81,7 @@ public sealed class DamagedInputTests : IDisposable
 
     [Theory]
     [InlineData("zstd --long=31", "window (zstd --long) is larger than 256 MiB")]
-    [InlineData("xz --delta --lzma2", "filter that is not supported, such as xz --delta")]
+    [InlineData("xz with the filter 12", "filter that is not supported")]
     public void IntactFileThatCannotBeRead_IsRefusedWithTheReason(string command, string why)
     {
         _folder.Add("a", Convert.FromBase64String(Files[command]));

@@ -76,8 +76,8 @@ internal sealed record FileSignature(string Name, Func<Stream, InputReading, Str
             $"whose window (zstd --long) is larger than {1L << (reading.WindowLog - 20)} MiB; a window may be twice as large as --memory",
         ZstdException { Code: ZSTD_ErrorCode.ZSTD_error_dictionary_wrong } =>
             "that needs a dictionary (zstd -D); decompress it first",
-        NotImplementedException { Source: "SharpCompress" } =>
-            "with a filter that is not supported, such as xz --delta or --arm64; decompress it first, or compress it without the filter",
+        NotSupportedException { Source: "SharpCompress" } =>
+            "with a filter that is not supported; decompress it first, or compress it without the filter",
         _ => null,
     };
 
