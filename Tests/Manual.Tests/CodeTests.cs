@@ -91,7 +91,7 @@ public sealed class CodeTests
         string prelude = Has("WebApplication.CreateBuilder") ? Preludes.ConsoleProject + Preludes.WebProject
             : Has("Host.CreateApplicationBuilder") || page == "Packages/Raft/README.md" ? Preludes.ConsoleProject
             : Preludes.OfFragment(page);
-        if (Has("Projects."))
+        if (Has("AddDotnetProject"))
             prelude = prelude.Replace("WebApplicationBuilder", "IDistributedApplicationBuilder", StringComparison.Ordinal);
         if (example.Text.StartsWith("[Id(", StringComparison.Ordinal))
             example = example with { Text = $"class State {{ {example.Text} }}" };
