@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-
 namespace Quorleans.Benchmarks.Application;
 
 /// <summary>Builds the packages of version 0.6 from the clone's history, and keeps them beside this program.</summary>
@@ -14,14 +12,12 @@ internal static class BaselinePackages
     {
         string kept = Path.Combine(AppContext.BaseDirectory, $"packages-{Commit}"), unfinished = kept + ".new";
         if (Directory.Exists(kept)) return kept;
-        string archive = Path.Combine(folder, "source.tar"), solution = Path.Combine(folder, "Needed.slnx");
-        await Repository.RunAsync(["git", "archive", "-o", archive, Commit], cancellationToken);
-        await TarFile.ExtractToDirectoryAsync(archive, folder, overwriteFiles: false, cancellationToken);
+        string solution = Path.Combine(folder, "Needed.slnx");
+        await Repository.RunAsync(["bash", ".ci/extract", Commit, folder], cancellationToken);
         IEnumerable<string> projects = Needed.SelectMany(name => Directory.GetFiles(Path.Combine(folder, "Packages", name), "*.csproj"))
             .Select(project => $"<Project Path=\"{Path.GetRelativePath(folder, project)}\" />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>", cancellationToken);
-        await Repository.RunAsync(
-            ["dotnet", "pack", solution, "-c", "Release", "-o", unfinished, "-p:RunAnalyzers=false"], cancellationToken);
+        await Repository.RunAsync(["dotnet", "pack", solution, "-c", "Release", "-o", unfinished], cancellationToken);
         Directory.Move(unfinished, kept);
         return kept;
     }

@@ -70,14 +70,16 @@ internal sealed record EarlierProgram(string Silo, string Client)
     private static async Task<string> ExtractAsync(string commit, string folder)
     {
         Console.WriteLine($"builds {commit} in {folder}");
-        string source = Directory.CreateDirectory(Path.Combine(folder, "source")).FullName, archive = Path.Combine(folder, "source.tar");
-        await RunAsync("git", "-C", Repository, "archive", "--output", archive, commit);
-        await RunAsync("tar", "-x", "-f", archive, "-C", source);
+        string source = Path.GetFullPath(Path.Combine(folder, "source"));
+        await RunAsync(Path.Combine(Repository, ".ci", "extract"), commit, source);
         return source;
     }
 
+    // The program brings its own runtime, because an upgrade also changes that, and the machine may have only today's.
+    // Such a build makes MapReduce's worker twice: with the runtime and without it.
     private static Task<string> PublishAsync(string project, string program) => RunAsync(
-        "dotnet", "publish", project, "-c", "Release", "-o", Path.GetDirectoryName(program)!, "-p:RunAnalyzers=false", "-v", "quiet");
+        "dotnet", "publish", project, "-c", "Release", "-o", Path.GetDirectoryName(program)!, "-v", "quiet",
+        "--self-contained", "-p:ErrorOnDuplicatePublishOutputFiles=false");
 
     private static async Task<string> RunAsync(string program, params string[] arguments)
     {
