@@ -28,9 +28,20 @@ omit() {
   done
 }
 
+# Takes the steps of docs/upgrading.md in the projects. Aspire's build fetches its CLI with `dnx`, which lies beside `dotnet`.
+retarget() {
+  local aspire
+  aspire=$(sed -n 's#.*<AspireVersion>\(.*\)</.*#\1#p' "$root/Directory.Packages.props")
+  sed -i 's#>net10\.0<#>net11.0<#' Directory.Build.props
+  sed -i "s#<AspireVersion>[^<]*#<AspireVersion>$aspire#" Directory.Packages.props
+  sed -i -E "/AspireUseCliBundle/d; /Aspire.AppHost.Sdk/ s#Version=\"[^\"]*#Version=\"$aspire#" Samples/*/*.csproj
+  PATH=$PATH:$(dirname "$(readlink -f "$(command -v dotnet)")")
+}
+
 # Replaces the references to the product's projects with packages. The tests keep their assemblies' names, since fixtures use internals.
 prepare() {
-  git -C "$root" archive "$1" | tar x
+  "$root/.ci/extract" "$1" .
+  retarget
   omit
   sed -i -E '/<ProjectReference Include="\.\.\/\.\.\// {
     /\/Samples\//b
@@ -46,8 +57,6 @@ prepare() {
   cat > Directory.Build.targets <<PROJECT
 <Project>
   <PropertyGroup>
-    <RunAnalyzers>false</RunAnalyzers>
-    <TreatWarningsAsErrors>false</TreatWarningsAsErrors>
     <NuGetAudit>false</NuGetAudit>
     <RestorePackagesPath>$folder/cache</RestorePackagesPath>
     <RestoreAdditionalProjectSources>$packages</RestoreAdditionalProjectSources>
