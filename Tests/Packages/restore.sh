@@ -30,7 +30,7 @@ PROJECT
 }
 fail() { echo "$1"; cat "$folder/log"; exit 1; }
 
-for framework in net8.0 net10.0; do
+for framework in net8.0 net9.0 net10.0; do
   ! restore $framework 'Quorleans@*' || fail "Quorleans installs for $framework."
   grep -q 'NU1202: Package Quorleans [0-9]' "$folder/log" || fail "Quorleans does not fail with NU1202 for $framework."
 done
