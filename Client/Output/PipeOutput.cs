@@ -12,7 +12,7 @@ internal sealed partial class PipeOutput(Stream inner, int descriptor) : Stream
     private const short Writable = 4, NoReader = 8;
     private const int Eintr = 4, Eagain = 11;
 
-    /// <summary>On Linux, a duplicate of the descriptor that gets the bytes while the descriptor itself leads elsewhere.</summary>
+    /// <summary>While the descriptor is redirected, the bytes go to this duplicate of the original one. Only for Linux.</summary>
     public int? Duplicate { get; set; }
 
     public override bool CanRead => false;

@@ -12,7 +12,7 @@ internal sealed class PostgresSource : DatabaseSource
     private const string States = "OrleansStorage", Reminders = "OrleansRemindersTable";
     private const int BatchRows = 1000, LeastTimeoutSeconds = 600;
 
-    // Npgsql 11 refuses these settings, but the application that is being left may have them in its connection string.
+    // Npgsql 11 refuses these settings, but a connection string that was copied from an older application may have them.
     private static readonly string[] FormerSettings =
         ["Multiplexing", "Write Coalescing Buffer Threshold Bytes", "WriteCoalescingBufferThresholdBytes"];
 
