@@ -13,12 +13,14 @@ namespace Quorleans.Benchmarks.Scale;
 /// <param name="cancellationToken">Gives up.</param>
 internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSpan time, CancellationToken cancellationToken)
 {
-    private const double LongestCallMs = 1000;
-    private const int FirstCallers = 32, GrainCallers = 128, KeyCallers = 1024;
+    private const int FirstCallers = 32, EventCallers = 128, GrainCallers = ScaleLoad.Keys, KeyCallers = 1024;
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromMinutes(10);
 
     // A cluster has up to one group for each node. This many puts take each group through about three checkpoints.
     private const int FillingPutsForEachNode = 300_000;
+
+    // The warm-up offers this multiple of the capacity.
+    private const double Overload = 1.5;
 
     // A load with events lasts until the last one has arrived, and that wait must be a small part of it.
     private const int TimesForEvents = 3;
@@ -63,11 +65,19 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         foreach (ScaleRow row in trial.Rows.DistinctBy(static row => row.Subject))
             await RunAsync(new ScaleLoad(row.Subject, Work.Write) { Callers = FirstCallers, IsFirst = true });
         foreach (ScaleRow row in trial.Rows) await RunAsync(new ScaleLoad(row.Subject, row.Work) { Callers = GrainCallers });
+
+        // An overload runs further code, such as that of timeouts. Within the quota, its compilation would stall a process for seconds.
+        ScaleRow? open = Array.Find(trial.Rows, static row => !row.IsClosedLoop);
+        if (open is not null) await MeasureP99Async(open, Overload * await EstimateAsync(open));
     }
 
     /// <summary>The sum of all groups' terms. Each election adds one.</summary>
     public async Task<long> CountTermsAsync() => IsControl ? 0
         : (await ReadStatusAsync())["groups"]!.AsArray().Sum(static group => (long)group!["term"]!);
+
+    /// <summary>The lines in which the processes have logged a failover.</summary>
+    public IEnumerable<string> ReadFailovers() => carts.All.SelectMany(i => carts[i].ToString().Split('\n'))
+        .Where(static line => line.Contains("sees a failover", StringComparison.Ordinal));
 
     /// <summary>The percent of a core that a process uses without any load.</summary>
     public async Task<double> MeasureIdlingAsync()
@@ -90,11 +100,11 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
 
     /// <summary>The rate of a closed loop with many callers, until the last of its events has arrived.</summary>
     public async Task<double> DeliverEventsAsync(ScaleRow row) =>
-        (await RunAsync(new ScaleLoad(row.Subject, row.Work, TimesForEvents * time) { Callers = GrainCallers })).Rate;
+        (await RunAsync(new ScaleLoad(row.Subject, row.Work, TimesForEvents * time) { Callers = EventCallers })).Rate;
 
-    /// <summary>Offers the cluster a rate, and judges its latencies.</summary>
-    public async Task<bool> KeepsUpAsync(ScaleRow row, double rate) =>
-        (await RunAsync(new ScaleLoad(row.Subject, row.Work, time) { PerSecond = rate / trial.Nodes })).KeptUp;
+    /// <summary>Offers the cluster a rate, and returns the p99 in milliseconds.</summary>
+    public async Task<double> MeasureP99Async(ScaleRow row, double rate) =>
+        (await RunAsync(new ScaleLoad(row.Subject, row.Work, time) { PerSecond = rate / trial.Nodes })).P99Ms;
 
     /// <summary>A new node allocates the files of its log, and has made no checkpoint yet. Puts get it past that fastest.</summary>
     private async Task FillLogsAsync()
@@ -109,7 +119,7 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         }
     }
 
-    private async Task<(double Rate, bool KeptUp)> RunAsync(ScaleLoad load)
+    private async Task<(double Rate, double P99Ms)> RunAsync(ScaleLoad load)
     {
         bool hasEvents = load.Work == Work.WriteWithOutbox;
         long delivered = hasEvents ? await carts.DeliveredAsync(cancellationToken) : 0;
@@ -120,11 +130,12 @@ internal sealed class ScaleCluster(ScaleTrial trial, CartProcesses carts, TimeSp
         if (hasEvents) await carts.AwaitEventsAsync(delivered, successes, LookForEvents, cancellationToken);
         double rate = successes / Stopwatch.GetElapsedTime(start).TotalSeconds;
 
-        if (load.PerSecond > 0 && calls.P99Milliseconds() >= LongestCallMs) return (rate, KeptUp: false);
+        double p99Ms = calls.P99Milliseconds();
+        if (load.PerSecond > 0 && p99Ms >= CapacitySearch.LongestCallMs) return (rate, p99Ms);
         Costs = string.Join(", ", (await CountAsync()).Where(static sum => sum.Value > 0)
             .Select(sum => FormattableString.Invariant($"{(sum.Value - before[sum.Key]) / successes:0.###} {sum.Key}")));
         if (hasEvents) Costs += await DescribeDeliveriesAsync();
-        return (rate, KeptUp: true);
+        return (rate, p99Ms);
     }
 
     private async Task<string> DescribeDeliveriesAsync()

@@ -30,7 +30,7 @@ internal sealed class ScaleCommand : Command
     };
 
     public ScaleCommand()
-        : base("scale", "Measure 3, 6 and 9 nodes with equal quotas, beside Redis: about 35 minutes. It needs root on Linux.")
+        : base("scale", "Measure 3, 6 and 9 nodes with equal quotas, beside Redis: about 45 minutes. It needs root on Linux.")
     {
         Option[] options = [_nodes, _rows, _quota, _callers, _rounds, _seconds, _chart, _program, _baseline, _alone, _folder];
         foreach (Option option in options) Add(option);
@@ -41,10 +41,12 @@ internal sealed class ScaleCommand : Command
     {
         int quota = parsed.GetValue(_quota);
         Report.Begin($"each process has {quota} % of one, and Redis' server no limit");
+
+        // The processes run without tiered compilation, so .NET would never replace precompiled code, which is about half as fast.
         Setup setup = new(folder, cancellationToken)
         {
             Groups = [], Stores = [], ColdGrains = 0, RuntimeSettings = RuntimeSettings.All,
-            IsReadyToRun = true, Program = parsed.GetValue(_program)?.FullName,
+            IsReadyToRun = false, Program = parsed.GetValue(_program)?.FullName,
         };
         ScaleStages stages = new(setup, cancellationToken)
         {

@@ -8,7 +8,6 @@ namespace Quorleans.Benchmarks.Scale;
 /// <param name="Rates">The operations a second in each round.</param>
 internal sealed record ScalePoint(ScaleTrial Trial, ScaleRow Row, double[] Rates)
 {
-    // The rates come in steps, and their mean is finer than their median.
     public double Rate => Rates.Average();
 
     public string Range => Invariant($"{Rate:F0} a second ({Rates.Min():F0} to {Rates.Max():F0})");

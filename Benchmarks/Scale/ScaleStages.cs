@@ -20,7 +20,7 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
     private static readonly string[] Features =
         ["--Scale=true", "--FailureDetection=false", "--LoadShedding=false", "--Orleans:Quorleans:Autopilot:TimeUntilDead=00:00:30"];
 
-    // Recompilation would take the small quota for hours. A real process has left that behind.
+    // Recompilation would take the small quota for hours, so each method is optimized when it first runs.
     // In a container with that quota, .NET would count one processor.
     private static readonly Dictionary<string, string> Variables = new()
     {
@@ -60,7 +60,10 @@ internal sealed class ScaleStages(Setup setup, CancellationToken cancellationTok
         double[] idlePercents = await Task.WhenAll(clusters.Select(static cluster => cluster.MeasureIdlingAsync()));
         foreach (ScaleRow row in trials[0].Rows) await MeasureRowAsync(clusters, row);
         for (int i = 0; i < clusters.Count; i++)
+        {
             AddMarks(trials[i], idlePercents[i], elections: await clusters[i].CountTermsAsync() - termsBefore[i]);
+            foreach (string line in clusters[i].ReadFailovers()) Turns.Say(line);
+        }
     }
 
     private async Task<ScaleCluster> StartAsync(ScaleTrial trial, Stage owner)
